@@ -4,7 +4,7 @@
 
 #include <sim/faults/mount_faults.hpp>
 
-#include <lockstep/node/folder_sync.hpp>
+#include <lockstep/mirror/folder_mirror.hpp>
 
 #include <chrono>
 #include <string>

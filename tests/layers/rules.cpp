@@ -98,8 +98,8 @@ std::string area_of(std::string_view path) {
 }
 
 const std::map<std::string, area_rule, std::less<>>& layer_table() {
-    static const names above = {"base",      "concepts", "raft", "content", "folder",   "codec",    "storage",
-                                "transport", "watch",    "sync", "member",  "transfer", "snapshot", "node"};
+    static const names above = {"base",  "concepts", "raft",   "content",  "folder",   "codec",  "storage", "transport",
+                                "watch", "sync",     "member", "transfer", "snapshot", "mirror", "node"};
     static const names everything = [] {
         names all = above;
         all.insert({"os", "http", "testing", ""});
@@ -136,6 +136,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"snapshot",
          {{"base", "concepts", "raft", "content", "folder", "codec", "storage", "sync", "member", "transfer"},
           {"range/v3"}}},
+        {"mirror", {{"base", "concepts", "content", "folder", "codec", "storage", "sync", "transfer"}, {"range/v3"}}},
         {"node", {below_node, {"range/v3"}}},
         {"os", {{"base", "concepts"}, {"boost/asio", "boost/system", "range/v3"}, false}},
         {"http", {{"base", "concepts", "node", "os"}, {"boost/", "range/v3"}, false}},

@@ -1,5 +1,5 @@
 // Moves of directories: when they are proposed, and in which order.
-#include <lockstep/node/incomplete_moves.hpp>
+#include <lockstep/mirror/incomplete_moves.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/sync/tracked.hpp>

@@ -1,5 +1,5 @@
 #include <tests/catch.hpp>
-#include <tests/node/memory_store.hpp>
+#include <tests/mirror/memory_store.hpp>
 
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/manual_runtime.hpp>

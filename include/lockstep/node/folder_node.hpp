@@ -1,16 +1,16 @@
 // One node of a cluster that keeps a directory identical. Connects the parts of the node, for a set of policies.
 //
-//   member ──► replicated_tree ──► folder_sync ──► the disk
-//   watcher ──► hints ──► folder_sync ──► folder_session ──► member
+//   member ──► replicated_tree ──► folder_mirror ──► the disk
+//   watcher ──► hints ──► folder_mirror ──► folder_session ──► member
 #pragma once
 
 #include <lockstep/member/member.hpp>
-#include <lockstep/node/barriers.hpp>
+#include <lockstep/mirror/barriers.hpp>
+#include <lockstep/mirror/folder_mirror.hpp>
 #include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/folder_options.hpp>
 #include <lockstep/node/folder_recovery.hpp>
 #include <lockstep/node/folder_session.hpp>
-#include <lockstep/node/folder_sync.hpp>
 #include <lockstep/node/identity_renewal.hpp>
 #include <lockstep/node/node_condition.hpp>
 #include <lockstep/node/state_directory.hpp>
@@ -35,8 +35,8 @@ class folder_node {
     using member_type = member<P>;
     using state_type = state_directory<file_system_type>;
     using tree_type = replicated_tree<member_type, runtime_type, file_system_type>;
-    using sync_type = folder_sync<runtime_type, file_system_type, typename P::watcher,
-                                  typename state_type::journal_type, typename tree_type::exchange_type>;
+    using mirror_type = folder_mirror<runtime_type, file_system_type, typename P::watcher,
+                                      typename state_type::journal_type, typename tree_type::exchange_type>;
 
 public:
     folder_node(node_options options, runtime_type& rt, file_system_type& fs, typename P::byte_streams& streams,
@@ -75,7 +75,7 @@ public:
         if (member_.stopped()) return;
         if (!member_.failed()) renewal_.finish();
         alive_.end();
-        if (sync_) sync_->stop();
+        if (mirror_) mirror_->stop();
         watcher_.stop();
         member_.stop();
         tree_.close();
@@ -93,7 +93,7 @@ public:
     /// Decides about files at or below `path` that are missing without evidence of a removal. An empty path means all
     /// of them. Returns the number of paths.
     std::size_t settle_removals(const std::string& path, removal_choice choice) {
-        return sync_running_ ? sync_->settle_removals(path, choice) : 0;
+        return mirror_running_ ? mirror_->settle_removals(path, choice) : 0;
     }
 
     /// Asks the other nodes how far their disks are. status() includes their latest answers.
@@ -116,14 +116,14 @@ public:
         fill_status(s, watcher_.counters());
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
         barriers_.fill(s);
-        if (sync_) sync_->fill(s);
+        if (mirror_) mirror_->fill(s);
         return s;
     }
 
     // For checkers and tests.
     const folder::tree& committed() const noexcept { return tree_.committed(); }
     const raft::core* core() const noexcept { return member_.core(); }
-    const sync_type* sync() const noexcept { return sync_.get(); }
+    const mirror_type* sync() const noexcept { return mirror_.get(); }
     const auto& chunks() const noexcept { return tree_.chunks(); }
     bool failed() const noexcept { return member_.failed(); }
     /// Called with each applied entry, before any other part of the node sees it.
@@ -153,7 +153,7 @@ private:
         hooks.peer_down = [this](node_id peer) { tree_.exchange().unreachable(peer); };
         hooks.peer_drained = [this](node_id peer) { tree_.exchange().drained(peer); };
         hooks.leader_elected = [this] {
-            sometimes(probe::election_while_change_undecided, sync_ && !sync_->tracker().proposals().empty());
+            sometimes(probe::election_while_change_undecided, mirror_ && !mirror_->tracker().proposals().empty());
             session_.leader_elected();
             member_.turn_soon();
         };
@@ -167,11 +167,11 @@ private:
         typename tree_type::callbacks hooks;
         hooks.root = [this] { return root_location(); };
         hooks.add_roots = [this](content_roots& roots) {
-            if (sync_) sync_->add_roots(roots.manifests, roots.chunks);
+            if (mirror_) mirror_->add_roots(roots.manifests, roots.chunks);
         };
         hooks.installed = [this](const std::vector<entry_id>& changed, log_position at) { installed(changed, at); };
         hooks.damaged = [this] {
-            if (sync_) sync_->content_damaged();
+            if (mirror_) mirror_->content_damaged();
         };
         hooks.observe = [this](const report& r) { observer_.observe(r); };
         return hooks;
@@ -179,14 +179,14 @@ private:
 
     folder_recovery_callbacks recovery_hooks() {
         folder_recovery_callbacks hooks;
-        hooks.recovered = [this](sync::recovered_disk recovered) { begin_sync(std::move(recovered)); };
+        hooks.recovered = [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); };
         hooks.observe = [this](const report& r) { observer_.observe(r); };
         hooks.fail = [this](std::string why) { member_.fail(std::move(why)); };
         return hooks;
     }
 
-    folder_sync_hooks sync_hooks() {
-        folder_sync_hooks hooks;
+    folder_mirror_hooks mirror_hooks() {
+        folder_mirror_hooks hooks;
         hooks.submit = [this](const folder::command& command) { session_.submit(command); };
         hooks.read_content = [this](log_index index, const content::chunk_ref& content, auto done) {
             tree_.read(index, content, std::move(done));
@@ -222,7 +222,7 @@ private:
         recovery_.log_ends_at(member_.log_end());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
-            if (sync_) sync_->hinted(hints);
+            if (mirror_) mirror_->hinted(hints);
         });
         watch.problem = alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
         if (auto watching = watcher_.start(directory_->marks(), std::move(watch)); !watching)
@@ -238,18 +238,18 @@ private:
 
     /// Called once the session is open in the log.
     void session_opened() {
-        if (sync_) return;
-        sync_ = std::make_unique<sync_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
-                                            root_location(), options_, committed(), sync_hooks());
+        if (mirror_) return;
+        mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
+                                                root_location(), mirror_options_, committed(), mirror_hooks());
         recovery_.begin(committed(), root_location());
     }
 
-    void begin_sync(sync::recovered_disk recovered) {
-        sync_running_ = true;
+    void start_mirror(sync::recovered_disk recovered) {
+        mirror_running_ = true;
         renewal_.begin(directory_);
         if (node_identity identity = member_.identity(); std::exchange(identity.unmatched, false))
             member_.write_identity(std::move(identity), [] {});
-        sync_->start(session_.id(), std::move(recovered), directory_->proposals());
+        mirror_->start(session_.id(), std::move(recovered), directory_->proposals());
         barriers_.begin_all();
     }
 
@@ -278,16 +278,16 @@ private:
         if (outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
         for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
             observe(report::level::warning, std::move(line));
-        if (sync_running_ && !outcome.touched.empty()) {
-            sync_->stale(outcome.touched, index);
+        if (mirror_running_ && !outcome.touched.empty()) {
+            mirror_->stale(outcome.touched, index);
             if (command.type == folder::entry_type::symlink && !command.content.empty())
-                sync_->linked(outcome.entry, index, as_text(command.content.view()));
+                mirror_->linked(outcome.entry, index, as_text(command.content.view()));
         }
         switch (session_.applied(command, outcome.kind)) {
             case command_standing::superseded: return member_.fail("another process has started with this node's id");
             case command_standing::opened: return session_opened();
             case command_standing::decided:
-                if (sync_) sync_->decided(index, command, outcome);
+                if (mirror_) mirror_->decided(index, command, outcome);
                 return;
             case command_standing::foreign:
             case command_standing::undecided: return;
@@ -305,10 +305,10 @@ private:
         if (standing == command_standing::superseded)
             return member_.fail("another process has started with this node's id");
         const bool is_ours = standing == command_standing::decided;
-        if (is_ours && !sync_) session_opened();
-        else if (sync_running_) {
-            sometimes(probe::own_edits_decided_in_snapshot, is_ours && !sync_->tracker().proposals().empty());
-            sync_->installed(changed, at.index, is_ours ? newest.last : 0);
+        if (is_ours && !mirror_) session_opened();
+        else if (mirror_running_) {
+            sometimes(probe::own_edits_decided_in_snapshot, is_ours && !mirror_->tracker().proposals().empty());
+            mirror_->installed(changed, at.index, is_ours ? newest.last : 0);
         }
         member_.turn_soon();
     }
@@ -348,7 +348,7 @@ private:
     // --- status -----------------------------------------------------------------------------------------------------
 
     auto condition() const {
-        return node_condition{options_, member_, tree_, recovery_, sync_running_ ? sync_.get() : nullptr};
+        return node_condition{options_, member_, tree_, recovery_, mirror_running_ ? mirror_.get() : nullptr};
     }
 
     /// The members that `barriers` needs from the node.
@@ -356,7 +356,7 @@ private:
         folder_node& node;
 
         void flush_edits(std::shared_ptr<const time_point> until, unique_function<void()> done) {
-            node.sync_->flush(std::move(done), std::move(until));
+            node.mirror_->flush(std::move(done), std::move(until));
         }
         void confirm_committed(unique_function<void(bool, log_index)> done) {
             node.member_.read_barrier(std::move(done));
@@ -370,19 +370,20 @@ private:
         bool is_leader() const { return node.member_.is_leader(); }
         std::set<node_id> reachable() const { return node.member_.reachable(); }
         const std::set<node_id>& peers() const { return node.member_.members().peers(); }
-        bool can_sync() const { return node.sync_running_; }
+        bool can_sync() const { return node.mirror_running_; }
         log_index synced_index() const { return node.condition().synced_index(); }
         std::string waiting_for() const { return node.condition().waiting_for(); }
         std::string undecided() const {
-            const std::string why = node.sync_->tracker().written_without_end();
+            const std::string why = node.mirror_->tracker().written_without_end();
             return "edits on this node are not decided yet" + (why.empty() ? "" : ": " + why);
         }
         std::string unwritable_at(log_index index) const { return node.condition().unwritable_at(index); }
         std::string left_at(log_index index) const { return node.condition().left_at(index); }
-        left_out edits_left_out() const { return node.sync_->edits_left_out(); }
+        left_out edits_left_out() const { return node.mirror_->edits_left_out(); }
     };
 
     node_options options_;
+    mirror_options mirror_options_ = mirror_options_of(options_);
     runtime_type& rt_;
     file_system_type& fs_;
     typename P::observer& observer_;
@@ -394,8 +395,8 @@ private:
     folder_session<member_type, runtime_type, file_system_type> session_;
     folder_recovery<runtime_type, file_system_type> recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
-    std::unique_ptr<sync_type> sync_;
-    bool sync_running_ = false;  ///< the directory is being read and written
+    std::unique_ptr<mirror_type> mirror_;
+    bool mirror_running_ = false;  ///< the directory is being read and written
     barrier_host barrier_host_{*this};
     barriers<barrier_host> barriers_;
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/member/member.hpp>
+#include <lockstep/mirror/options.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/snapshot/replicated_tree.hpp>
 
@@ -42,6 +43,30 @@ inline replicated_tree_options tree_options_of(const node_options& o) {
     t.compaction = {o.log_bytes_max, o.log_tail_bytes, o.retry_after, o.hurry_pause};
     t.collection = {o.collect_after_bytes, o.piece_bytes, o.collect_again_after, o.hurry_pause, o.collect_first_after};
     return t;
+}
+
+inline mirror_options mirror_options_of(const node_options& o) {
+    mirror_options m;
+    m.settle = o.settle;
+    m.racy = o.racy;
+    m.unreadable = o.unreadable;
+    m.rescan_interval = o.rescan_interval;
+    m.barrier_files_max = o.barrier_files_max;
+    m.open_file_interval = o.open_file_interval;
+    m.open_file_rate = o.open_file_rate;
+    m.unsettled_looks_max = o.unsettled_looks_max;
+    m.kept_bytes_max = o.kept_bytes_max;
+    m.kept_for = o.kept_for;
+    m.inline_max = o.inline_max;
+    m.proposals_max = o.proposals_max;
+    m.proposal_bytes_max = o.proposal_bytes_max;
+    m.cuts = o.cuts;
+    m.piece_bytes = o.piece_bytes;
+    m.large_files_at_once = o.large_files_at_once;
+    m.batch_actions_max = o.batch_actions_max;
+    m.batch_bytes_max = o.batch_bytes_max;
+    m.retry_after = o.retry_after;
+    return m;
 }
 
 }  // namespace lockstep

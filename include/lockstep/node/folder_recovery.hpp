@@ -5,8 +5,8 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/mirror/unwritable.hpp>
 #include <lockstep/node/state_directory.hpp>
-#include <lockstep/node/unwritable.hpp>
 #include <lockstep/sync/proposed_edits.hpp>
 #include <lockstep/sync/recovery.hpp>
 #include <lockstep/sync/seen_versions.hpp>

@@ -3,21 +3,21 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/ids.hpp>
+#include <lockstep/mirror/unwritable.hpp>
 #include <lockstep/node/folder_options.hpp>
-#include <lockstep/node/unwritable.hpp>
 
 #include <string>
 
 namespace lockstep {
 
 /// A view of the parts of a node. Lifetime: they outlive it.
-template <class Member, class Tree, class Recovery, class Sync>
+template <class Member, class Tree, class Recovery, class Mirror>
 struct node_condition {
     const node_options& options;
     const Member& member;
     const Tree& tree;
     const Recovery& recovery;
-    const Sync* sync;  ///< null until the directory is being read and written
+    const Mirror* mirror;  ///< null until the directory is being read and written
 
     /// One word for the status.
     std::string state_text() const {
@@ -27,16 +27,16 @@ struct node_condition {
             return why == errc::no_space              ? "disk_full"
                    : why == errc::too_many_open_files ? "too_many_open_files"
                                                       : "disk_failing";
-        if (!sync) return recovery.error() ? "root_missing" : "starting";
-        if (sync->root_missing()) return "root_missing";
+        if (!mirror) return recovery.error() ? "root_missing" : "starting";
+        if (mirror->root_missing()) return "root_missing";
         return member.members().follows_only() ? "following" : "ready";
     }
 
     /// The error if one of this node's disks accepts no writes. Empty if they do, or if the whole directory is missing.
     error_code disk_trouble() const {
-        if (sync && sync->root_missing()) return {};
+        if (mirror && mirror->root_missing()) return {};
         if (member.waits_for_room()) return errc::no_space;
-        const error_code why = sync ? sync->disk_trouble() : recovery.error();
+        const error_code why = mirror ? mirror->disk_trouble() : recovery.error();
         if (is_disk_trouble(why)) return why;
         return tree.is_full() ? tree.why_full() : error_code{};
     }
@@ -50,30 +50,31 @@ struct node_condition {
         if (const error_code why = disk_trouble()) return "the disk of " + options.directory + ": " + why.message();
         if (tree.is_catching_up()) return "a snapshot from another node";
         if (auto why = member.without_majority(); !why.empty()) return why;
-        if (!sync) return member.leader() == no_node ? "a leader" : "the entries that were committed before it started";
-        if (sync->root_missing()) return "its directory, which is gone";
+        if (!mirror)
+            return member.leader() == no_node ? "a leader" : "the entries that were committed before it started";
+        if (mirror->root_missing()) return "its directory, which is gone";
         return {};
     }
 
     /// All edits up to this index are on the disk.
     log_index synced_index() const {
-        if (!sync) return {};
+        if (!mirror) return {};
         const log_index applied = member.applied_index();
-        const auto first = sync->first_behind();
+        const auto first = mirror->first_behind();
         return first && *first <= applied ? *first - 1 : applied;
     }
 
     /// The paths of edits up to `index` that the node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const {
         if (tree.is_full() && index > synced_index()) return tree.explain_full();
-        if (sync) return sync->unwritable_at(index);
+        if (mirror) return mirror->unwritable_at(index);
         if (member.waits_for_room()) return full_state();
         const error_code why = recovery.error();
         return is_disk_trouble(why) ? state_path(options) + ": " + why.message() : std::string{};
     }
     /// The same, but empty while other edits up to `index` are still being written.
     std::string left_at(log_index index) const {
-        return sync && !tree.is_full() ? sync->left_at(index) : unwritable_at(index);
+        return mirror && !tree.is_full() ? mirror->left_at(index) : unwritable_at(index);
     }
 
 private:

@@ -2,8 +2,8 @@
 // (large_file_builder.hpp) to the rest of the node. Both work piece by piece, in parallel with everything else.
 #pragma once
 
-#include <lockstep/node/large_file_builder.hpp>
-#include <lockstep/node/large_file_reader.hpp>
+#include <lockstep/mirror/large_file_builder.hpp>
+#include <lockstep/mirror/large_file_reader.hpp>
 
 #include <optional>
 #include <string>
@@ -69,7 +69,7 @@ public:
     // --- both ---
 
     bool idle() const noexcept { return reader_.idle() && builder_.idle(); }
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         reader_.fill(status);
         builder_.fill(status);
     }

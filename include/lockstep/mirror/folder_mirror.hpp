@@ -7,19 +7,19 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
-#include <lockstep/node/disk_turns.hpp>
-#include <lockstep/node/displaced_edits.hpp>
-#include <lockstep/node/doubtful_edits.hpp>
-#include <lockstep/node/edit_flushes.hpp>
-#include <lockstep/node/folder_reader.hpp>
-#include <lockstep/node/folder_writer.hpp>
-#include <lockstep/node/large_files.hpp>
-#include <lockstep/node/options.hpp>
-#include <lockstep/node/proposal_log.hpp>
-#include <lockstep/node/scan_records.hpp>
-#include <lockstep/node/status.hpp>
-#include <lockstep/node/sync_reports.hpp>
-#include <lockstep/node/temporary_names.hpp>
+#include <lockstep/mirror/disk_turns.hpp>
+#include <lockstep/mirror/displaced_edits.hpp>
+#include <lockstep/mirror/doubtful_edits.hpp>
+#include <lockstep/mirror/edit_flushes.hpp>
+#include <lockstep/mirror/folder_reader.hpp>
+#include <lockstep/mirror/folder_writer.hpp>
+#include <lockstep/mirror/large_files.hpp>
+#include <lockstep/mirror/mirror_reports.hpp>
+#include <lockstep/mirror/options.hpp>
+#include <lockstep/mirror/proposal_log.hpp>
+#include <lockstep/mirror/scan_records.hpp>
+#include <lockstep/mirror/status.hpp>
+#include <lockstep/mirror/temporary_names.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/link_goal.hpp>
 #include <lockstep/sync/recovery.hpp>
@@ -33,7 +33,7 @@
 
 namespace lockstep {
 
-struct folder_sync_hooks {
+struct folder_mirror_hooks {
     unique_function<void(const folder::command&)> submit;
     /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
     unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
@@ -44,9 +44,9 @@ struct folder_sync_hooks {
 };
 
 /// Runs on the event loop of `rt`. `committed` is the applied tree. Call stale() or installed() after each change of
-/// it.
+/// it. Lifetime: `options` and `committed` must outlive the mirror.
 template <runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Exchange>
-class folder_sync {
+class folder_mirror {
     using large_type = large_files<Runtime, FileSystem, Exchange>;
     struct reader_host;
     using reader_type = folder_reader<reader_host, Runtime, FileSystem, Watcher, Journal, large_type>;
@@ -54,9 +54,9 @@ class folder_sync {
     using writer_type = folder_writer<writer_host, Runtime, FileSystem, Journal, large_type>;
 
 public:
-    folder_sync(Runtime& rt, FileSystem& fs, Watcher& watch, std::shared_ptr<Journal> journal, Exchange& exchange,
-                sync::root_location root, const node_options& options, const folder::tree& committed,
-                folder_sync_hooks hooks)
+    folder_mirror(Runtime& rt, FileSystem& fs, Watcher& watch, std::shared_ptr<Journal> journal, Exchange& exchange,
+                  sync::root_location root, const mirror_options& options, const folder::tree& committed,
+                  folder_mirror_hooks hooks)
         : rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options), committed_(committed),
           hooks_(std::move(hooks)),
           tracker_(sync::tracker_options{options.settle, options.open_file_interval, options.racy, options.unreadable,
@@ -73,8 +73,8 @@ public:
           writer_(writer_host_, rt, fs, journal, root_, options_, committed_, tracker_, large_),
           large_(rt, fs, exchange, root_, {options.piece_bytes, options.large_files_at_once, options.cuts}, rt.random(),
                  large_hooks()) {}
-    folder_sync(const folder_sync&) = delete;
-    folder_sync& operator=(const folder_sync&) = delete;
+    folder_mirror(const folder_mirror&) = delete;
+    folder_mirror& operator=(const folder_mirror&) = delete;
 
     /// Starts to replicate. Scans the whole directory before writing anything. `proposals` stores edits until synced
     /// records cover them. It may be null.
@@ -177,7 +177,7 @@ public:
     /// Edits on this disk that flush() does not wait for, because a user must act first.
     left_out edits_left_out() const { return reader_.edits_left_out(); }
 
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         status.proposals = tracker_.proposals().size();
         displaced_.fill(status);
         large_.fill(status);
@@ -345,7 +345,7 @@ private:
 
     /// The members that folder_reader needs from this class.
     struct reader_host {
-        folder_sync& mirror;
+        folder_mirror& mirror;
 
         std::uint64_t generation() const noexcept { return mirror.generation_; }
         const edit_flushes& flushes() const noexcept { return mirror.flushes_; }
@@ -368,10 +368,10 @@ private:
 
     /// The members that folder_writer needs from this class.
     struct writer_host {
-        folder_sync& mirror;
+        folder_mirror& mirror;
 
         log_index committed_index() const noexcept { return mirror.committed_index_; }
-        folder_sync_hooks& hooks() noexcept { return mirror.hooks_; }
+        folder_mirror_hooks& hooks() noexcept { return mirror.hooks_; }
         void collect() { mirror.collect(); }
         void recorded(entry_id id) { mirror.proposals_.recorded(id); }
 
@@ -470,9 +470,9 @@ private:
     FileSystem& fs_;
     Watcher& watcher_;
     sync::root_location root_;
-    const node_options& options_;
+    const mirror_options& options_;
     const folder::tree& committed_;
-    folder_sync_hooks hooks_;
+    folder_mirror_hooks hooks_;
     log_index committed_index_{1};
     std::uint64_t generation_ = 1;        ///< of new scans. Each barrier starts another one
     std::uint64_t write_generation_ = 1;  ///< the generation in which the last batch began
@@ -484,7 +484,7 @@ private:
     edit_flushes flushes_;
     temporary_names names_;
     doubtful_edits<Runtime, Exchange> doubtful_;
-    sync_reports reports_;
+    mirror_reports reports_;
     scan_records<Runtime, Journal> scan_records_;
     reader_host reader_host_{*this};
     reader_type reader_;

@@ -6,7 +6,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/runtime.hpp>
-#include <lockstep/node/unconfirmed_edits.hpp>
+#include <lockstep/mirror/unconfirmed_edits.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/journal_records.hpp>
 

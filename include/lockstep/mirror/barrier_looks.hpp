@@ -4,7 +4,7 @@
 #pragma once
 
 #include <lockstep/concepts/watcher.hpp>
-#include <lockstep/node/left_out.hpp>
+#include <lockstep/mirror/left_out.hpp>
 #include <lockstep/sync/scan_types.hpp>
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // A process that ends between an edit and the synced record of it, and a user who edits the same thing again before the next
 // start: successive edits of one node are never in conflict with each other.
-#include <tests/node/sync_world.hpp>
+#include <tests/mirror/mirror_world.hpp>
 
 #include <tests/catch.hpp>
 

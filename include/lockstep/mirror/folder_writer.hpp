@@ -9,15 +9,15 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/planner.hpp>
-#include <lockstep/node/batch_contents.hpp>
-#include <lockstep/node/cross_volume_steps.hpp>
-#include <lockstep/node/disk_steps.hpp>
-#include <lockstep/node/options.hpp>
-#include <lockstep/node/status.hpp>
-#include <lockstep/node/taken_names.hpp>
-#include <lockstep/node/unconfirmed_edits.hpp>
-#include <lockstep/node/unwritable.hpp>
-#include <lockstep/node/write_obstacles.hpp>
+#include <lockstep/mirror/batch_contents.hpp>
+#include <lockstep/mirror/cross_volume_steps.hpp>
+#include <lockstep/mirror/disk_steps.hpp>
+#include <lockstep/mirror/options.hpp>
+#include <lockstep/mirror/status.hpp>
+#include <lockstep/mirror/taken_names.hpp>
+#include <lockstep/mirror/unconfirmed_edits.hpp>
+#include <lockstep/mirror/unwritable.hpp>
+#include <lockstep/mirror/write_obstacles.hpp>
 #include <lockstep/sync/backlog.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/materialiser.hpp>
@@ -37,7 +37,7 @@ namespace lockstep {
 
 /// `Host` owns the writer. All its members are called on one event loop:
 ///     log_index committed_index()        the index of the committed tree
-///     folder_sync_hooks& hooks()
+///     folder_mirror_hooks& hooks()
 ///     void collect()                     carries out the new requests of the edit tracker
 ///     void recorded(entry_id)            the disk holds the committed state of the entry, and the records say so
 ///     void look(scan_target)             scans a place where the disk may differ from the local tree
@@ -57,7 +57,8 @@ template <class Host, runtime Runtime, file_system FileSystem, class Journal, cl
 class folder_writer {
 public:
     folder_writer(Host& host, Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
-                  const node_options& options, const folder::tree& committed, sync::edit_tracker& tracker, Large& large)
+                  const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
+                  Large& large)
         : host_(host), rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
           committed_(committed), tracker_(tracker), large_(large), nonce_(rt.random()) {}
     folder_writer(const folder_writer&) = delete;
@@ -134,7 +135,7 @@ public:
     error_code disk_trouble() const noexcept { return unwritable_.disk(); }
     bool idle() const { return backlog_.empty(); }
 
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         status.to_write = backlog_.size();
         obstacles_.fill(status);
     }
@@ -462,7 +463,7 @@ private:
     FileSystem& fs_;
     std::shared_ptr<Journal> journal_;
     sync::root_location root_;
-    const node_options& options_;
+    const mirror_options& options_;
     const folder::tree& committed_;
     sync::edit_tracker& tracker_;
     Large& large_;

@@ -6,7 +6,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/cutter.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/mirror/status.hpp>
 #include <lockstep/sync/large_file.hpp>
 
 #include <deque>
@@ -87,7 +87,7 @@ public:
     }
 
     bool idle() const noexcept { return buildings_.empty(); }
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         for (const auto& [entry, b] : buildings_)
             status.transfers.push_back({b.what.path, "writing", b.what.size, b.written});
     }

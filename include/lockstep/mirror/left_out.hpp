@@ -2,7 +2,7 @@
 // are on every node.
 #pragma once
 
-#include <lockstep/node/status.hpp>
+#include <lockstep/mirror/status.hpp>
 
 #include <algorithm>
 #include <map>

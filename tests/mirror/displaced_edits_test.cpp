@@ -1,6 +1,6 @@
 // Files that programs have open while a peer's version takes their place, where the kernel does not tell that they are open.
 #include <tests/catch.hpp>
-#include <tests/node/sync_world.hpp>
+#include <tests/mirror/mirror_world.hpp>
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -33,8 +33,8 @@ private:
     int fd_;
 };
 
-lockstep::node_status status(world& w, std::size_t i) {
-    lockstep::node_status all;
+lockstep::mirror_status status(world& w, std::size_t i) {
+    lockstep::mirror_status all;
     w[i].sync->fill(all);
     return all;
 }

@@ -15,10 +15,10 @@
 
 namespace lockstep {
 
-class sync_reports {
+class mirror_reports {
 public:
     /// `root` is the native path of the replicated directory.
-    sync_reports(std::string root, unique_function<void(report)> observe)
+    mirror_reports(std::string root, unique_function<void(report)> observe)
         : root_(std::move(root)), observe_(std::move(observe)) {}
 
     /// Call when the directory cannot be read or written.

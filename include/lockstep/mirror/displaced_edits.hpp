@@ -8,8 +8,8 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/tree.hpp>
-#include <lockstep/node/options.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/mirror/options.hpp>
+#include <lockstep/mirror/status.hpp>
 #include <lockstep/sync/displaced_files.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/examine_displaced.hpp>
@@ -47,7 +47,7 @@ template <runtime Runtime, file_system FileSystem, class Journal>
 class displaced_edits {
 public:
     displaced_edits(Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
-                    const node_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
+                    const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
                     displaced_edits_hooks hooks)
         : rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
           committed_(committed), tracker_(tracker), hooks_(std::move(hooks)), kept_(options.kept_for) {}
@@ -151,7 +151,7 @@ public:
     bool idle() const noexcept { return files_.empty(); }
     std::size_t size() const noexcept { return files_.size(); }
 
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         status.displaced = files_.size();
         status.kept_files = kept_.size();
         status.kept_bytes = kept_.bytes();
@@ -303,7 +303,7 @@ private:
     FileSystem& fs_;
     std::shared_ptr<Journal> journal_;
     sync::root_location root_;
-    const node_options& options_;
+    const mirror_options& options_;
     const folder::tree& committed_;
     sync::edit_tracker& tracker_;
     displaced_edits_hooks hooks_;

@@ -1,4 +1,4 @@
-#include <lockstep/node/temporary_names.hpp>
+#include <lockstep/mirror/temporary_names.hpp>
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // What a barrier waits for, what it names in the end, and how it understands nodes of the release before.
 #include <tests/catch.hpp>
 
-#include <lockstep/node/barriers.hpp>
+#include <lockstep/mirror/barriers.hpp>
 
 #include <algorithm>
 #include <memory>

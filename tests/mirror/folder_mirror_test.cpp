@@ -1,5 +1,5 @@
 #include <tests/catch.hpp>
-#include <tests/node/sync_world.hpp>
+#include <tests/mirror/mirror_world.hpp>
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -45,7 +45,7 @@ private:
 };
 
 std::vector<std::string> skipped(world& w, std::size_t i) {
-    lockstep::node_status status;
+    lockstep::mirror_status status;
     w[i].sync->fill(status);
     std::vector<std::string> paths;
     for (const auto& item : status.skipped.first) paths.push_back(item.path);
@@ -905,7 +905,7 @@ bool all_certain(world& w, std::size_t i) {
 }
 
 std::uint64_t files_read(world& w, std::size_t i) {
-    lockstep::node_status status;
+    lockstep::mirror_status status;
     w[i].sync->fill(status);
     return status.files_read;
 }
@@ -1006,7 +1006,7 @@ TEST_CASE("a large file that is held open is read by each pass, and not looked a
     int seconds = 0;  // with something left to look at
     for (int i = 0; i < 130; ++i) {
         w.pass_seconds(1);
-        lockstep::node_status status;
+        lockstep::mirror_status status;
         w[1].sync->fill(status);
         seconds += status.hints != 0;
     }

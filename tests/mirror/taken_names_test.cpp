@@ -1,6 +1,6 @@
 #include <tests/catch.hpp>
 
-#include <lockstep/node/taken_names.hpp>
+#include <lockstep/mirror/taken_names.hpp>
 
 #include <vector>
 

@@ -7,7 +7,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/mirror/status.hpp>
 #include <lockstep/sync/large_file.hpp>
 
 #include <algorithm>
@@ -135,7 +135,7 @@ public:
             for (const auto& chunk : r.chunks) chunks.push_back(chunk.hash);
     }
     bool idle() const noexcept { return readings_.empty(); }
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         for (const auto& [k, r] : readings_)
             status.transfers.push_back(
                 {k.second, r.prepared_from == 0 ? "reading" : "sending", r.disk.size, r.done_bytes});

@@ -1,15 +1,16 @@
-// Several folder_syncs on real directories, and one total order between them that is a vector: the replication of a
+// Several folder_mirrors on real directories, and one total order between them that is a vector: the replication of a
 // directory without Raft, sockets or kernel events. Time is virtual; a poll is a hint.
 #pragma once
 
 #include <lockstep/concepts/watcher.hpp>
-#include <lockstep/node/folder_sync.hpp>
+#include <lockstep/mirror/folder_mirror.hpp>
+#include <lockstep/node/folder_options.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/faulty_file_system.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 #include <lockstep/transfer/content_exchange.hpp>
 
-#include <tests/node/memory_store.hpp>
+#include <tests/mirror/memory_store.hpp>
 
 #include <algorithm>
 #include <filesystem>
@@ -76,10 +77,11 @@ struct alone {
 struct site {
     using store_type = node_test::memory_store<testing::manual_runtime, disk_type>;
     using exchange_type = content_exchange<alone, testing::manual_runtime, disk_type, store_type>;
-    using sync_type = folder_sync<testing::manual_runtime, disk_type, no_watcher, memory_journal, exchange_type>;
+    using sync_type = folder_mirror<testing::manual_runtime, disk_type, no_watcher, memory_journal, exchange_type>;
 
     native::path root;
-    node_options options;
+    node_id id;
+    mirror_options options = mirror_options_of({});
     folder::tree committed;
     std::size_t applied = 0;
     session_id session;
@@ -104,8 +106,7 @@ public:
             s.root = base_ / ("node" + std::to_string(i + 1));
             for (const char* part : {"staging", "marks"}) native::create_directories(s.root / ".lockstep" / part);
             std::ofstream(s.root / ".lockstep" / "marker") << "marker";
-            s.options.id = node_id(i + 1);
-            s.options.directory = s.root.string();
+            s.id = node_id(i + 1);
             start(s);
         }
     }
@@ -220,7 +221,7 @@ public:
 
 private:
     void start(site& s) {
-        folder_sync_hooks hooks;
+        folder_mirror_hooks hooks;
         hooks.submit = [this](const folder::command& c) { log_.push_back(c); };
         hooks.read_content = [this](log_index index, const content::chunk_ref&,
                                     unique_function<void(std::optional<shared_bytes>)> done) {
@@ -234,8 +235,8 @@ private:
         hooks.progress = [] {};
         s.watch.rt = &rt_;
         s.watch.everything = [&s] { s.sync->hinted({hint{}}); };
-        const auto seen = s.committed.session(s.options.id);
-        s.session = {s.options.id, (seen ? seen->number : 0) + 1};
+        const auto seen = s.committed.session(s.id);
+        s.session = {s.id, (seen ? seen->number : 0) + 1};
         folder::command open;
         open.session = s.session;
         log_.push_back(open);
@@ -246,8 +247,8 @@ private:
         if (!state) throw std::runtime_error("journal");
         while (s.applied < log_.size()) {
             const folder::command& c = log_[s.applied++];
-            const auto last = s.committed.session(s.options.id);
-            if (last && c.what == folder::operation::open_session && c.session.node == s.options.id)
+            const auto last = s.committed.session(s.id);
+            if (last && c.what == folder::operation::open_session && c.session.node == s.id)
                 s.ended[last->number] = last->last;
             folder::apply(s.committed, log_index(s.applied), c);
         }

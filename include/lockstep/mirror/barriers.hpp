@@ -10,9 +10,9 @@
 
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
-#include <lockstep/node/barrier.hpp>
-#include <lockstep/node/left_out.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/mirror/barrier_desk.hpp>
+#include <lockstep/mirror/left_out.hpp>
+#include <lockstep/mirror/status.hpp>
 
 #include <algorithm>
 #include <map>
@@ -126,7 +126,7 @@ public:
     }
 
     /// Adds the oldest barrier to the status: how long it has waited, and for what.
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         const auto first = std::ranges::min_element(open_, {}, [](const auto& open) { return open.second.asked_at; });
         if (first == open_.end()) return;
         const open_barrier& open = first->second;

@@ -4,9 +4,9 @@
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
-#include <lockstep/node/status.hpp>
-#include <lockstep/node/taken_names.hpp>
-#include <lockstep/node/unwritable.hpp>
+#include <lockstep/mirror/status.hpp>
+#include <lockstep/mirror/taken_names.hpp>
+#include <lockstep/mirror/unwritable.hpp>
 #include <lockstep/sync/backlog.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 
@@ -79,7 +79,7 @@ public:
         return named.text();
     }
 
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         for (const auto& [id, trouble] : unwritable_.items())
             if (!status.unwritable.add(trouble.path, trouble.why.message())) break;
         status.unwritable.count = unwritable_.items().size();

@@ -5,16 +5,16 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/watcher.hpp>
-#include <lockstep/node/barrier_looks.hpp>
-#include <lockstep/node/edit_flushes.hpp>
-#include <lockstep/node/incomplete_moves.hpp>
-#include <lockstep/node/left_out.hpp>
-#include <lockstep/node/options.hpp>
-#include <lockstep/node/scan_records.hpp>
-#include <lockstep/node/status.hpp>
-#include <lockstep/node/sync_reports.hpp>
-#include <lockstep/node/unconfirmed_edits.hpp>
-#include <lockstep/node/waiting_links.hpp>
+#include <lockstep/mirror/barrier_looks.hpp>
+#include <lockstep/mirror/edit_flushes.hpp>
+#include <lockstep/mirror/incomplete_moves.hpp>
+#include <lockstep/mirror/left_out.hpp>
+#include <lockstep/mirror/mirror_reports.hpp>
+#include <lockstep/mirror/options.hpp>
+#include <lockstep/mirror/scan_records.hpp>
+#include <lockstep/mirror/status.hpp>
+#include <lockstep/mirror/unconfirmed_edits.hpp>
+#include <lockstep/mirror/waiting_links.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/look_queue.hpp>
 #include <lockstep/sync/open_file_pace.hpp>
@@ -51,8 +51,8 @@ class folder_reader {
 
 public:
     folder_reader(Host& host, Runtime& rt, FileSystem& fs, Watcher& watch, sync::root_location root,
-                  const node_options& options, const folder::tree& committed, sync::edit_tracker& tracker, Large& large,
-                  sync_reports& reports, scan_records<Runtime, Journal>& records)
+                  const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
+                  Large& large, mirror_reports& reports, scan_records<Runtime, Journal>& records)
         : host_(host), rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options),
           committed_(committed), tracker_(tracker), large_(large), reports_(reports), records_(records),
           open_files_(options.open_file_rate), links_(root_.native_path) {}
@@ -251,7 +251,7 @@ public:
 
     std::size_t looks() const { return queue_.size(); }
 
-    void fill(node_status& status) const {
+    void fill(mirror_status& status) const {
         status.hints = queue_.size();
         status.rescans = rescans_;
         status.files_read = files_read_;
@@ -423,11 +423,11 @@ private:
     FileSystem& fs_;
     Watcher& watcher_;
     sync::root_location root_;
-    const node_options& options_;
+    const mirror_options& options_;
     const folder::tree& committed_;
     sync::edit_tracker& tracker_;
     Large& large_;
-    sync_reports& reports_;
+    mirror_reports& reports_;
     scan_records<Runtime, Journal>& records_;
 
     sync::look_queue queue_;

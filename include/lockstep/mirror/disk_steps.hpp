@@ -3,7 +3,7 @@
 #pragma once
 
 #include <lockstep/folder/planner.hpp>
-#include <lockstep/node/unconfirmed_edits.hpp>
+#include <lockstep/mirror/unconfirmed_edits.hpp>
 #include <lockstep/sync/disk_types.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 

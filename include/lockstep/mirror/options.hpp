@@ -1,0 +1,43 @@
+// The options that the mirror uses. node/options.hpp explains each under the same name, and has its default.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+#include <lockstep/content/chunk.hpp>
+
+#include <cstddef>
+#include <cstdint>
+
+namespace lockstep {
+
+struct mirror_options {
+    // scans
+    duration settle{};
+    duration racy{};
+    duration unreadable{};
+    duration rescan_interval{};
+    std::size_t barrier_files_max = 0;
+
+    // files that programs have open
+    duration open_file_interval{};
+    std::uint64_t open_file_rate = 0;
+    unsigned unsettled_looks_max = 0;
+    std::uint64_t kept_bytes_max = 0;
+    duration kept_for{};
+
+    // proposals
+    std::uint64_t inline_max = 0;
+    std::size_t proposals_max = 0;
+    std::size_t proposal_bytes_max = 0;
+
+    // large files
+    content::chunking cuts;
+    std::size_t piece_bytes = 0;
+    std::size_t large_files_at_once = 0;
+
+    // writes
+    std::size_t batch_actions_max = 0;
+    std::size_t batch_bytes_max = 0;
+    duration retry_after{};
+};
+
+}  // namespace lockstep

@@ -1,0 +1,104 @@
+// What the mirror reports about the replicated directory and about barriers. A part of node/status.hpp.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// A large file that is being read, sent or written.
+struct transfer_status {
+    std::string path;
+    std::string what;  ///< reading, sending (other nodes fetch it before it is proposed), or writing
+    std::uint64_t bytes = 0;
+    std::uint64_t done = 0;
+};
+
+struct skipped_path {
+    std::string path;
+    std::string why;
+};
+
+/// Paths with a reason each. Stores the first ones, and counts all.
+struct named_paths {
+    static constexpr std::size_t named_max = 100;
+
+    /// Returns false if no more paths are stored.
+    bool add(std::string path, std::string why) {
+        ++count;
+        if (first.size() < named_max) first.push_back({std::move(path), std::move(why)});
+        return first.size() < named_max;
+    }
+
+    /// Text for a message: ten paths with their reasons, and the number of the others. The empty path is the replicated
+    /// directory.
+    std::string text() const {
+        constexpr std::size_t shown_max = 10;
+        std::string text;
+        for (std::size_t i = 0; i < std::min(first.size(), shown_max); ++i)
+            text += (i == 0 ? "" : "; ") + (first[i].path.empty() ? std::string("the directory") : first[i].path) +
+                    ": " + first[i].why;
+        return count > shown_max ? text + "; and " + std::to_string(count - shown_max) + " more" : text;
+    }
+
+    std::vector<skipped_path> first;
+    std::uint64_t count = 0;  ///< of all paths, stored or not
+};
+
+/// The oldest barrier that still waits.
+struct waiting_barrier {
+    duration age{};
+    std::string missing;  ///< what the barrier waits for, as text
+};
+
+struct mirror_status {
+    // queue depths
+    std::uint64_t hints = 0;      ///< paths to scan
+    std::uint64_t proposals = 0;  ///< undecided edits of this node
+    std::uint64_t to_write = 0;   ///< entries whose committed state is not on this disk yet
+    std::uint64_t displaced = 0;  ///< displaced files with edits that are not committed yet
+
+    std::uint64_t rescans = 0;  ///< scans of the whole directory
+    /// Files that scans had to read, because names and stamps did not show whether they had changed.
+    std::uint64_t files_read = 0;
+    std::vector<transfer_status> transfers;
+    std::uint64_t kept_files = 0;  ///< replaced files in staging that programs may still have open
+    std::uint64_t kept_bytes = 0;  ///< disk space that these files take
+    named_paths held;              ///< missing here without evidence of a removal; other nodes keep them
+    std::uint64_t held_files = 0;  ///< number of files and links among and below them
+    named_paths skipped;           ///< not replicated: too large, special, unreadable, …
+    named_paths unwritable;        ///< committed, but cannot be written to this disk
+    std::uint64_t unreadable = 0;  ///< number of skipped paths that are users' edits which this node cannot read
+    std::optional<waiting_barrier> barrier;
+};
+
+/// What to do with entries that are missing on a disk without evidence of a removal.
+enum class removal_choice : std::uint8_t {
+    accept,   ///< remove them from the cluster, unless somebody edited them since
+    restore,  ///< write them to that disk again
+};
+
+/// Why a barrier did not pass. All but the first are reported once everything else is on every reachable node, and need
+/// a user to act.
+enum class barrier_failure : std::uint8_t {
+    late,          ///< the timeout has passed
+    unwritable,    ///< a node cannot write a path
+    unreadable,    ///< this node cannot read a path
+    disk_absent,   ///< a path is on a disk that is not mounted, or another one is mounted over it
+    removal_held,  ///< a path is missing here, without evidence that somebody removed it
+};
+
+struct barrier_result {
+    bool ok = false;
+    std::string missing;                          ///< what is still missing, and why
+    barrier_failure why = barrier_failure::late;  ///< valid if not ok
+};
+
+}  // namespace lockstep
