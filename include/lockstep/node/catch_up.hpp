@@ -1,0 +1,1 @@
+#include <lockstep/snapshot/catch_up.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/transfer/collection.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/snapshot/compaction.hpp>  // the header has moved

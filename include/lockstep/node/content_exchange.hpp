@@ -1,0 +1,1 @@
+#include <lockstep/transfer/content_exchange.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/mirror/folder_mirror.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/mirror/folder_writer.hpp>  // the header has moved

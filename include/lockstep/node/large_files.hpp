@@ -1,0 +1,1 @@
+#include <lockstep/mirror/large_files.hpp>  // the header has moved

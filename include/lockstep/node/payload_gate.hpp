@@ -1,0 +1,1 @@
+#include <lockstep/transfer/payload_gate.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/member/replica.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/member/session_table.hpp>  // the header has moved

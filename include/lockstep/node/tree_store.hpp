@@ -1,0 +1,1 @@
+#include <lockstep/transfer/tree_store.hpp>  // the header has moved

@@ -1,0 +1,1 @@
+#include <lockstep/member/undecided_commands.hpp>  // the header has moved
