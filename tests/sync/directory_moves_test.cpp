@@ -216,7 +216,7 @@ TEST_CASE("the move of a directory is incomplete if a scan could not reach an ed
     moves.scanned(result, targets, now);
     CHECK_FALSE(is_incomplete());
     CHECK(is_incomplete(true));
-    result.unreachable.push_back({"new", true, true, false});
+    result.unreachable.push_back({.path = "new", .inside = true, .deep = true});
     moves.scanned(result, {}, now);
     result.unreachable.clear();
     moves.scanned(result, targets, now + std::chrono::seconds(1));
@@ -225,7 +225,7 @@ TEST_CASE("the move of a directory is incomplete if a scan could not reach an ed
     CHECK_FALSE(is_incomplete());
     moves.scanned(result, {{"new/page"}, {"site"}}, now + std::chrono::seconds(4));
     CHECK(is_incomplete());
-    moves.scanned(result, {{"", true, true, false}}, now + std::chrono::seconds(4));
+    moves.scanned(result, {{.path = "", .inside = true, .deep = true}}, now + std::chrono::seconds(4));
     CHECK(is_incomplete());
 }
 

@@ -167,12 +167,13 @@ public:
     /// All differences, looked for as the node does: directories that were found are looked into.
     std::vector<sync::finding> scan_all(const sync::local_tree& local, bool settled = true) {
         std::vector<sync::finding> all;
-        std::vector<sync::scan_target> next{{"", true, true, settled}};
+        std::vector<sync::scan_target> next{{.path = "", .inside = true, .deep = true, .settled = settled}};
         for (int round = 0; round < 50 && !next.empty(); ++round) {
             auto result = scan(local, std::exchange(next, {}));
             REQUIRE_FALSE(result.root_error);
             for (auto& f : result.findings) all.push_back(std::move(f));
-            for (const auto& d : result.directories) next.push_back({d.path, true, true, settled});
+            for (const auto& d : result.directories)
+                next.push_back({.path = d.path, .inside = true, .deep = true, .settled = settled});
             for (auto& t : result.rest) next.push_back(std::move(t));
         }
         return all;

@@ -396,7 +396,7 @@ TEST_CASE("what cannot be replicated is named, and in the way until a look does 
         t.tracker.find(f, 1);
         CHECK(t.tracker.is_busy(id));
         CHECK(t.tracker.skipped().contains("f"));
-        t.tracker.forget_skipped({"f", false, false, false});
+        t.tracker.forget_skipped({.path = "f"});
         t.tracker.looked();
         CHECK_FALSE(t.tracker.is_busy(id));
         CHECK(t.tracker.skipped().empty());
@@ -450,9 +450,8 @@ TEST_CASE("a decision that comes twice, or of another session, changes nothing")
 }
 
 TEST_CASE("what could not be read is let go once a look finds nothing in the way") {
-    for (const sync::scan_target& look :
-         {sync::scan_target{"f", false, false, false}, sync::scan_target{"", true, false, false},
-          sync::scan_target{"", true, true, false}}) {
+    for (const sync::scan_target& look : {sync::scan_target{.path = "f"}, sync::scan_target{.path = "", .inside = true},
+                                          sync::scan_target{.path = "", .inside = true, .deep = true}}) {
         auto tracker = tracker_with_a_file();
         tracker.find(unreadable(), 1);
         CHECK(tracker.is_busy(known));
@@ -524,7 +523,7 @@ TEST_CASE("what is being written at so many looks in a row is read as it is") {
         f.unsettled = looks[0].target.unsettled;
         f.unsettled_since = looks[0].target.unsettled_since;
     }
-    t.tracker.forget_skipped({"log", false, false, false});
+    t.tracker.forget_skipped({.path = "log"});
     CHECK(t.tracker.written_without_end().empty());
 }
 

@@ -12,15 +12,15 @@ namespace {
 
 time_point at(int ms) { return time_point{} + std::chrono::milliseconds(ms); }
 
-scan_target settled(const std::string& path) { return {path, false, false, true}; }
+scan_target settled(const std::string& path) { return {.path = path, .settled = true}; }
 
 }  // namespace
 
 TEST_CASE("looks at one place become one, that asks for all of it, for the oldest of them") {
     look_queue queue;
-    queue.add({"a", true, false, false}, 3);
-    queue.add({"a", true, true, false}, 2);
-    queue.add({"a", false, false, false, open_file::between_writes}, 4);
+    queue.add({.path = "a", .inside = true}, 3);
+    queue.add({.path = "a", .inside = true, .deep = true}, 2);
+    queue.add({.path = "a", .written = open_file::between_writes}, 4);
     const auto batch = queue.take(10);
     REQUIRE(batch.targets.size() == 2);
     CHECK(batch.targets[0].deep);
@@ -32,7 +32,7 @@ TEST_CASE("looks at one place become one, that asks for all of it, for the oldes
 TEST_CASE("a look for later comes when it is due, or as it is when a barrier is in a hurry") {
     look_queue queue;
     queue.add_at(at(30), settled("a"), 1);
-    queue.add_at(at(90), {"b", false, false, false, open_file::between_writes}, 2);
+    queue.add_at(at(90), {.path = "b", .written = open_file::between_writes}, 2);
     queue.turn(at(29), {});
     CHECK(queue.idle());
     queue.turn(at(30), {});
@@ -52,7 +52,7 @@ TEST_CASE("a look that somebody else asked for is not settled, and the settled o
     const bool settled_first = GENERATE(true, false);
     const auto ask = [&](bool is_settled) {
         if (is_settled) queue.add_at(at(200), settled("a"), 1);
-        else queue.add_at(at(60), {"a", false, false, false}, 2);
+        else queue.add_at(at(60), {.path = "a"}, 2);
     };
     ask(settled_first);
     ask(!settled_first);
@@ -71,7 +71,7 @@ TEST_CASE("a look that somebody else asked for is not settled, and the settled o
         CHECK(queue.next_due() == never);
     }
     SECTION("or not, as something happened there") {
-        queue.add_changed({"a", false, false, false}, 3);
+        queue.add_changed({.path = "a"}, 3);
         queue.turn(at(200), {});
         const auto later = queue.take(10);
         REQUIRE(later.targets.size() == 1);
@@ -89,7 +89,7 @@ TEST_CASE("a look that somebody else asked for is not settled, and the settled o
 TEST_CASE("an earlier settled look stands for a later one of any kind") {
     look_queue queue;
     queue.add_at(at(30), settled("a"), 1);
-    queue.add_at(at(60), {"a", false, false, false}, 1);
+    queue.add_at(at(60), {.path = "a"}, 1);
     queue.turn(at(30), {});
     CHECK(queue.take(10).targets.at(0).settled);
     CHECK(queue.next_due() == never);
@@ -98,7 +98,7 @@ TEST_CASE("an earlier settled look stands for a later one of any kind") {
 TEST_CASE("what happens at a place starts its settling anew") {
     look_queue queue;
     queue.add_at(at(30), settled("a"), 1);
-    queue.add_changed({"a", false, false, false}, 5);
+    queue.add_changed({.path = "a"}, 5);
     auto batch = queue.take(10);
     REQUIRE(batch.targets.size() == 1);
     CHECK(!batch.targets[0].settled);
@@ -108,14 +108,14 @@ TEST_CASE("what happens at a place starts its settling anew") {
 
     // Due, but not taken yet.
     queue.turn(at(50), {});
-    queue.add_changed({"a", false, false, false}, 5);
+    queue.add_changed({.path = "a"}, 5);
     CHECK(!queue.take(10).targets.at(0).settled);
 }
 
 TEST_CASE("an open file's next look stays when it is, whatever happens at its place") {
     look_queue queue;
-    queue.add_at(at(1000), {"log", false, false, true, open_file::between_writes}, 1);
-    queue.add_changed({"log", false, false, false}, 1);
+    queue.add_at(at(1000), {.path = "log", .settled = true, .written = open_file::between_writes}, 1);
+    queue.add_changed({.path = "log"}, 1);
     CHECK(queue.next_due() == at(1000));
     CHECK(queue.take(10).targets.at(0).written == open_file::wait);
     queue.turn(at(1000), {});
@@ -137,7 +137,7 @@ TEST_CASE("everything is looked at in passing again and again, one pass at a tim
     CHECK(batch.targets[0].deep);
     CHECK(batch.targets[0].written == open_file::between_writes);
     CHECK(batch.generation == look_queue::in_passing);
-    queue.add({"d", true, true, false}, look_queue::in_passing);
+    queue.add({.path = "d", .inside = true, .deep = true}, look_queue::in_passing);
     queue.pass_by(at(61000), std::chrono::seconds(60));
     CHECK(queue.next_due() == never);  // not at its end yet
     CHECK(queue.take(10).targets.size() == 1);
@@ -154,11 +154,11 @@ TEST_CASE("a look in passing comes behind all others, holds up no barrier, and i
     queue.pass_by(at(0), std::chrono::seconds(60));
     queue.turn(at(10), 1000);
     CHECK(queue.idle());  // a barrier does not hurry it
-    queue.add({"a", true, true, false}, look_queue::in_passing);
-    queue.add({"b", true, true, false}, look_queue::in_passing);
+    queue.add({.path = "a", .inside = true, .deep = true}, look_queue::in_passing);
+    queue.add({.path = "b", .inside = true, .deep = true}, look_queue::in_passing);
     CHECK(*queue.oldest_generation() == look_queue::in_passing);
-    queue.add({"x", false, false, false}, 7);
-    queue.add({"b", true, false, false}, 7);
+    queue.add({.path = "x"}, 7);
+    queue.add({.path = "b", .inside = true}, 7);
     const auto batch = queue.take(10);
     REQUIRE(batch.targets.size() == 2);
     CHECK(batch.targets[0].path == "x");
@@ -174,9 +174,8 @@ TEST_CASE("a look in passing comes behind all others, holds up no barrier, and i
 TEST_CASE("a barrier that waits does not have all looks gone through at each turn") {
     constexpr std::uint64_t count = 1000;
     look_queue queue;
-    for (std::uint64_t i = 0; i < count; ++i) queue.add({"ready " + std::to_string(i), false, false, false}, 1);
-    for (std::uint64_t i = 0; i < count; ++i)
-        queue.add_at(at(1000), {"later " + std::to_string(i), false, false, false}, 3);
+    for (std::uint64_t i = 0; i < count; ++i) queue.add({.path = "ready " + std::to_string(i)}, 1);
+    for (std::uint64_t i = 0; i < count; ++i) queue.add_at(at(1000), {.path = "later " + std::to_string(i)}, 3);
     for (int turn = 0; turn < 1000; ++turn) queue.turn(at(turn), 2);
     CHECK(queue.walked() <= 3 * count);
     CHECK(queue.oldest_generation() == 1);
@@ -189,29 +188,29 @@ TEST_CASE("a barrier that waits does not have all looks gone through at each tur
 TEST_CASE("what is asked for while a barrier is in a hurry is hurried if it is old enough") {
     look_queue queue;
     queue.turn(at(0), 2);
-    queue.add({"old", false, false, false}, 2);
-    queue.add({"new", false, false, false}, 3);
-    queue.add({"older than it looked", false, false, false}, 3);
-    queue.add({"older than it looked", false, false, false}, 1);
+    queue.add({.path = "old"}, 2);
+    queue.add({.path = "new"}, 3);
+    queue.add({.path = "older than it looked"}, 3);
+    queue.add({.path = "older than it looked"}, 1);
     const auto batch = queue.take(10);
     REQUIRE(batch.targets.size() == 3);
     CHECK(batch.targets[0].settled);
     CHECK(!batch.targets[1].settled);
     CHECK(batch.targets[2].settled);
     queue.turn(at(1), {});
-    queue.add({"old", false, false, false}, 2);
+    queue.add({.path = "old"}, 2);
     CHECK(!queue.take(10).targets.at(0).settled);
     CHECK(!queue.oldest_generation());
 }
 
 TEST_CASE("the oldest generation is known whatever becomes of the looks") {
     look_queue queue;
-    queue.add_at(at(10), {"a", false, false, false}, 4);
-    queue.add_at(at(20), {"a", false, false, false}, 2);
-    queue.add({"b", false, false, false}, 5);
-    queue.add({"b", false, false, false}, 3);
+    queue.add_at(at(10), {.path = "a"}, 4);
+    queue.add_at(at(20), {.path = "a"}, 2);
+    queue.add({.path = "b"}, 5);
+    queue.add({.path = "b"}, 3);
     CHECK(queue.oldest_generation() == 2);
-    queue.add_changed({"a", false, false, false}, 9);
+    queue.add_changed({.path = "a"}, 9);
     CHECK(queue.oldest_generation() == 2);
     CHECK(queue.next_due() == never);
     CHECK(queue.take(1).generation == 3);

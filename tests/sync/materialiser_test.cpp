@@ -357,7 +357,7 @@ TEST_CASE(
                     seen = seen || text_of(f.content) == "a user's";
                     // What was moved is told first; that it is not what it was shows, and it is looked at again.
                     if (f.what == sync::finding::kind::moved)
-                        seen = seen || !sync::same_state(recovered.state.synced.find(f.entry)->disk, f.disk, false);
+                        seen = seen || !sync::same_state_but_ctime(recovered.state.synced.find(f.entry)->disk, f.disk);
                 }
                 for (const auto& item : recovered.displaced) {
                     const auto looked = sync::examine_displaced(w.fs(), w.journal(), w.root(), {item}, 1 << 20);

@@ -21,7 +21,7 @@ struct known_world : disk_world {
         local.put(record_at("d", 2));
         local.put(record_at("d/one", 3, id(2)));
         local.put(record_at("d/two", 4, id(2)));
-        learn(scan(local, {{"", true, false, false}, {"d", true, false, false}}));
+        learn(scan(local, {{.path = "", .inside = true}, {.path = "d", .inside = true}}));
     }
     /// As the node does with what was found complete.
     void learn(const sync::scan_result<files::directory>& found) {
@@ -108,7 +108,7 @@ TEST_CASE("a removal that the kernel told of is believed whatever the directory'
     known_world w;
     w.lose("d/one");
     w.wait(200ms);
-    sync::scan_target told{"d/one", false, false, true};
+    sync::scan_target told{.path = "d/one", .settled = true};
     told.removal_seen = true;
     const auto found = w.scan(w.local, {told}).findings;
     REQUIRE(found.size() == 1);
@@ -118,16 +118,16 @@ TEST_CASE("a removal that the kernel told of is believed whatever the directory'
 TEST_CASE("a directory is complete only once its time can tell a later change, and nothing in it is missing") {
     known_world w;
     w.write("d/three", "3");
-    CHECK(w.scan(w.local, {{"d", true, false, false}}).complete.empty());  // changed just now
+    CHECK(w.scan(w.local, {{.path = "d", .inside = true}}).complete.empty());  // changed just now
     w.wait(200ms);
-    const auto later = w.scan(w.local, {{"d", true, false, false}}).complete;
+    const auto later = w.scan(w.local, {{.path = "d", .inside = true}}).complete;
     REQUIRE(later.size() == 1);
     CHECK(later.front().path == "d");
-    w.learn(w.scan(w.local, {{"d", true, false, false}}));
-    CHECK(w.scan(w.local, {{"d", true, false, false}}).complete.empty());  // as known
+    w.learn(w.scan(w.local, {{.path = "d", .inside = true}}));
+    CHECK(w.scan(w.local, {{.path = "d", .inside = true}}).complete.empty());  // as known
     w.remove("d/one");
     w.wait(200ms);
-    CHECK(w.scan(w.local, {{"d", true, false, false}}).complete.empty());
+    CHECK(w.scan(w.local, {{.path = "d", .inside = true}}).complete.empty());
 }
 
 TEST_CASE("where it is not known when a directory was complete, what is missing there was removed") {
@@ -225,7 +225,7 @@ TEST_CASE("what a disk holds that was mounted since the last look is told after 
     local.put(w.record_at("media", 1));
     REQUIRE(w.disk().mount(w.disk().make_volume(), "/r/media"));
     w.write("media/photo", "text");
-    const auto found = w.scan(local, {{"media/photo", false, false, false}}).findings;
+    const auto found = w.scan(local, {{.path = "media/photo"}}).findings;
     REQUIRE(found.size() == 2);
     CHECK(found[0].path == "media");
     CHECK(found[0].disk.mount == mount_point::yes);
@@ -239,9 +239,9 @@ TEST_CASE("an empty disk that is away is held, so that nothing is written below 
     REQUIRE(w.disk().mount(disk, "/r/media"));
     sync::local_tree local;
     local.put(w.record_at("media", 1));
-    CHECK(w.scan(local, {{"media", false, false, false}}).findings.empty());
+    CHECK(w.scan(local, {{.path = "media"}}).findings.empty());
     REQUIRE(w.disk().unmount(disk));
-    const auto found = w.scan(local, {{"media", false, false, false}}).findings;
+    const auto found = w.scan(local, {{.path = "media"}}).findings;
     REQUIRE_FALSE(found.empty());
     for (const auto& missing : found) CHECK(missing.missing == sync::hold::disk_absent);
 }
@@ -254,7 +254,6 @@ TEST_CASE("what the node keeps on a disk is not replicated when the disk is moun
     REQUIRE(w.disk().mount(w.disk().make_volume(), "/r/media"));
     w.make_directory("media/.lockstep");
     w.write("media/photo", "text");
-    for (const auto& found :
-         w.scan(local, {{"media", true, false, false}, {"media/.lockstep", false, false, false}}).findings)
+    for (const auto& found : w.scan(local, {{.path = "media", .inside = true}, {.path = "media/.lockstep"}}).findings)
         CHECK(found.path != "media/.lockstep");
 }

@@ -30,7 +30,7 @@ struct scan_world : disk_world {
     }
     std::vector<sync::finding> look(const std::string& path, bool settled = false,
                                     open_file written = open_file::wait) {
-        return scan(local, {{path, false, false, settled, written}}).findings;
+        return scan(local, {{.path = path, .settled = settled, .written = written}}).findings;
     }
     std::vector<sync::finding> all() {
         wait(200ms);
@@ -59,8 +59,7 @@ TEST_CASE("a disk that is as known gives no finding, and nothing is read") {
     scan_world w;
     bool read = false;
     w.box().set_before_call([&](sim::fs_call c) { read = read || c == sim::fs_call::open_file; });
-    CHECK(w.scan(w.local, {{"f", false, false, false}, {"l", false, false, false}, {"d/g", false, false, false}})
-              .findings.empty());
+    CHECK(w.scan(w.local, {{.path = "f"}, {.path = "l"}, {.path = "d/g"}}).findings.empty());
     w.box().set_before_call({});
     CHECK(w.all().empty());
 }
@@ -123,7 +122,7 @@ TEST_CASE("a renamed file is its entry elsewhere, and what is missing is told la
 TEST_CASE("a renamed directory is one finding, and is looked into under its new name") {
     scan_world w;
     w.rename("d", "e");
-    const auto result = w.scan(w.local, {{"", true, true, true}});
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}});
     CHECK(brief(result.findings) == brief_t{{"e", kind::moved}, {"d", kind::vanished}});
     REQUIRE(result.directories.size() == 1);
     CHECK(result.directories[0].path == "e");
@@ -256,7 +255,9 @@ TEST_CASE("a directory that was moved into a new one of its own name is not in t
     w.rename("d", "moved");
     w.make_directory("d");
     w.rename("moved", "d/e");
-    const auto found = brief(w.scan(w.local, {{"d", true, true, true}, {"d", false, false, true}}).findings);
+    const auto found = brief(
+        w.scan(w.local, {{.path = "d", .inside = true, .deep = true, .settled = true}, {.path = "d", .settled = true}})
+            .findings);
     CHECK(std::ranges::count(found, std::pair(std::string("d/e"), kind::moved)) == 1);
     CHECK(std::ranges::count(found, std::pair(std::string("d"), kind::refreshed)) == 1);
     CHECK(std::ranges::count(found, std::pair(std::string("d"), kind::appeared)) == 0);
@@ -267,10 +268,11 @@ TEST_CASE("a directory that was made again under its name is the same entry") {
     w.remove("d/g");
     w.remove("d");
     w.make_directory("d");
-    const auto result = w.scan(w.local, {{"", true, true, true}});
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}});
     CHECK(brief(result.findings) == brief_t{{"d", kind::refreshed}});
     REQUIRE(result.directories.size() == 1);
-    CHECK(brief(w.scan(w.local, {{"d", true, true, true}}).findings) == brief_t{{"d/g", kind::vanished}});
+    CHECK(brief(w.scan(w.local, {{.path = "d", .inside = true, .deep = true, .settled = true}}).findings) ==
+          brief_t{{"d/g", kind::vanished}});
 }
 
 TEST_CASE("what vanishes while it is looked at is gone or looked at again, never told as something") {
@@ -332,7 +334,7 @@ TEST_CASE("a root without its marker, at the start of a look or at its end, give
             if (c == sim::fs_call::list && ++call == 1) w.write(".lockstep/marker", "another's");
         });
     }
-    const auto result = w.scan(w.local, {{"", true, true, true}});
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}});
     CHECK(result.root_error == errc::not_found);
     CHECK(result.findings.empty());
 }
@@ -366,9 +368,10 @@ TEST_CASE("a large file is named and not read, and a look that found enough hand
     w.write("also new", "y");
     w.wait(200ms);
     const auto small = [](sync::scan_request& r) { r.inline_max = 50; };
-    auto result = w.scan(w.local, {{"", true, true, true}}, small);
+    auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}}, small);
     CHECK(brief(result.findings) == brief_t{{"also new", kind::appeared}, {"large", kind::large}});
-    result = w.scan(w.local, {{"", true, true, true}}, [](sync::scan_request& r) { r.names_max = 2; });
+    result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}},
+                    [](sync::scan_request& r) { r.names_max = 2; });
     CHECK(result.names_seen == 2);
     CHECK(result.findings.size() == 1);
     REQUIRE(result.rest.size() == 3);
@@ -403,7 +406,7 @@ TEST_CASE("a file that is held open is read twice, and counts the looks that fou
     w.box().set_before_call([&, reads = 0](sim::fs_call c) mutable {  // the marker, the file, the file
         if (c == sim::fs_call::read && ++reads == 3) REQUIRE(w.disk().write_at(writer, 0, as_bytes("CON")));
     });
-    sync::scan_target target{"f", false, false, false, open_file::take, 7};
+    sync::scan_target target{.path = "f", .written = open_file::take, .unsettled = 7};
     const auto found = w.scan(w.local, {target}).findings;
     CHECK(only(found).what == kind::unsettled);
     CHECK(only(found).unsettled == 7);
@@ -415,7 +418,7 @@ TEST_CASE("a file that is held open is read twice, and counts the looks that fou
 TEST_CASE("a deep look tells which directories are new, or only on its way") {
     scan_world w;
     w.make_directory("new");
-    const auto found = w.scan(w.local, {{"", true, true, false}}).directories;
+    const auto found = w.scan(w.local, {{.path = "", .inside = true, .deep = true}}).directories;
     REQUIRE(found.size() == 2);
     CHECK(found[0].path == "d");
     CHECK(!found[0].fresh);
@@ -434,8 +437,10 @@ TEST_CASE("a scan names the file systems that keep whole seconds") {
     sync::local_tree local;
     local.put(w.record_at("coarse", 1));
     local.put(w.record_at("fine", 2));
-    CHECK(w.scan(local, {{"", true, true, false}}).coarse_volumes.empty());  // what is in them comes next
-    const auto found = w.scan(local, {{"coarse", true, true, false}, {"fine", true, true, false}});
+    CHECK(w.scan(local, {{.path = "", .inside = true, .deep = true}})
+              .coarse_volumes.empty());  // what is in them comes next
+    const auto found = w.scan(
+        local, {{.path = "coarse", .inside = true, .deep = true}, {.path = "fine", .inside = true, .deep = true}});
     CHECK(found.coarse_volumes == std::set<std::string>{"coarse"});
 }
 
@@ -447,7 +452,8 @@ TEST_CASE("a look that runs out of open files gives no findings, at whichever ca
         return c == sim::fs_call::open_directory || c == sim::fs_call::open_directory_at ||
                c == sim::fs_call::open_file;
     };
-    const std::vector<sync::scan_target> targets{{"", true, true, true}, {"d", true, true, true}};
+    const std::vector<sync::scan_target> targets{{.path = "", .inside = true, .deep = true, .settled = true},
+                                                 {.path = "d", .inside = true, .deep = true, .settled = true}};
     std::uint64_t opens = 0;
     w.box().set_before_call([&](sim::fs_call c) { opens += is_open(c); });
     CHECK_FALSE(w.scan(w.local, targets).root_error);
@@ -463,8 +469,8 @@ TEST_CASE("a look that runs out of open files gives no findings, at whichever ca
 TEST_CASE("a look hands over few open directories at a time, and the rest to be looked at") {
     scan_world w;
     for (int i = 0; i < 20; ++i) w.make_directory("many" + std::to_string(i));
-    const auto result =
-        w.scan(w.local, {{"", true, true, true}}, [](sync::scan_request& request) { request.open_max = 5; });
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}},
+                               [](sync::scan_request& request) { request.open_max = 5; });
     CHECK(result.directories.size() == 5);
     CHECK(result.rest.size() >= 15);
     CHECK(w.all().size() == 20);

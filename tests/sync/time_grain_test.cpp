@@ -89,7 +89,7 @@ TEST_CASE("a file on a disk that keeps whole seconds is certain only once a save
     w.wait(duration(second + 300'000'000 - w.fs().clock_ns() % second));
     w.write("mounted/f", "old");
     sync::local_tree local;
-    const auto look = [&] { return w.scan(local, {{"mounted/f", false, false, false}}).findings.back(); };
+    const auto look = [&] { return w.scan(local, {{.path = "mounted/f"}}).findings.back(); };
     w.wait(500ms);
     CHECK_FALSE(look().certain);
     CHECK(look().tells_in_ns > 1'200'000'000);

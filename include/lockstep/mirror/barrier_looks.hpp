@@ -43,11 +43,8 @@ public:
     /// The paths that a new barrier must scan.
     std::vector<sync::scan_target> targets() const {
         std::vector<sync::scan_target> all;
-        for (const auto& path : unreadable_) all.push_back({path, path.empty(), true, false});
-        for (const auto& path : unwatched_) {
-            all.push_back({path, false, false, false});
-            all.back().by_other_name = true;
-        }
+        for (const auto& path : unreadable_) all.push_back({.path = path, .inside = path.empty(), .deep = true});
+        for (const auto& path : unwatched_) all.push_back({.path = path, .by_other_name = true});
         return all;
     }
 

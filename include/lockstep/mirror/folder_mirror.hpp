@@ -429,7 +429,7 @@ private:
             large_.read(std::move(found), generation, {}, staged);
         };
         hooks.look_at = [this](const std::string& path, std::uint64_t generation) {
-            reader_.look({path, false, false, false}, generation);
+            reader_.look({.path = path}, generation);
         };
         hooks.returned = [this](const sync::local_record& record) {
             tracker_.placed(record);
@@ -451,7 +451,7 @@ private:
             else displaced_.was_read(std::move(found), staged);
         };
         hooks.look_again = [this](const std::string& path, bool settled, std::uint64_t generation) {
-            reader_.look({path, false, false, settled}, generation);
+            reader_.look({.path = path, .settled = settled}, generation);
         };
         hooks.built = [this](entry_id entry, error_code error) {
             writer_.built(entry, error);

@@ -73,15 +73,13 @@ public:
                 list_later(h.what == hint::kind::directory ? h.path : sync::split_path(h.path).parent);
             if (h.what == hint::kind::everything) {
                 ++rescans_;
-                look({"", true, true, false}, host_.generation());
+                look(sync::whole_directory(), host_.generation());
             } else if (h.what == hint::kind::directory) {
-                if (!h.path.empty()) look({h.path, false, false, false}, host_.generation());
-                look({h.path, true, false, false}, host_.generation());
+                if (!h.path.empty()) look({.path = h.path}, host_.generation());
+                look({.path = h.path, .inside = true}, host_.generation());
             } else {
-                sync::scan_target target{h.path, false, false, false};
-                target.removal_seen = h.removed;
-                target.moved_here = h.moved_here;
-                target.by_other_name = h.by_file;
+                sync::scan_target target{
+                    .path = h.path, .removal_seen = h.removed, .moved_here = h.moved_here, .by_other_name = h.by_file};
                 if (h.open_for_write) target.written = sync::open_file::between_writes;
                 if (h.open_for_write) look_after(options_.open_file_interval, std::move(target), host_.generation());
                 else queue_.add_changed(std::move(target), host_.generation());
@@ -92,7 +90,7 @@ public:
     /// Scans the whole directory. Adds the watch of the root again, since the root may be another inode than before.
     void look_everywhere() {
         if (auto opened = sync::open_root(fs_, root_)) watcher_.add("", opened->root);
-        look({"", true, true, false}, host_.generation());
+        look(sync::whole_directory(), host_.generation());
     }
 
     /// Scans a skipped path again. It may be replicated once the cluster has an entry there.
@@ -100,7 +98,7 @@ public:
         if (tracker_.skipped().empty()) return;
         const auto path = committed_.path_of(id);
         if (!path || !tracker_.skipped().contains(*path) || tracker_.local().resolve(*path)) return;
-        const sync::scan_target there{*path, false, false, false};
+        const sync::scan_target there{.path = *path};
         tracker_.forget_skipped(there);
         look(there, host_.generation());
     }
@@ -117,7 +115,7 @@ public:
         // Scan at least the root. Unmounting it causes no event, and must not look like a directory without changes.
         look({}, host_.generation());
         for (auto& target : barrier_looks_.targets()) look(std::move(target), host_.generation());
-        for (const auto& [entry, held] : tracker_.held()) look({held.path, false, false, false}, host_.generation());
+        for (const auto& [entry, held] : tracker_.held()) look({.path = held.path}, host_.generation());
     }
 
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
@@ -216,7 +214,7 @@ public:
         using kind = sync::finding::kind;
         const auto known = known_at(found.path);
         if (known != before) {
-            look({found.path, false, false, false}, generation);
+            look({.path = found.path}, generation);
             return host_.turn();
         }
         open_files_.was_read(found, rt_.now());
@@ -229,7 +227,7 @@ public:
         // a scan itself at the right time, and an earlier one would read the file in vain.
         const auto now_known = known_at(found.path);
         if (now_known && now_known->certain && sync::same_state(now_known->disk, found.disk))
-            look({found.path, false, false, false}, generation);
+            look({.path = found.path}, generation);
         tracker_.looked();
         if (host_.collect() || learned) host_.plan_deferred();
         host_.turn();
@@ -276,7 +274,7 @@ private:
             },
             alive_.guard([this, callers = std::exchange(unseen_, {})](const std::vector<std::string>& paths) mutable {
                 looks_for_unseen_ = false;
-                for (const auto& path : paths) look({path, false, false, false}, host_.generation());
+                for (const auto& path : paths) look({.path = path}, host_.generation());
                 for (auto& done : callers) done();
                 if (!unseen_.empty() && !looks_for_unseen_) begin_unseen_pass();
             }));
@@ -296,8 +294,7 @@ private:
         moves_.mark_incomplete(result.findings, tracker_.local(),
                                [this](const std::string& path) { return has_news_in(path); });
         look_below(result, generation, on_the_way);
-        for (const auto& path : barrier_looks_.looked(watcher_, targets, result))
-            look({path, false, false, false}, generation);
+        for (const auto& path : barrier_looks_.looked(watcher_, targets, result)) look({.path = path}, generation);
         std::set<std::string> told;
         for (const auto& found : result.findings) told.insert(found.path);
         for (const auto& target : result.rest) told.insert(target.path);
@@ -350,7 +347,10 @@ private:
         for (auto& found : result.directories) {
             const bool watched_anew = watcher_.add(found.path, *found.handle);
             if (!found.fresh && !found.deep && !watched_anew) continue;
-            look({found.path, true, true, false, passing ? sync::open_file::between_writes : sync::open_file::wait},
+            look({.path = found.path,
+                  .inside = true,
+                  .deep = true,
+                  .written = passing ? sync::open_file::between_writes : sync::open_file::wait},
                  found.fresh || watched_anew ? generation : on_the_way);
         }
     }
@@ -376,18 +376,18 @@ private:
     /// scan.
     bool has_to_wait(const sync::finding& found, const std::vector<sync::finding>& all, std::uint64_t generation) {
         if (found.what == sync::finding::kind::vanished && goes_on_in_large(found.entry)) {
-            look_after(options_.settle, {found.path, false, false, true}, generation);
+            look_after(options_.settle, {.path = found.path, .settled = true}, generation);
             return true;
         }
         if (host_.room_for_proposals() == 0) {
-            look({found.path, false, false, found.settled}, generation);
+            look({.path = found.path, .settled = found.settled}, generation);
             return true;
         }
         if (found.disk.type != file_type::symlink) return false;
         const bool waits = links_.has_to_wait(
             found, all, rt_.now(), [this](const std::string& path) { return large_.any_read_in(path); },
             [this](const std::string& path) { return has_news_in(path) || tracker_.delays_move_at(path); });
-        if (waits) look_after(waiting_links::pause, {found.path, false, false, false}, generation);
+        if (waits) look_after(waiting_links::pause, {.path = found.path}, generation);
         return waits;
     }
 

@@ -232,7 +232,7 @@ private:
     void look_at_rivals(entry_id id) {
         const auto* record = tracker_.local().find(id);
         for (const auto* claims : {record, tracker_.local().rival(*record)})
-            if (auto path = tracker_.local().path_of(claims->id)) host_.look({*path, false, false, false});
+            if (auto path = tracker_.local().path_of(claims->id)) host_.look({.path = *path});
         if (tracker_.forget_if_unseen(id)) host_.collect();
     }
 
@@ -331,7 +331,7 @@ private:
         const std::string& path = action.to_path.empty() ? action.path : action.to_path;
         if (outcome.returned) {
             tracker_.placed(outcome.record);
-            host_.look_at_moved({tracker_.local().path_of(outcome.record.id).value_or(""), false, true, false});
+            host_.look_at_moved({.path = tracker_.local().path_of(outcome.record.id).value_or(""), .deep = true});
             return plan_deferred();
         }
         if (action.what == kind::remove_file || action.what == kind::remove_directory) {
@@ -345,19 +345,18 @@ private:
         if (action.what == kind::make_directory || action.what == kind::move) watch_again(action, path);
         // The other hard links of the file now have these attributes too.
         if (action.what == kind::set_attributes && outcome.record.disk.links > 1)
-            for (auto& other : tracker_.local().other_paths_of(outcome.record))
-                host_.look({std::move(other), false, false, false});
+            for (auto& other : tracker_.local().other_paths_of(outcome.record)) host_.look({.path = std::move(other)});
         // A file that a program may have open is scanned as rarely as an open one.
         if (action.what == kind::confirm && outcome.record.unsure) {
             if (outcome.look_again || !outcome.record.certain)
-                host_.look_at_written({path, false, false, false}, outcome.look_again);
+                host_.look_at_written({.path = path}, outcome.look_again);
         }
         // No event reports an edit that was made during the step. If the edit came before a move, a scan of the old
         // path can no longer find it.
         else if (outcome.look_again || (action.what == kind::move && !outcome.record.certain))
-            host_.look_at_moved({path, false, false, false});
+            host_.look_at_moved({.path = path});
         else if (!outcome.record.certain && action.what != kind::park && !path.empty())
-            host_.look_once_trusted({path, false, false, false}, outcome.record.disk);
+            host_.look_once_trusted({.path = path}, outcome.record.disk);
         if (outcome.displaced) host_.put_aside(*outcome.displaced);
         if (outcome.rights_dropped)
             host_.hooks().observe(
@@ -380,8 +379,8 @@ private:
     /// Requests a scan inside a directory that was created or moved. The scan watches it under its new path.
     void watch_again(const sync::disk_action& action, const std::string& path) {
         if (action.record.type != folder::entry_type::directory) return;
-        if (action.what == sync::disk_action::kind::move) host_.look_at_moved({path, false, true, false});
-        else host_.look({path, false, true, false});
+        if (action.what == sync::disk_action::kind::move) host_.look_at_moved({.path = path, .deep = true});
+        else host_.look({.path = path, .deep = true});
     }
 
     /// The disk differs from the local tree. Requests scans that show how, and plans the entry again later. `lost`: the
@@ -389,8 +388,8 @@ private:
     /// entry is written again, and a scan finds its old file, if that still exists, as a new one.
     void look_closer(const sync::disk_action& action, bool lost) {
         for (const auto& path : {action.path, action.to_path})
-            if (!path.empty()) host_.look({path, false, false, false});
-        if (action.what == sync::disk_action::kind::remove_directory) host_.look({action.path, true, false, false});
+            if (!path.empty()) host_.look({.path = path});
+        if (action.what == sync::disk_action::kind::remove_directory) host_.look({.path = action.path, .inside = true});
         rest(action);
         if (lost) lost_.push_back(action.entry);
     }

@@ -68,8 +68,8 @@ private:
                     if (none_open) return journal->clear();
                 // An error of the disk may not come again. Without the records, the next save after the process ended
                 // would be in conflict with these proposals.
-                const result<> written = journal->append(records, false);
-                return written || written.error() == errc::halted ? written : journal->append(records, false);
+                const result<> written = journal->append(records, /*sync=*/false);
+                return written || written.error() == errc::halted ? written : journal->append(records, /*sync=*/false);
             },
             alive_.guard([done = std::move(done)](result<>) mutable { done(); }));
     }

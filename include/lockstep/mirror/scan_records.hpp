@@ -52,7 +52,7 @@ public:
         if (records.empty()) return;
         offload(
             rt_, lane::files,
-            [journal = journal_, records = std::move(records)] { return journal->append(records, false); },
+            [journal = journal_, records = std::move(records)] { return journal->append(records, /*sync=*/false); },
             alive_.guard([this](result<> written) {
                 if (written || written.error() == errc::no_space || written.error() == errc::halted) return;
                 failed_(written.error());

@@ -41,9 +41,9 @@ struct append_request {
 /// most the leader's prev_term, and `hint_term` is the term at `index`. So each probe skips a whole term.
 struct append_reply {
     bool rejected = false;
-    log_index index;
-    log_index rejected_prev;
-    lockstep::term hint_term;
+    log_index index{};
+    log_index rejected_prev{};
+    lockstep::term hint_term{};
     friend bool operator==(const append_reply&, const append_reply&) = default;
 };
 

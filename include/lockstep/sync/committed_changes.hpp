@@ -35,7 +35,7 @@ inline committed_changes changed_since(const local_tree& recorded, const folder:
         const folder::entry* now = committed.find(r.id);
         if (!now) changes.removed.push_back(r.id);
         if (now && now->where != r.where)
-            changes.moved.push_back({r.id, now->where, now->placement_version, *committed.path_of(r.id), false});
+            changes.moved.push_back({r.id, now->where, now->placement_version, *committed.path_of(r.id)});
         if (now && r.type != folder::entry_type::directory && now->content_version != r.content_version &&
             now->hash != r.hash)
             changes.written.push_back(r.id);

@@ -103,7 +103,10 @@ public:
     LOCKSTEP_DECL bool recognise(const finding& found, std::uint64_t generation, const folder::tree& committed);
     /// Delays reading a large file that is open for writing. It is then read as it is, unless it is closed before.
     void read_later(const finding& found, std::uint64_t generation) {
-        look_again({found.path, false, false, false, open_file::take, found.unsettled, found.unsettled_since},
+        look_again({.path = found.path,
+                    .written = open_file::take,
+                    .unsettled = found.unsettled,
+                    .unsettled_since = found.unsettled_since},
                    options_.open_file_interval, generation);
     }
     /// Proposes the edit of a displaced file, based on the version that it was made from. Returns false if the entry
@@ -299,10 +302,10 @@ private:
         if (found.certain || found.held) return;
         // A file that may be open is read no more often than an open one.
         const duration after = found.unsure ? std::max(options_.racy, options_.open_file_interval) : options_.racy;
-        look_again({found.path, false, false, false}, look_after(found.tells_in_ns, after), generation + 1);
+        look_again({.path = found.path}, look_after(found.tells_in_ns, after), generation + 1);
     }
     void look_when_decided(entry_id entry, const std::string& path, std::uint64_t generation) {
-        look_when_decided(entry, scan_target{path, false, false, true}, generation);
+        look_when_decided(entry, scan_target{.path = path, .settled = true}, generation);
     }
     LOCKSTEP_DECL void look_when_decided(entry_id entry, scan_target target, std::uint64_t generation);
     LOCKSTEP_DECL void look_now_for(entry_id entry);

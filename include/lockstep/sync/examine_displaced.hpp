@@ -58,13 +58,13 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     if (state == displaced_state::unknown) return out;
     if (state == displaced_state::maybe_open) {
         out.item = keep_unchanged(fs, *staging, item);
-        (void)journal.append({encode_record(displaced_intent(out.item))}, false);
+        (void)journal.append({encode_record(displaced_intent(out.item))}, /*sync=*/false);
         return out.what = displaced_result::state::kept, out;
     }
     const bool maybe_open = state == displaced_state::edited_maybe_open;
     if (state != displaced_state::edited && !maybe_open) {
         (void)fs.remove_file(*staging, item.staged);
-        (void)journal.append({encode_record(intent_done_record{item.staged})}, false);
+        (void)journal.append({encode_record(intent_done_record{item.staged})}, /*sync=*/false);
         return out.what = displaced_result::state::gone, out;
     }
     auto status = fs.status_at(*staging, item.staged);

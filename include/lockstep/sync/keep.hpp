@@ -24,7 +24,7 @@ displaced_item keep_unchanged(FileSystem& fs, typename FileSystem::directory& st
     local_record& known = item.expected;
     // If the file was written since the check, the current stamps belong to unread content. The next check must read
     // it.
-    const bool same = same_state(*now, known.disk, false);
+    const bool same = same_state_but_ctime(*now, known.disk);
     known.certain = known.certain && same && is_past(now->mtime_ns, fs.clock_ns(), kept_grain_ns);
     known.doubted = false;
     known.disk = *now;

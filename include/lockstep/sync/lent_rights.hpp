@@ -120,7 +120,7 @@ private:
         if (lent_.contains(path)) return true;
         loosened_record record{
             std::string(loosened_prefix) + std::to_string(nonce_) + "-" + std::to_string(lent_.size()), path, disk};
-        if (auto written = journal_.append({encode_record(record)}, true); !written) {
+        if (auto written = journal_.append({encode_record(record)}, /*sync=*/true); !written) {
             unrecorded_ = written.error();
             return false;
         }

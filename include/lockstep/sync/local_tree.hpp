@@ -55,11 +55,13 @@ inline bool same_inode(const file_status& a, const file_status& b) noexcept {
     return a.inode == b.inode && a.birth_ns == b.birth_ns && a.type == b.type;
 }
 
-/// Whether no write or chmod happened in between. A rename changes only the ctime of the inode: pass with_ctime = false
-/// to ignore it.
-inline bool same_state(const file_status& a, const file_status& b, bool with_ctime = true) noexcept {
-    return same_inode(a, b) && a.size == b.size && a.mode == b.mode && a.mtime_ns == b.mtime_ns &&
-           (!with_ctime || a.ctime_ns == b.ctime_ns);
+/// Whether no write or chmod happened in between. Ignores the ctime, which a rename changes too.
+inline bool same_state_but_ctime(const file_status& a, const file_status& b) noexcept {
+    return same_inode(a, b) && a.size == b.size && a.mode == b.mode && a.mtime_ns == b.mtime_ns;
+}
+/// Whether no write, chmod or rename happened in between.
+inline bool same_state(const file_status& a, const file_status& b) noexcept {
+    return same_state_but_ctime(a, b) && a.ctime_ns == b.ctime_ns;
 }
 
 /// Whether the same file may be at another path too: by a hard link, or as it is mounted over several files.
@@ -69,8 +71,11 @@ inline bool may_have_more_names(const file_status& disk) noexcept {
 
 /// Whether the file or directory is as recorded. For a directory only the inode counts, since its times and size change
 /// with its entries.
-inline bool same_thing(const file_status& a, const file_status& b, bool with_ctime = true) noexcept {
-    return a.type == file_type::directory ? same_inode(a, b) : same_state(a, b, with_ctime);
+inline bool same_thing(const file_status& a, const file_status& b) noexcept {
+    return a.type == file_type::directory ? same_inode(a, b) : same_state(a, b);
+}
+inline bool same_thing_but_ctime(const file_status& a, const file_status& b) noexcept {
+    return a.type == file_type::directory ? same_inode(a, b) : same_state_but_ctime(a, b);
 }
 
 /// Whether `path` is `directory` or below it. The empty path is the root.
@@ -155,7 +160,7 @@ public:
             return is_mount == was_mount && (is_mount || volume_of(r.where.parent) == volume_of(directory));
         };
         const local_record* as_recorded =
-            claimant(status, [&](const local_record& r) { return same_state(r.disk, status, false) && is_here(r); });
+            claimant(status, [&](const local_record& r) { return same_state_but_ctime(r.disk, status) && is_here(r); });
         return as_recorded ? as_recorded : claimant(status, is_here);
     }
     const local_record* find_inode(const file_status& status) const { return find_inode(status, root_entry); }

@@ -46,7 +46,7 @@ public:
             if (*staging) out.looks.push_back(look(**staging, std::move(request)));
             else out.looks.push_back({kept_look::state::away, std::move(request.item)});
         }
-        if (!records_.empty()) (void)journal_.append(records_, false);
+        if (!records_.empty()) (void)journal_.append(records_, /*sync=*/false);
         if (const auto available = fs_.available_bytes(*main)) out.available_bytes = *available;
         return out;
     }

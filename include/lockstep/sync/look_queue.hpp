@@ -147,7 +147,8 @@ public:
     void pass_by(time_point now, duration interval) {
         while (!passing_.empty() && !is_in_passing(passing_.front())) passing_.pop_front();
         if (interval <= duration{} || !passing_.empty() || delayed_.contains(key{"", true})) return;
-        add_at(now + interval, {"", true, true, false, open_file::between_writes}, in_passing);
+        add_at(now + interval, {.path = "", .inside = true, .deep = true, .written = open_file::between_writes},
+               in_passing);
     }
 
     /// Whether a scan at or below a directory is coming because something changed there. Scans of open files and of the

@@ -144,7 +144,7 @@ private:
         }
         if (out_.fatal) return false;
         if (records.empty()) return true;
-        if (auto written = journal_.append(records, true); !written) {
+        if (auto written = journal_.append(records, /*sync=*/true); !written) {
             if (written.error() != errc::no_space) return batch_.stop(written.error(), journal_named);
             give_up(written.error());
             return false;
@@ -237,7 +237,7 @@ private:
         }
         batch_.rights.append_done(records);
         if (records.empty()) return;
-        auto written = journal_.append(records, false);
+        auto written = journal_.append(records, /*sync=*/false);
         if (written) return;
         // If the batch only made users' own edits durable, the disk is unchanged. Then the records can wait until there
         // is space.

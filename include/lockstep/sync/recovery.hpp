@@ -398,7 +398,7 @@ private:
     void place(const intent_record& intent, const file_status& disk) {
         local_record record = intent.record;
         const bool directory_entry = record.type == folder::entry_type::directory;
-        record.disk = directory_entry || same_state(disk, intent.built, false) ? disk : intent.built;
+        record.disk = directory_entry || same_state_but_ctime(disk, intent.built) ? disk : intent.built;
         record.certain = false;
         put(record);
     }

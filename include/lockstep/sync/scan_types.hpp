@@ -35,10 +35,9 @@ struct scan_target {
     friend bool operator==(const scan_target&, const scan_target&) = default;
 };
 
+inline scan_target whole_directory() { return {.path = "", .inside = true, .deep = true}; }
 inline scan_target names_in(std::string directory) {
-    scan_target target{std::move(directory), true};
-    target.names_only = true;
-    return target;
+    return {.path = std::move(directory), .inside = true, .names_only = true};
 }
 
 /// Directories that one scan returns open, so that they can be watched. A process may be limited to 1,024 open files.

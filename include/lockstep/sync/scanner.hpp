@@ -45,7 +45,7 @@ public:
         request_.targets = moved_directories_first(fs_, handles_, request_.local, std::move(request_.targets));
         for (auto& target : request_.targets) {
             if (target.path.empty() && !target.inside)
-                for (const std::string& path : new_mounts_.paths()) out_.rest.push_back({path, false, true, false});
+                for (const std::string& path : new_mounts_.paths()) out_.rest.push_back({.path = path, .deep = true});
             look_at_new_mount_above(target);
             if (evidence_.is_out_of_reach(target.path) || (target.inside && evidence_.is_closed(target.path))) continue;
             if (spent()) out_.rest.push_back(std::move(target));
@@ -88,7 +88,7 @@ private:
     void look_at_new_mount_above(const scan_target& target) {
         for (const std::string& top :
              new_mounts_.take_above(target.inside ? target.path : split_path(target.path).parent))
-            look_at_path({top, false, false, false});
+            look_at_path({.path = top});
     }
     bool asked_for(const std::string& path) const {
         return std::ranges::any_of(request_.targets, [&](const scan_target& target) { return target.path == path; });
@@ -177,7 +177,10 @@ private:
         for (const auto& item : *items) {
             if (reserved(target.path, item.name)) continue;
             if (spent())
-                out_.rest.push_back({join(target.path, item.name), false, target.deep, target.settled, target.written});
+                out_.rest.push_back({.path = join(target.path, item.name),
+                                     .deep = target.deep,
+                                     .settled = target.settled,
+                                     .written = target.written});
             else parent_ = here, look(*here, target.path, item.name, target, true);
         }
     }
@@ -362,7 +365,7 @@ private:
         local_record here = moved;
         here.where = {*above, at.name};
         request_.local.put(here);
-        scan_target successor{*before, false, true, false};
+        scan_target successor{.path = *before, .deep = true};
         successor.moved_here = now->ctime_ns != now->mtime_ns || was_renamed_to(*before);
         look(*parent, split_path(*before).parent, moved.where.name, successor);
     }

@@ -173,7 +173,7 @@ displaced_state look_at_displaced(FileSystem& fs, typename FileSystem::directory
     // The recorded mtime may come from another node whose clock is ahead. Once this node's clock reaches that time, a
     // write could leave the same mtime.
     const bool times_tell_writes = expected.certain && expected.disk.mtime_ns <= expected.disk.ctime_ns;
-    if (times_tell_writes && same_state(*status, expected.disk, false)) return same;
+    if (times_tell_writes && same_state_but_ctime(*status, expected.disk)) return same;
     if (status->size != expected.size) return edited;
     auto hash = hash_of(fs, staging, staged, *status);
     if (!hash) return displaced_state::unknown;

@@ -275,7 +275,7 @@ private:
 
     void begin() {
         points_.clear();
-        points_.push_back({none, {}, 0, first_, false, false});
+        points_.push_back({none, {}, 0, first_});
         points_.back().chains.push_back({Model::initial(), {}});
         chains_ = 1;
         tried_.insert(key_of(Model::initial()), {}, 0);
@@ -299,7 +299,7 @@ private:
         --open_;
         unlink(at);
         unlink(call.match);
-        point there{at, {}, 0, first_, false, false};
+        point there{at, {}, 0, first_};
         there.chains.push_back({std::move(*next), behind.done});
         ++chains_;
         points_.push_back(std::move(there));

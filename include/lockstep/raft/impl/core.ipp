@@ -76,11 +76,11 @@ LOCKSTEP_DECL bool core::check_term(const message& m) {
         // Do not repeat the round: the sender may have restarted, lead this term, and use the same round number again.
         reply(m, heartbeat_reply{});
     } else if (append != nullptr) {
-        reply(m, append_reply{true, {}, append->prev_index, {}});
+        reply(m, append_reply{.rejected = true, .rejected_prev = append->prev_index});
     } else if (offer != nullptr) {
-        reply(m, append_reply{true, {}, offer->at.index, {}});
+        reply(m, append_reply{.rejected = true, .rejected_prev = offer->at.index});
     } else if (std::holds_alternative<vote_request>(m.body)) {
-        reply(m, vote_reply{false, false});
+        reply(m, vote_reply{.pre = false, .granted = false});
     }
     return false;
 }

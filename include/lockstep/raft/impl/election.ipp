@@ -130,21 +130,21 @@ LOCKSTEP_DECL void core::handle(const message& m, const vote_request& v) {
         const bool term_is_open = m.term > hard_.term || (m.term == hard_.term && free_to_vote);
         const bool well = sometimes(probe::pre_vote_refused_leader_is_well, leader_is_alive());
         const bool granted = votes_ && term_is_open && log_is_current && !well;
-        if (granted) out_.send.push_back({self_, m.from, m.term, vote_reply{true, true}});
-        else reply(m, vote_reply{true, false});
+        if (granted) out_.send.push_back({self_, m.from, m.term, vote_reply{.pre = true, .granted = true}});
+        else reply(m, vote_reply{.pre = true, .granted = false});
         return;
     }
     sometimes(probe::vote_refused_given_to_another, !free_to_vote);
     sometimes(probe::vote_refused_log_is_behind, !log_is_current);
     const bool promised = sometimes(probe::vote_refused_promised, has_promised());
     if (!votes_ || !free_to_vote || !log_is_current || promised || role_ == role::leader) {
-        reply(m, vote_reply{false, false});
+        reply(m, vote_reply{.pre = false, .granted = false});
         return;
     }
     if (role_ == role::pre_candidate) become_follower(hard_.term, no_node);
     hard_.voted_for = m.from;
     rearm_election();
-    held_until_durable_.push_back({self_, m.from, hard_.term, vote_reply{false, true}});
+    held_until_durable_.push_back({self_, m.from, hard_.term, vote_reply{.pre = false, .granted = true}});
 }
 
 LOCKSTEP_DECL void core::handle(const message& m, const vote_reply& v) {

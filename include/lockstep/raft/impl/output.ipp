@@ -52,12 +52,12 @@ LOCKSTEP_DECL void core::acknowledge() {
     if (term_is_durable && (now_durable > acked_ || now_durable == verified_)) {
         acked_ = now_durable;
         owes_ack_ = acked_ < verified_;
-        send(leader_, append_reply{false, acked_, {}, {}});
+        send(leader_, append_reply{.index = acked_});
     }
     if (!owes_ack_ || !out_.persist) return;
     acked_ = std::min(verified_, writes_.handed());
     owes_ack_ = acked_ < verified_;
-    out_.persist->send_durable.push_back({self_, leader_, hard_.term, append_reply{false, acked_, {}, {}}});
+    out_.persist->send_durable.push_back({self_, leader_, hard_.term, append_reply{.index = acked_}});
 }
 
 /// Returns committed entries in order, each once. Waits until they are durable on this node, and while too many

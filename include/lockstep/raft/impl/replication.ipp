@@ -21,7 +21,8 @@ LOCKSTEP_DECL void core::handle(const message& m, const append_request& a) {
     if (sometimes(probe::append_refused_logs_differ, !agrees)) {
         const auto bound = std::min(a.prev_index, log_.last_index());
         const log_index hint = log_.last_at_most(bound, a.prev_term).value_or(log_.base().index);
-        reply(m, append_reply{true, hint, a.prev_index, *log_.term_at(hint)});
+        reply(m, append_reply{
+                     .rejected = true, .index = hint, .rejected_prev = a.prev_index, .hint_term = *log_.term_at(hint)});
         return;
     }
     if (!accept_entries(a)) return;
@@ -30,7 +31,7 @@ LOCKSTEP_DECL void core::handle(const message& m, const append_request& a) {
     advance_commit(std::min(a.commit, verified_));
     if (end <= writes_.durable() && writes_.durable_hard().term == hard_.term) {
         acked_ = std::min(verified_, writes_.durable());
-        reply(m, append_reply{false, acked_, {}, {}});
+        reply(m, append_reply{.index = acked_});
     } else {
         sometimes(probe::acknowledgement_waited_for_disk, writes_.outstanding());
         owes_ack_ = true;

@@ -51,8 +51,7 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
     // the planner removes it.
     const bool is_gone = record->type != folder::entry_type::directory && !committed.find(command.entry);
     if (command.what == operation::move && is_gone && !name_before_passing(record->where.name)) {
-        if (auto path = local_.path_of(command.entry))
-            look_again({*path, false, false, false}, {}, proposal.generation);
+        if (auto path = local_.path_of(command.entry)) look_again({.path = *path}, {}, proposal.generation);
         unconfirmed_.insert(command.entry);
         return forget(command.entry);
     }

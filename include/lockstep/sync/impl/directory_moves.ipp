@@ -27,7 +27,7 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_arriving(const finding& found, std::ui
         const auto at = arriving_.find(above);
         if (at == arriving_.end() || at->second.scanned) continue;
         if (has_edit(at->second.waits_for)) look_when_decided(at->second.waits_for, found.path, generation);
-        else look_again({found.path, false, false, true}, {}, generation);
+        else look_again({.path = found.path, .settled = true}, {}, generation);
         return true;
     }
     return false;
@@ -42,7 +42,7 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_records_above(const finding& found, st
     const local_record* const known = there ? local_.find(*there) : nullptr;
     if (!known || known->disk.inode == 0 || same_inode(known->disk, found.directory)) return false;
     sometimes(probe::found_in_another_directory);
-    scan_target again{found.path, false, false, found.settled};
+    scan_target again{.path = found.path, .settled = found.settled};
     again.moved_here = found.moved_here;
     for (const local_record* above = known; above; above = local_.find(above->where.parent)) {
         if (!by_entry_.contains(above->id)) continue;
@@ -50,7 +50,7 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_records_above(const finding& found, st
         return true;
     }
     for (std::string above = parent; !above.empty(); above = split_path(above).parent)
-        look_again({above, false, false, true}, {}, generation);
+        look_again({.path = above, .settled = true}, {}, generation);
     look_again(std::move(again), {}, generation);
     return true;
 }
@@ -93,7 +93,7 @@ LOCKSTEP_DECL bool edit_tracker::clear_the_place(const finding& found, const fol
     other.where.name = passing_name(other.where.name, delay ? mover : next_id());
     put(other);
     if (other.where.parent != root_entry) settled_.push_back(other.where.parent);
-    look_when_decided(other.id, scan_target{"", true, true, false}, generation);
+    look_when_decided(other.id, whole_directory(), generation);
     if (delay) delayed_.add(other.id, before, generation, false);
     else propose(move_to(other.where, other), generation);
     return true;

@@ -22,10 +22,11 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         const bool is_elsewhere = found.what != kind::moved && local_.path_of(found.entry) != found.path;
         if (is_elsewhere && found.what == kind::vanished && delayed_.contains(found.entry)) return;
         if (is_elsewhere && found.what != kind::vanished)
-            return look_again({found.path, false, false, found.settled}, {}, generation);
+            return look_again({.path = found.path, .settled = found.settled}, {}, generation);
         if (found.what == kind::changed && found.content_changed && look_where_it_went(found, generation)) return;
         if (found.what != kind::vanished && found.what != kind::moved) missing_.erase(found.entry);
-        if (!local_.find(found.entry)) return look_again({found.path, false, false, found.settled}, {}, generation);
+        if (!local_.find(found.entry))
+            return look_again({.path = found.path, .settled = found.settled}, {}, generation);
         if (found.what != kind::vanished) end_hold(found.entry);
         take_mount(found);
         if (sometimes(probe::edit_waited_for_decision, by_entry_.contains(found.entry))) {
@@ -46,8 +47,9 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
             skipped_[found.path] = "cannot be read";
             // Some causes end without an event: too many open files, a failing disk, or permissions that are granted in
             // another way.
-            look_again({found.path, found.path.empty(), found.disk.type == file_type::directory, false},
-                       options_.unreadable, generation + 1);
+            look_again(
+                {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
+                options_.unreadable, generation + 1);
             break;
         case kind::special: skipped_[found.path] = "not a file, directory or symbolic link"; break;
         case kind::invalid_name:
@@ -81,8 +83,8 @@ LOCKSTEP_DECL bool edit_tracker::look_where_it_went(const finding& found, std::u
     const auto gone = missing_.find(found.entry);
     if (gone == missing_.end() || gone->second.seen_at.empty() || std::exchange(gone->second.asked_there, true))
         return false;
-    look_again({gone->second.seen_at, false, false, true}, {}, generation);
-    look_again({found.path, false, false, found.settled}, {}, generation);
+    look_again({.path = gone->second.seen_at, .settled = true}, {}, generation);
+    look_again({.path = found.path, .settled = found.settled}, {}, generation);
     return true;
 }
 
@@ -91,8 +93,10 @@ LOCKSTEP_DECL bool edit_tracker::look_where_it_went(const finding& found, std::u
 LOCKSTEP_DECL void edit_tracker::look_between_writes(const finding& found, std::uint64_t generation) {
     const auto id = local_.resolve(found.path);
     const auto* const known = id ? local_.find(*id) : nullptr;
-    scan_target target{
-        found.path, false, false, false, open_file::between_writes, 1, known ? known->hash : content_hash{}};
+    scan_target target{.path = found.path,
+                       .written = open_file::between_writes,
+                       .unsettled = 1,
+                       .unsettled_since = known ? known->hash : content_hash{}};
     // If the file was read since, it is only saved often, and the count starts again.
     if (target.unsettled_since == found.unsettled_since) target.unsettled += found.unsettled;
     if (sometimes(probe::open_file_taken_as_it_is, target.unsettled >= options_.unsettled_looks_max))
@@ -133,7 +137,7 @@ LOCKSTEP_DECL void edit_tracker::look_now_for(entry_id entry) {
 /// Waits for the record of a file's directory. The directory may have an undecided move, which can take until there is
 /// a leader again.
 LOCKSTEP_DECL void edit_tracker::look_when_its_directory_is_known(const std::string& path, std::uint64_t generation) {
-    scan_target directory{split_path(path).parent, false, true, false};
+    scan_target directory{.path = split_path(path).parent, .deep = true};
     const auto at = std::ranges::find_if(waiting_, [this](const auto& w) { return by_entry_.contains(w.first); });
     if (at == waiting_.end()) look_again(std::move(directory), options_.settle, generation);
     else look_when_decided(at->first, std::move(directory), generation);
@@ -145,7 +149,9 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     const bool arrived = found.moved_here && found.disk.type == file_type::directory && !is_in_delayed(where->parent);
     if (auto there = local_.child(where->parent, where->name); there && !arrived) {
         // The entry was recorded meanwhile, because one of our proposals was decided. Compare again.
-        return look_again({found.path, false, found.disk.type == file_type::directory, found.settled}, {}, generation);
+        return look_again(
+            {.path = found.path, .deep = found.disk.type == file_type::directory, .settled = found.settled}, {},
+            generation);
     }
     if (const auto leaving = delayed_.leaving(*where); leaving && !arrived)
         return look_when_decided(*leaving, found.path, generation);
@@ -199,7 +205,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
     const bool maybe_damage = found.content_changed && (found.older || (old.doubted && !since));
     // Other files may be missing on an older copy of the disk. They are found before this node writes there.
-    if (found.older) look_again({"", true, true, false}, {}, generation);
+    if (found.older) look_again(whole_directory(), {}, generation);
     command.content_base = maybe_damage ? log_index{} : version_seen(old);
     command.placement_base = found.content_changed ? old.placement_version : log_index{};
     set_what_changed(command, old);
@@ -225,7 +231,7 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
                                                std::uint64_t generation) {
     const bool had_entries = local_.has_children(old.id) || !delayed_.leaving_from(old.id).empty();
     if (old.type == folder::entry_type::directory && had_entries) {
-        if (!found.settled) return look_again({found.path, false, false, true}, options_.settle, generation);
+        if (!found.settled) return look_again({.path = found.path, .settled = true}, options_.settle, generation);
         if (!remove_below(old.id, generation)) return;
     }
     look_at_other_names(old, generation);
@@ -248,14 +254,15 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         gone.elsewhere = true;
         gone.seen_at = found.path;
         ++gone.times;
-        if (!believed(found, gone)) return look_again({found.path, false, false, true}, options_.settle, generation);
+        if (!believed(found, gone))
+            return look_again({.path = found.path, .settled = true}, options_.settle, generation);
     }
     const bool is_directory = old.type == folder::entry_type::directory;
     const auto where = placement_of(found.path);
     if (!where) return look_when_its_directory_is_known(found.path, generation);
     // Only outdated records can say that a directory was moved into itself. Scan the directories above first.
     for (entry_id above = where->parent; above != root_entry; above = local_.find(above)->where.parent)
-        if (above == old.id) return look_again({"", true, true, false}, options_.settle, generation);
+        if (above == old.id) return look_again(whole_directory(), options_.settle, generation);
     const auto leaving = delayed_.leaving(*where);
     if (leaving && !is_directory) return look_when_decided(*leaving, found.path, generation);
     if (!clear_the_place(found, *where, old.id, is_directory, generation)) return;
@@ -265,18 +272,18 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     record.parked = false;
     // Another entry may be at the old path now, and may have been mistaken for this one.
     if (const auto before = local_.path_of(old.id); before && is_directory)
-        look_again({*before, false, true, false}, {}, generation);
+        look_again({.path = *before, .deep = true}, {}, generation);
     missing_.erase(old.id);
     if (is_directory) {
         record.disk = found.disk;
     } else {
         // rename() updates ctime. If other stamps were restored too, only the content can reveal an earlier edit.
-        const bool same = same_state(old.disk, found.disk, false);
+        const bool same = same_state_but_ctime(old.disk, found.disk);
         if (same) record.disk = found.disk;  // otherwise the next scan notices the difference
         record.certain = false;
         // Reading a large file takes long and will hardly find an edit here, so no barrier waits for it.
         const bool behind = same && old.certain && found.disk.size > options_.inline_max;
-        scan_target there{found.path, false, false, true};
+        scan_target there{.path = found.path, .settled = true};
         // If it was moved by link() and unlink(), a program may have it open under its old name.
         there.by_other_name = true;
         look_when_decided(old.id, std::move(there), generation + (behind ? 1 : 0));
@@ -295,7 +302,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
 /// inotify reports a change only for the hard link that it was made through. So the other links are scanned too.
 LOCKSTEP_DECL void edit_tracker::look_at_other_names(const local_record& old, std::uint64_t generation) {
     if (old.type != folder::entry_type::file || !asked_by_name_.emplace(old.disk.inode, generation).second) return;
-    for (auto& other : local_.other_paths_of(old)) look_again({std::move(other), false, false, false}, {}, generation);
+    for (auto& other : local_.other_paths_of(old)) look_again({.path = std::move(other)}, {}, generation);
 }
 
 LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t generation) {

@@ -31,7 +31,7 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
         gone.elsewhere = false;  // a scan that is not settled proves nothing, so the other path still counts
     // If a scan found the entry at another path, the move must be reported first.
     if (sometimes(probe::moved_file_seen_before_gone, elsewhere) || !believed(found, gone))
-        return look_again({found.path, false, false, true}, options_.settle, generation);
+        return look_again({.path = found.path, .settled = true}, options_.settle, generation);
     // The content may have been moved or copied over another file, whose edit waits for a decision. That edit is
     // proposed first. Otherwise the content would be missing in the cluster in between.
     if (const auto kept = kept_for_successor(found.entry)) return look_when_decided(*kept, found.path, generation);
@@ -66,7 +66,7 @@ LOCKSTEP_DECL void edit_tracker::keep(const finding& found, std::uint64_t genera
     // A disk may be mounted again at any time, without an event. Other held entries are found by the next scan of the
     // whole directory.
     if (found.missing != hold::unexplained)
-        look_again({found.path, false, false, true}, options_.absent_disk, generation + 1);
+        look_again({.path = found.path, .settled = true}, options_.absent_disk, generation + 1);
     if (record.held == found.missing) {
         held_entry& held = held_.at(record.id);
         held.path = found.path;  // the entry may have moved with its directory
@@ -130,7 +130,7 @@ LOCKSTEP_DECL std::size_t edit_tracker::accept_removals(const std::string& path,
         ++accepted;
         // A directory may be at the path: the mount point of the missing disk, or the file system that covers the
         // entry. A scan finds it as a new one.
-        look_again({held.path, false, true, false}, {}, generation);
+        look_again({.path = held.path, .deep = true}, {}, generation);
     }
     return accepted;
 }

@@ -45,7 +45,7 @@ void finish_moved(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
                   const std::string& name, const file_status& before) {
     const local_record& expected = *step.action.expected;
     auto now = batch.fs.status_at(where, name);
-    const bool unchanged = same_thing(before, expected.disk) && now && same_thing(*now, before, false) &&
+    const bool unchanged = same_thing(before, expected.disk) && now && same_thing_but_ctime(*now, before) &&
                            batch.rights.mode_of(step.action.path, *now) == expected.disk.mode;
     step.done(unchanged ? *now : expected.disk);
     step.outcome.record.disk.mode = expected.disk.mode;  // without the rights that this batch gives the owner

@@ -53,7 +53,7 @@ template <file_system FileSystem, class Journal>
 void finish_in_place(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& parent,
                      const std::string& name) {
     auto now = batch.fs.status_at(parent, name);
-    if (now && same_state(*now, step.staged.disk, false)) {
+    if (now && same_state_but_ctime(*now, step.staged.disk)) {
         step.done(*now);
     } else {
         step.done(step.staged.disk);
