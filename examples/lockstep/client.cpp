@@ -137,7 +137,7 @@ int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout) {
     return complain("barrier: " + missing, code);
 }
 
-int settle_removals(const address& admin, std::string path, lockstep::removal_choice choice) {
+int decide_removals(const address& admin, std::string path, lockstep::removal_choice choice) {
     const bool accepts = choice == lockstep::removal_choice::accept;
     const std::string command = accepts ? "accept-removals" : "restore-removals";
     while (path.starts_with("./")) path.erase(0, 2);

@@ -227,8 +227,8 @@ int main(int argc, char** argv) {
         if (auto wrong = check_run(given, settings); !wrong.empty()) return complain(wrong, usage);
         return run(settings);
     }
-    const bool settles = accept_command->parsed() || restore_command->parsed();
-    if (!status_command->parsed() && !barrier_command->parsed() && !settles)
+    const bool decides = accept_command->parsed() || restore_command->parsed();
+    if (!status_command->parsed() && !barrier_command->parsed() && !decides)
         return complain("a command is missing, such as run, status or barrier (see lockstep --help)", usage);
     const bool names_path = accept_command->count("PATH") != 0 || restore_command->count("PATH") != 0;
     if (names_path && (removal_path.empty() || removal_path.front() == '/'))
@@ -240,8 +240,8 @@ int main(int argc, char** argv) {
     if (!parse_address(admin_text, admin)) return complain("--admin " + admin_text + ": expected HOST:PORT", usage);
     if (status_command->parsed())
         return print_status(admin, json ? status_form::json : verbose ? status_form::verbose : status_form::summary);
-    if (settles)
-        return settle_removals(admin, removal_path,
+    if (decides)
+        return decide_removals(admin, removal_path,
                                accept_command->parsed() ? lockstep::removal_choice::accept
                                                         : lockstep::removal_choice::restore);
     std::chrono::milliseconds timeout{};

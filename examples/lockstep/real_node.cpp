@@ -75,8 +75,8 @@ std::uint64_t real_node::barrier(lockstep::duration timeout,
 
 void real_node::give_up_barrier(std::uint64_t number) { parts_->node.give_up_barrier(number); }
 
-std::size_t real_node::settle_removals(const std::string& path, lockstep::removal_choice choice) {
-    return parts_->node.settle_removals(path, choice);
+std::size_t real_node::decide_removals(const std::string& path, lockstep::removal_choice choice) {
+    return parts_->node.decide_removals(path, choice);
 }
 
 void real_node::ask_peers() { parts_->node.ask_peers(); }

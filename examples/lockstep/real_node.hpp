@@ -31,7 +31,7 @@ public:
     void stop();
     std::uint64_t barrier(lockstep::duration timeout, lockstep::unique_function<void(lockstep::barrier_result)> done);
     void give_up_barrier(std::uint64_t number);
-    std::size_t settle_removals(const std::string& path, lockstep::removal_choice choice);
+    std::size_t decide_removals(const std::string& path, lockstep::removal_choice choice);
     void ask_peers();
     lockstep::node_status status() const;
 

@@ -84,7 +84,7 @@ int run_node(const run_settings& settings, run_log& log) {
         return [&node, number] { node.give_up_barrier(number); };
     };
     hooks.removals = [&](const std::string& path, lockstep::removal_choice choice) {
-        return node.settle_removals(path, choice);
+        return node.decide_removals(path, choice);
     };
     // Check the ports before the node creates any files.
     lockstep::admin_server admin(rt.context(), std::move(hooks));

@@ -74,7 +74,7 @@ public:
         for (const auto& [node, disk] : disks_) {
             if (!among.empty() && !among.contains(node)) continue;
             for (const auto& [path, line] : with_committed_paths(node, tree_of(*disk, root_)))
-                if (sync::name_before_passing(path.substr(path.rfind('/') + 1))) return path;
+                if (sync::name_before_temporary(path.substr(path.rfind('/') + 1))) return path;
         }
         return {};
     }

@@ -90,6 +90,8 @@ TEST_CASE("every header says what it owns and guards itself", "[layers]") {
     for (const auto& path : all_sources()) {
         if (!path.ends_with(".hpp")) continue;
         const auto text = read(source_dir / path);
+        const bool only_forwards = text.starts_with("#include ") && text.find('\n') == text.size() - 1;
+        if (only_forwards) continue;
         INFO(path);
         CHECK(text.starts_with("// "));
         CHECK(text.find("\n#pragma once\n") != std::string::npos);

@@ -899,7 +899,7 @@ namespace {
 bool all_certain(world& w, std::size_t i) {
     bool all = true;
     w[i].sync->tracker().local().for_each([&](const auto& record) {
-        all = all && (record.certain || record.type != lockstep::folder::entry_type::file);
+        all = all && (record.stamps_trusted || record.type != lockstep::folder::entry_type::file);
     });
     return all;
 }

@@ -21,7 +21,7 @@ folder::entry named(std::string name) {
 
 TEST_CASE("the node that gave an entry a temporary name renames it first, and another node only much later") {
     temporary_names own, other;
-    const folder::entry e = named(sync::passing_name("site", file));
+    const folder::entry e = named(sync::temporary_name("site", file));
     own.changed(file, &e, node_id(3), start);
     other.changed(file, &e, node_id(1), start);
     own.changed_by_this_node(file, start);
@@ -33,7 +33,7 @@ TEST_CASE("the node that gave an entry a temporary name renames it first, and an
 
 TEST_CASE("an entry that keeps its temporary name is due again later") {
     temporary_names names;
-    const folder::entry e = named(sync::passing_name("site", file));
+    const folder::entry e = named(sync::temporary_name("site", file));
     names.changed(file, &e, node_id(1), start);
     const time_point due = names.next_due();
     REQUIRE(names.take_due(due).size() == 1);
@@ -43,7 +43,7 @@ TEST_CASE("an entry that keeps its temporary name is due again later") {
 
 TEST_CASE("an entry that gets another name, or is removed, is not due") {
     temporary_names names;
-    const folder::entry temporary = named(sync::passing_name("site", file)), final = named("site");
+    const folder::entry temporary = named(sync::temporary_name("site", file)), final = named("site");
     names.changed(file, &final, node_id(1), start);
     CHECK(names.empty());
     names.changed(file, &temporary, node_id(1), start);

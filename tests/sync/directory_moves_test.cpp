@@ -97,7 +97,7 @@ TEST_CASE("a new directory that was renamed is created under a temporary name, a
     const entry_id anew = t.proposed()[0].entry;
     t.decide();
     CHECK(t.log.has("site"));
-    const auto looks = t.tracker.take_looks();
+    const auto looks = t.tracker.take_scans();
     const auto is_wanted = [&](const std::string& path) {
         return std::ranges::any_of(looks, [&](const sync::look& l) { return l.target.path == path; });
     };
@@ -106,7 +106,7 @@ TEST_CASE("a new directory that was renamed is created under a temporary name, a
     sync::finding there = tracked::about(kind::moved, "site", on_disk(11, directory, 0755));
     there.entry = anew;
     t.tracker.find(there, t.generation);
-    t.tracker.looked();
+    t.tracker.scan_ended();
     t.appears("site/page", 12, "text");
     t.proposes_moves();
     CHECK(t.names() == names_t{"page", "old", "site"});
@@ -157,7 +157,7 @@ TEST_CASE("nothing takes a name that a directory leaves with a delayed move") {
     CHECK(t.proposed().empty());
     t.proposes_moves();
     t.decide();
-    const auto looks = t.tracker.take_looks();
+    const auto looks = t.tracker.take_scans();
     CHECK(std::ranges::any_of(looks, [](const sync::look& l) { return l.target.path == "job"; }));
     t.makes("job", 13);
     t.decide();
@@ -232,7 +232,7 @@ TEST_CASE("the move of a directory is incomplete if a scan could not reach an ed
 TEST_CASE("an entry that kept a temporary name gets its name back, or a conflict name if another one has it") {
     moving t;
     const bool is_taken = GENERATE(false, true);
-    const std::string temporary = sync::passing_name("page", sync_test::id(99));
+    const std::string temporary = sync::temporary_name("page", sync_test::id(99));
     t.appears(temporary, 10, "text");
     if (is_taken) t.appears("page", 11, "another text");
     t.tracker.restore_name(t.local(temporary).id, t.log.committed, t.generation);
@@ -247,17 +247,17 @@ TEST_CASE("an entry that kept a temporary name gets its name back, or a conflict
 }
 
 TEST_CASE("only a name that a node made is a temporary one") {
-    using sync::name_before_passing;
-    CHECK(name_before_passing(sync::passing_name("a.txt", sync_test::id(99))) == "a.txt");
-    CHECK(name_before_passing(sync::passing_name(".hidden", sync_test::id(99))) == ".hidden");
+    using sync::name_before_temporary;
+    CHECK(name_before_temporary(sync::temporary_name("a.txt", sync_test::id(99))) == "a.txt");
+    CHECK(name_before_temporary(sync::temporary_name(".hidden", sync_test::id(99))) == ".hidden");
     for (const char* name : {"a", ".a", "a.lockstep-1-2-3", ".lockstep-1-2-3", ".a.lockstep-1-2", ".a.lockstep-1-2-",
                              ".a.lockstep-1--2-3", ".a.lockstep-1-2-3.tmp", ".a.lockstep-"})
-        CHECK_FALSE(name_before_passing(name));
+        CHECK_FALSE(name_before_temporary(name));
 }
 
 TEST_CASE("a file that kept a temporary name is removed if another one has its name and its content") {
     moving t;
-    const std::string temporary = sync::passing_name("page", sync_test::id(99));
+    const std::string temporary = sync::temporary_name("page", sync_test::id(99));
     t.appears(temporary, 10, "text");
     t.appears("page", 11, "text");
     t.decide();

@@ -165,15 +165,15 @@ public:
         return sync::scanner<files>(fs(), std::move(request)).run();
     }
     /// All differences, looked for as the node does: directories that were found are looked into.
-    std::vector<sync::finding> scan_all(const sync::local_tree& local, bool settled = true) {
+    std::vector<sync::finding> scan_all(const sync::local_tree& local, bool grace_over = true) {
         std::vector<sync::finding> all;
-        std::vector<sync::scan_target> next{{.path = "", .inside = true, .deep = true, .settled = settled}};
+        std::vector<sync::scan_target> next{{.path = "", .inside = true, .deep = true, .grace_over = grace_over}};
         for (int round = 0; round < 50 && !next.empty(); ++round) {
             auto result = scan(local, std::exchange(next, {}));
             REQUIRE_FALSE(result.root_error);
             for (auto& f : result.findings) all.push_back(std::move(f));
             for (const auto& d : result.directories)
-                next.push_back({.path = d.path, .inside = true, .deep = true, .settled = settled});
+                next.push_back({.path = d.path, .inside = true, .deep = true, .grace_over = grace_over});
             for (auto& t : result.rest) next.push_back(std::move(t));
         }
         return all;

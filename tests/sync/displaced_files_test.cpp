@@ -20,7 +20,7 @@ TEST_CASE("a displaced file is looked at at once, and again when it is due") {
     CHECK(files.next_due() == never);
     files.add(thing("a"), 3, now);
     REQUIRE(files.due(now));
-    files.find("a")->look_at = now + later;
+    files.find("a")->check_at = now + later;
     CHECK_FALSE(files.due(now));
     CHECK(files.next_due() == now + later);
     CHECK(files.due(now + later)->item.staged == "a");
@@ -35,10 +35,10 @@ TEST_CASE("a barrier waits for a displaced file, but not for a writer who keeps 
     CHECK(files.oldest_generation() == 3u);
 
     // He may have closed it since: a later barrier asks.
-    files.find("b")->look_at = now + later;
-    files.look_at_open_ones(now);
+    files.find("b")->check_at = now + later;
+    files.check_open_ones(now);
     CHECK(files.oldest_generation() == 2u);
-    CHECK(files.find("b")->look_at == now);
+    CHECK(files.find("b")->check_at == now);
 }
 
 TEST_CASE("what is proposed is not looked at until it is decided, and then it is safe") {
@@ -62,7 +62,7 @@ TEST_CASE("what the cluster refuses is kept, told once, and never proposed again
     CHECK_FALSE(files.keep("a", never));
     CHECK_FALSE(files.due(now + 1000 * later));
     CHECK_FALSE(files.oldest_generation());
-    files.look_at_open_ones(now);
+    files.check_open_ones(now);
     CHECK_FALSE(files.due(now + 1000 * later));
     CHECK(files.size() == 1);
 }

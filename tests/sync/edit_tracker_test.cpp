@@ -67,7 +67,7 @@ TEST_CASE("what appears in a directory that nobody knows is looked for again, fr
     tracked t;
     t.appears("d/f", 11, "content");
     CHECK(t.proposed().empty());
-    const auto looks = t.tracker.take_looks();
+    const auto looks = t.tracker.take_scans();
     REQUIRE(looks.size() == 1);
     CHECK(looks[0].target.path == "d");
     CHECK(looks[0].target.deep);
@@ -81,10 +81,10 @@ TEST_CASE("an entry has one undecided command, and a change that comes meanwhile
     CHECK(t.proposed().size() == 1);
     CHECK(t.tracker.is_busy(t.proposed()[0].entry));
     CHECK(t.tracker.oldest_generation() == 1);
-    CHECK(t.tracker.take_looks().empty());
+    CHECK(t.tracker.take_scans().empty());
     t.decide();
     CHECK_FALSE(t.tracker.is_busy(t.log.at("f").id));
-    const auto looks = t.tracker.take_looks();
+    const auto looks = t.tracker.take_scans();
     REQUIRE_FALSE(looks.empty());
     for (const auto& l : looks) CHECK(l.target.path == "f");
     CHECK_FALSE(t.tracker.oldest_generation());
@@ -154,9 +154,9 @@ TEST_CASE("what is missing is believed at the second settled look where all is s
     t.decide();
     t.vanishes("f");
     CHECK(t.proposed().empty());
-    auto looks = t.tracker.take_looks();
+    auto looks = t.tracker.take_scans();
     REQUIRE_FALSE(looks.empty());
-    CHECK(looks.back().target.settled);
+    CHECK(looks.back().target.grace_over);
     CHECK(looks.back().after > duration{});
     SECTION("still") {
         t.vanishes("f");
@@ -223,7 +223,7 @@ TEST_CASE("what differs after a loss of power, and nobody changed since, is kept
     t.decide();
     sync::local_tree state = t.tracker.local();
     auto record = t.local("f");
-    record.certain = false;
+    record.stamps_trusted = false;
     record.doubted = true;
     state.put(record);
     t.tracker.start(t.mine, state);
@@ -260,10 +260,10 @@ TEST_CASE("something else in the place of what was seen elsewhere is told after 
     t.appears("f", 1, "first");
     t.decide();
     t.moves("f", "g");  // not believed yet
-    (void)t.tracker.take_looks();
+    (void)t.tracker.take_scans();
     t.changes("f", 2, "second");
     CHECK(t.proposed().empty());
-    const auto looks = t.tracker.take_looks();
+    const auto looks = t.tracker.take_scans();
     REQUIRE(looks.size() == 2);
     CHECK(looks[0].target.path == "g");
     CHECK(looks[1].target.path == "f");
@@ -277,7 +277,7 @@ TEST_CASE("something else in the place of what was seen elsewhere is told after 
     SECTION("that it moved is not believed yet") {
         auto f = tracked::about(kind::moved, "g", on_disk(1));
         f.entry = t.tracker.local().resolve("f").value();
-        f.settled = false;
+        f.grace_over = false;
         t.tracker.find(f, t.generation);
         t.changes("f", 2, "second");
         REQUIRE(t.proposed().size() == 1);  // it is not looked at for ever
@@ -295,9 +295,9 @@ TEST_CASE("a directory that vanished is removed from below, and waits for what i
     t.vanishes("d");
     t.vanishes("d");
     CHECK(t.proposed().size() == 1);  // the new file's alone
-    t.tracker.take_looks();
+    t.tracker.take_scans();
     t.decide();
-    const auto looks = t.tracker.take_looks();
+    const auto looks = t.tracker.take_scans();
     REQUIRE_FALSE(looks.empty());
     CHECK(looks[0].target.path == "d");
     t.vanishes("d");
@@ -374,10 +374,10 @@ TEST_CASE("an edit says which attributes its user changed") {
 TEST_CASE("what was read within the clock's grain is looked at again, for a barrier that comes later") {
     tracked t;
     auto f = t.about(kind::appeared, "f", on_disk(10), "x");
-    f.certain = false;
+    f.stamps_trusted = false;
     t.tracker.find(f, 5);
-    CHECK_FALSE(t.local("f").certain);
-    const auto looks = t.tracker.take_looks();
+    CHECK_FALSE(t.local("f").stamps_trusted);
+    const auto looks = t.tracker.take_scans();
     REQUIRE(looks.size() == 1);
     CHECK(looks[0].after > duration{});
     CHECK(looks[0].generation == 6);
@@ -397,7 +397,7 @@ TEST_CASE("what cannot be replicated is named, and in the way until a look does 
         CHECK(t.tracker.is_busy(id));
         CHECK(t.tracker.skipped().contains("f"));
         t.tracker.forget_skipped({.path = "f"});
-        t.tracker.looked();
+        t.tracker.scan_ended();
         CHECK_FALSE(t.tracker.is_busy(id));
         CHECK(t.tracker.skipped().empty());
     }
@@ -459,12 +459,12 @@ TEST_CASE("what could not be read is let go once a look finds nothing in the way
 
         tracker.forget_skipped(look);
         tracker.find(unreadable(), 2);
-        tracker.looked();
+        tracker.scan_ended();
         CHECK(tracker.is_busy(known));
         CHECK(tracker.take_stale().empty());
 
         tracker.forget_skipped(look);
-        tracker.looked();
+        tracker.scan_ended();
         CHECK(!tracker.is_busy(known));
         CHECK(tracker.skipped().empty());
         CHECK(tracker.take_stale() == std::set<entry_id>{known});
@@ -500,7 +500,7 @@ TEST_CASE("what could not be read and is gone with its directory is in nobody's 
 TEST_CASE("what cannot be read is looked at again, by and by") {
     auto tracker = tracker_with_a_file();
     tracker.find(unreadable(), 7);
-    const auto looks = tracker.take_looks();
+    const auto looks = tracker.take_scans();
     REQUIRE(looks.size() == 1);
     CHECK(looks[0].target.path == "f");
     CHECK(looks[0].after >= std::chrono::seconds(5));
@@ -509,19 +509,19 @@ TEST_CASE("what cannot be read is looked at again, by and by") {
 
 TEST_CASE("what is being written at so many looks in a row is read as it is") {
     tracked t;
-    auto f = tracked::about(kind::unsettled, "log", on_disk(7));
+    auto f = tracked::about(kind::changing, "log", on_disk(7));
     for (unsigned times = 1; times <= 6; ++times) {
         t.tracker.find(f, 3);
-        const auto looks = t.tracker.take_looks();
+        const auto looks = t.tracker.take_scans();
         REQUIRE(looks.size() == 1);
         CHECK(looks[0].generation == 3);
-        CHECK(looks[0].target.unsettled == times);
+        CHECK(looks[0].target.changing == times);
         CHECK(looks[0].target.written == (times < 5 ? sync::open_file::between_writes : sync::open_file::take));
         // That, too, was in vain: a person is told.
         CHECK(t.tracker.written_without_end() == (times < 6 ? "" : "log: a program writes to it without a pause"));
         CHECK(t.tracker.skipped().contains("log") == (times == 6));
-        f.unsettled = looks[0].target.unsettled;
-        f.unsettled_since = looks[0].target.unsettled_since;
+        f.changing = looks[0].target.changing;
+        f.changing_since = looks[0].target.changing_since;
     }
     t.tracker.forget_skipped({.path = "log"});
     CHECK(t.tracker.written_without_end().empty());
@@ -530,26 +530,26 @@ TEST_CASE("what is being written at so many looks in a row is read as it is") {
 TEST_CASE("a file that could be read between looks at which it was being written is not read as it is") {
     auto tracker = tracker_with_a_file();
     sync::finding f;
-    f.what = kind::unsettled;
+    f.what = kind::changing;
     f.path = "f";
-    f.unsettled = 4;
-    f.unsettled_since = sha256(as_bytes("what it held four looks ago"));
+    f.changing = 4;
+    f.changing_since = sha256(as_bytes("what it held four looks ago"));
     tracker.find(f, 3);
-    const auto looks = tracker.take_looks();
+    const auto looks = tracker.take_scans();
     REQUIRE(looks.size() == 1);
-    CHECK(looks[0].target.unsettled == 1);
+    CHECK(looks[0].target.changing == 1);
     CHECK(looks[0].target.written == sync::open_file::between_writes);
 }
 
 TEST_CASE("what is held open and not certain is not looked at again by itself") {
     tracked t;
     auto f = tracked::about(kind::appeared, "log", on_disk(7), "text");
-    f.certain = false;
+    f.stamps_trusted = false;
     f.held = true;
     t.tracker.find(f, 3);
-    CHECK(t.tracker.take_looks().empty());
+    CHECK(t.tracker.take_scans().empty());
     CHECK(t.proposed().size() == 1);
-    CHECK(!t.local("log").certain);
+    CHECK(!t.local("log").stamps_trusted);
 }
 
 TEST_CASE(
@@ -557,7 +557,7 @@ TEST_CASE(
     sync::edit_tracker tracker = tracker_with_a_file();
     sync::local_record uncertain = *tracker.local().find(known);
     uncertain.disk = on_disk(7);
-    uncertain.certain = false;
+    uncertain.stamps_trusted = false;
     tracker.placed(uncertain);
     sync::finding f;
     f.what = kind::refreshed;
@@ -565,24 +565,24 @@ TEST_CASE(
     f.entry = known;
     f.disk = on_disk(7);
     tracker.find(f, 1);
-    CHECK(tracker.take_settled() == std::vector<entry_id>{known});
+    CHECK(tracker.take_rerecorded() == std::vector<entry_id>{known});
     tracker.find(f, 1);
-    CHECK(tracker.take_settled().empty());
+    CHECK(tracker.take_rerecorded().empty());
 
     // The same content in another file, that nobody synced: first uncertain, then certain.
     f.disk = on_disk(8);
-    f.certain = false;
+    f.stamps_trusted = false;
     tracker.find(f, 1);
-    f.certain = true;
+    f.stamps_trusted = true;
     tracker.find(f, 1);
-    CHECK(tracker.take_settled().empty());
+    CHECK(tracker.take_rerecorded().empty());
 
     tracker.recorded(known);
-    f.certain = false;
+    f.stamps_trusted = false;
     tracker.find(f, 1);
-    f.certain = true;
+    f.stamps_trusted = true;
     tracker.find(f, 1);
-    CHECK(tracker.take_settled() == std::vector<entry_id>{known});
+    CHECK(tracker.take_rerecorded() == std::vector<entry_id>{known});
 }
 
 namespace {
@@ -703,16 +703,16 @@ TEST_CASE(
         t.makes("d", 10);
         t.moves("d", "e");
         for (int i = 0; i < 3; ++i) t.appears("e/f", 11, "content");
-        CHECK(t.tracker.take_looks().empty());
+        CHECK(t.tracker.take_scans().empty());
         t.decide();
-        const auto looks = t.tracker.take_looks();
+        const auto looks = t.tracker.take_scans();
         REQUIRE(looks.size() == 2);
         CHECK(looks[0].target.path == "e");
         CHECK(looks[1].target.path == "e/f");
     }
     SECTION("nothing is undecided") {
         t.appears("e/f", 11, "content");
-        const auto looks = t.tracker.take_looks();
+        const auto looks = t.tracker.take_scans();
         REQUIRE(looks.size() == 1);
         CHECK(looks.front().target.path == "e");
         CHECK(looks.front().after > duration{});

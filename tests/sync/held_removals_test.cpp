@@ -35,7 +35,7 @@ struct held_world {
             found.size = 4;
         }
         if (const auto known = tracker.local().resolve(path)) found.entry = *known;
-        found.settled = found.still = true;
+        found.grace_over = found.still = true;
         found.missing = missing;
         tracker.find(found, 1);
     }

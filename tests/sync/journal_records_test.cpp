@@ -20,7 +20,7 @@ sync::local_record record(std::uint64_t n, const std::string& name, entry_id par
     r.size = 77;
     r.content_version = log_index(n);
     r.placement_version = log_index(n + 1);
-    r.certain = false;
+    r.stamps_trusted = false;
     r.disk = {file_type::regular, 0640, 77, 1, 1000 + n, 1, -5, 6, 7};
     return r;
 }
@@ -122,16 +122,16 @@ TEST_CASE("after a loss of power no content is certain any more") {
     link.type = folder::entry_type::symlink;
     auto displaced = intent("new-1-1", 3);
     displaced.expected = record(4, "before");
-    for (auto* r : {&file, &link, &*displaced.expected}) r->certain = true;
+    for (auto* r : {&file, &link, &*displaced.expected}) r->stamps_trusted = true;
     state.synced.put(file);
     state.synced.put(link);
     state.intents.emplace(displaced.staged, displaced);
     sync::doubt_contents(state);
-    file.certain = false;
+    file.stamps_trusted = false;
     file.doubted = true;
     CHECK(*state.synced.find(file.id) == file);
     CHECK(*state.synced.find(link.id) == link);  // what a link leads to cannot be changed
-    CHECK_FALSE(state.intents.at("new-1-1").expected->certain);
+    CHECK_FALSE(state.intents.at("new-1-1").expected->stamps_trusted);
     CHECK(std::get<sync::local_record>(sync::decode_record(sync::encode_record(file)).value()) == file);
 }
 

@@ -1,14 +1,14 @@
 // Old versions of files that programs may have open: when they are looked at, and what a look does with them.
 #include <tests/sync/disk_fixture.hpp>
 
+#include <lockstep/sync/check_kept.hpp>
 #include <lockstep/sync/kept_files.hpp>
-#include <lockstep/sync/look_at_kept.hpp>
 
 using namespace lockstep;
 using namespace sync_test;
 using namespace std::chrono_literals;
 using sync::kept_files;
-using look_state = sync::kept_look::state;
+using look_state = sync::kept_check::state;
 
 namespace {
 
@@ -21,17 +21,17 @@ sync::displaced_item kept(const std::string& staged, std::uint64_t size = 100, s
     return item;
 }
 
-sync::kept_look unchanged(const sync::kept_request& request, std::uint64_t bytes = 100) {
-    sync::kept_look look;
-    look.item = request.item;
-    look.bytes = bytes;
-    return look;
+sync::kept_check unchanged(const sync::kept_request& request, std::uint64_t bytes = 100) {
+    sync::kept_check check;
+    check.item = request.item;
+    check.bytes = bytes;
+    return check;
 }
 
 /// All that are due are looked at, and nothing has changed.
-std::size_t look(kept_files& files, std::uint64_t began, time_point now) {
+std::size_t check(kept_files& files, std::uint64_t began, time_point now) {
     const auto due = files.due(now, 1000);
-    for (const auto& request : due) files.looked(unchanged(request), began, now);
+    for (const auto& request : due) files.checked(unchanged(request), began, now);
     return due.size();
 }
 
@@ -45,10 +45,10 @@ struct kept_world : disk_world {
         disk().refuse_leases(1);
     }
     static std::string staged() { return ".lockstep/staging/new-7-0"; }
-    sync::kept_look look(bool closed = false, bool thorough = true) {
-        auto looks = sync::kept_examiner<files, journal_type>(fs(), journal()).run(root(), {{item, closed, thorough}});
-        REQUIRE(looks.looks.size() == 1);
-        return looks.looks.front();
+    sync::kept_check check(bool closed = false, bool thorough = true) {
+        auto checks = sync::kept_examiner<files, journal_type>(fs(), journal()).run(root(), {{item, closed, thorough}});
+        REQUIRE(checks.checks.size() == 1);
+        return checks.checks.front();
     }
     sync::displaced_item item;
 };
@@ -59,10 +59,10 @@ TEST_CASE("kept files are looked at again and again, more and more rarely") {
     kept_files files(24h);
     files.add(kept("a"), std::nullopt, start);
     CHECK(files.next_due() == start + 1s);
-    std::size_t looks = 0;
-    for (time_point now = start; now < start + 1h; now += 1s) looks += look(files, 2, now);
-    CHECK(looks > 100);
-    CHECK(looks < 150);
+    std::size_t checks = 0;
+    for (time_point now = start; now < start + 1h; now += 1s) checks += check(files, 2, now);
+    CHECK(checks > 100);
+    CHECK(checks < 150);
     CHECK(files.next_due() <= start + 1h + 30s);
 }
 
@@ -76,18 +76,18 @@ TEST_CASE("a barrier waits for one look at each kept file") {
     const auto due = files.due(start, 1);
     REQUIRE(due.size() == 1);
     CHECK(due[0].thorough);
-    files.looked(unchanged(due[0]), 6, start);
+    files.checked(unchanged(due[0]), 6, start);
     CHECK(files.oldest_generation() == 5u);
-    CHECK(look(files, 6, start) == 1);
+    CHECK(check(files, 6, start) == 1);
     CHECK_FALSE(files.oldest_generation());
 
     // One that begins during a look waits for another, those before it do not.
     files.ask(6, start);
     const auto under_way = files.due(start, 10);
     files.ask(7, start);
-    for (const auto& request : under_way) files.looked(unchanged(request), 7, start);
+    for (const auto& request : under_way) files.checked(unchanged(request), 7, start);
     CHECK(files.oldest_generation() == 7u);
-    CHECK(look(files, 8, start) == 2);
+    CHECK(check(files, 8, start) == 2);
     CHECK_FALSE(files.oldest_generation());
 }
 
@@ -98,7 +98,7 @@ TEST_CASE("no barrier waits for a kept file whose disk is not mounted, and the f
     for (const auto& request : files.due(start, 10)) {
         auto away = unchanged(request, 0);
         away.what = look_state::away;
-        files.looked(away, 6, start);
+        files.checked(away, 6, start);
     }
     CHECK_FALSE(files.oldest_generation());
     CHECK(files.size() == 1);
@@ -112,12 +112,12 @@ TEST_CASE("kept files count what they take on the disk") {
     files.add(kept("b", 1000, 2), std::nullopt, start);  // half of it is the other name's
     CHECK(files.bytes() == 1500);
     for (const auto& request : files.due(start + 1s, 10))
-        files.looked(unchanged(request, 10), 1, start + 1s);  // they are all holes
+        files.checked(unchanged(request, 10), 1, start + 1s);  // they are all holes
     CHECK(files.bytes() == 20);
     for (const auto& request : files.due(start + 2s, 10)) {
         auto gone = unchanged(request);
         gone.what = look_state::gone;
-        files.looked(gone, 1, start + 2s);
+        files.checked(gone, 1, start + 2s);
     }
     CHECK(files.bytes() == 0);
     CHECK(files.size() == 0);
@@ -134,7 +134,7 @@ TEST_CASE("a kept file is closed for certain a day after its last change, or whe
     REQUIRE(due.size() == 2);
     CHECK_FALSE(due[0].closed);
     CHECK(due[1].closed);
-    files.looked(unchanged(due[0]), 1, start + 1s);
+    files.checked(unchanged(due[0]), 1, start + 1s);
     CHECK_FALSE(files.due(start + 23h, 10).back().closed);
     CHECK(files.due(start + 25h, 10).front().closed);
 }
@@ -147,10 +147,10 @@ TEST_CASE("an unchanged kept file is known by its status, and deleted only when 
           errc::io_error);
     w.wait(5s);
     w.box().fail_at_call(2, errc::io_error, [](sim::fs_call c) { return c == sim::fs_call::read; });
-    CHECK(w.look().what == look_state::unchanged);  // nothing else is read
+    CHECK(w.check().what == look_state::unchanged);  // nothing else is read
     CHECK(w.staging().size() == 1);
     w.box().fail_at_call(1, errc::io_error, [](sim::fs_call) { return false; });
-    CHECK(w.look(true).what == look_state::gone);
+    CHECK(w.check(true).what == look_state::gone);
     CHECK(w.staging().empty());
 }
 
@@ -158,11 +158,11 @@ TEST_CASE("a kept file that was written is handed over, however late") {
     kept_world w;
     const bool closed = GENERATE(false, true);
     w.write(w.staged(), "KNOWN");
-    CHECK(w.look(closed).what == look_state::changed);
+    CHECK(w.check(closed).what == look_state::changed);
     CHECK(w.staging().size() == 1);
     w.write(w.staged(), "known");
-    const auto touched = w.look(closed);
+    const auto touched = w.check(closed);
     CHECK(touched.what == look_state::unchanged);  // somebody has it open: he wrote just now
     w.item = touched.item;
-    CHECK(w.look().what == look_state::unchanged);
+    CHECK(w.check().what == look_state::unchanged);
 }

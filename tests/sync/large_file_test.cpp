@@ -23,7 +23,7 @@ struct large_world : disk_world {
         found.what = sync::finding::kind::large;
         found.path = "f";
         found.disk = status("f");
-        found.held = held;
+        found.has_writer = held;
         return {fs(), root(), std::move(found), "", expected, content::chunking{}, piece};
     }
     /// Cuts to the end. What is between two pieces is done before piece `at`.
@@ -54,7 +54,7 @@ TEST_CASE("a file is cut a piece at a time, and named as a whole") {
     const auto found = cutter.take_found();
     CHECK(found.hash == w.hash());
     CHECK(found.size == w.content.size());
-    CHECK(found.certain);
+    CHECK(found.stamps_trusted);
 }
 
 TEST_CASE("a file that holds what is expected is read once and not cut; another is cut from its beginning") {
@@ -67,7 +67,7 @@ TEST_CASE("a file that holds what is expected is read once and not cut; another 
     const auto found = same.take_found();
     CHECK(found.hash == w.hash());
     CHECK(found.size == w.content.size());
-    CHECK(found.certain);
+    CHECK(found.stamps_trusted);
 
     auto other = w.cutter(sha256(as_bytes("another")));
     REQUIRE(w.cut(other).done);
@@ -113,7 +113,7 @@ TEST_CASE("a file whose stamps are of just now is read twice alike, as a write i
             CHECK(w.pieces == 8);
             const auto found = cutter.take_found();
             CHECK(found.hash == w.hash());
-            CHECK_FALSE(found.certain);
+            CHECK_FALSE(found.stamps_trusted);
         }
     }
 }
@@ -124,7 +124,7 @@ TEST_CASE("a file that is held open for writing is read twice alike, expected or
         auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt, true);
         REQUIRE(w.cut(cutter).done);
         CHECK(w.pieces == 8);
-        CHECK_FALSE(cutter.take_found().certain);
+        CHECK_FALSE(cutter.take_found().stamps_trusted);
     }
 }
 
@@ -190,11 +190,11 @@ TEST_CASE("a time in the future is as good as any: a file that has it is not rea
     w.set_mtime("f", w.fs().clock_ns() + 3'600'000'000'000);
     auto early = w.cutter();
     REQUIRE(w.cut(early).done);
-    CHECK_FALSE(early.take_found().certain);
+    CHECK_FALSE(early.take_found().stamps_trusted);
     w.wait(200ms);
     auto late = w.cutter();
     REQUIRE(w.cut(late).done);
-    CHECK(late.take_found().certain);
+    CHECK(late.take_found().stamps_trusted);
 }
 
 TEST_CASE("a file that was built survives a power failure once its last piece is written") {

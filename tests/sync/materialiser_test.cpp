@@ -153,7 +153,7 @@ TEST_CASE("a batch does each of its steps, and the records say so") {
     for (const auto& outcome : result.outcomes) {
         CHECK(outcome.what == status::done);
         CHECK_FALSE(outcome.displaced);
-        CHECK_FALSE(outcome.look_again);
+        CHECK_FALSE(outcome.scan_again);
     }
     CHECK(shown(w.picture()) == shown(w.after));
     CHECK(w.staging().empty());

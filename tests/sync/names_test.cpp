@@ -55,12 +55,12 @@ TEST_CASE("a second name that the file system takes for the first is not written
 TEST_CASE("a look at a name that is not listed tells of the file that has the listed one") {
     folding_world w;
     for (const char* name : {"report", "docs"}) {
-        const auto seen = w.scan(w.local, {{.path = name, .settled = true}});
+        const auto seen = w.scan(w.local, {{.path = name, .grace_over = true}});
         CHECK(seen.findings.empty());
         CHECK(seen.rest.size() == 1);
     }
     w.write("REPORT", "edited by another name");
-    const auto all = w.scan(w.local, w.scan(w.local, {{.path = "REPORT", .settled = true}}).rest);
+    const auto all = w.scan(w.local, w.scan(w.local, {{.path = "REPORT", .grace_over = true}}).rest);
     REQUIRE(all.findings.size() == 1);
     CHECK(all.findings[0].path == "Report");
     CHECK(all.findings[0].what == finding::kind::changed);
@@ -71,7 +71,7 @@ TEST_CASE("a file that takes another one's place under another spelling of its n
     w.write("new", "saved");
     SECTION("over it: its name stays") {
         w.rename("new", "report");
-        const auto seen = w.scan(w.local, {{.path = "report", .settled = true}});
+        const auto seen = w.scan(w.local, {{.path = "report", .grace_over = true}});
         REQUIRE(seen.findings.size() == 1);
         CHECK(seen.findings[0].path == "Report");
         CHECK(seen.findings[0].what == finding::kind::changed);
@@ -79,7 +79,7 @@ TEST_CASE("a file that takes another one's place under another spelling of its n
     SECTION("after it was removed: it has the new name") {
         w.remove("Report");
         w.rename("new", "report");
-        const auto seen = w.scan(w.local, {{.path = "Report", .settled = true}});
+        const auto seen = w.scan(w.local, {{.path = "Report", .grace_over = true}});
         REQUIRE(seen.findings.size() == 2);
         CHECK(seen.findings[0].path == "report");
         CHECK(seen.findings[0].what == finding::kind::appeared);
@@ -91,8 +91,8 @@ TEST_CASE("a file that takes another one's place under another spelling of its n
 TEST_CASE("a scan reports a file under the directory name that is listed") {
     folding_world w;
     w.write("Docs/new", "inside");
-    for (const scan_target& target : {scan_target{.path = "docs/new", .settled = true},
-                                      scan_target{.path = "docs", .inside = true, .settled = true}}) {
+    for (const scan_target& target : {scan_target{.path = "docs/new", .grace_over = true},
+                                      scan_target{.path = "docs", .inside = true, .grace_over = true}}) {
         const auto seen = w.scan(w.local, {target});
         REQUIRE(seen.findings.size() == 1);
         CHECK(seen.findings[0].path == "Docs/new");
@@ -107,7 +107,7 @@ TEST_CASE("a recorded file is gone if it replaced a file with another spelling o
     w.local.put(moved);
     w.rename("new", "report");
     REQUIRE(w.picture().contains("Report"));
-    const auto seen = w.scan(w.local, {{.path = "report", .settled = true}});
+    const auto seen = w.scan(w.local, {{.path = "report", .grace_over = true}});
     const auto gone = std::ranges::find(seen.findings, finding::kind::vanished, &finding::what);
     REQUIRE(gone != seen.findings.end());
     CHECK(gone->path == "report");

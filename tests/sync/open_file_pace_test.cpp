@@ -15,7 +15,7 @@ sync::finding file(std::uint64_t bytes, bool held, bool still, const std::string
     found.what = sync::finding::kind::large;
     found.path = path;
     found.disk.size = bytes;
-    found.held = held;
+    found.has_writer = held;
     found.still = still;
     return found;
 }

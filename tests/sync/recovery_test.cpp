@@ -86,7 +86,7 @@ TEST_CASE("a parked file that no record knows is looked at as an edit of what th
     CHECK(item.expected.id == lost);
     CHECK(item.expected.content_version == log_index());  // whoever else edited it since does not lose by it
     auto dir = w.fs().open_directory("/r/.lockstep/staging").value();
-    CHECK(look_at_displaced(w.fs(), dir, item.staged, item.expected) == displaced_state::edited);
+    CHECK(check_displaced(w.fs(), dir, item.staged, item.expected) == displaced_state::edited);
 }
 
 TEST_CASE("a parked file that holds what the cluster has is nobody's edit") {
@@ -97,7 +97,7 @@ TEST_CASE("a parked file that holds what the cluster has is nobody's edit") {
     const auto recovered = w.recover(committed);
     REQUIRE(recovered.displaced.size() == 1);
     auto dir = w.fs().open_directory("/r/.lockstep/staging").value();
-    CHECK(look_at_displaced(w.fs(), dir, recovered.displaced[0].staged, recovered.displaced[0].expected) ==
+    CHECK(check_displaced(w.fs(), dir, recovered.displaced[0].staged, recovered.displaced[0].expected) ==
           displaced_state::expected);
 }
 
@@ -159,7 +159,7 @@ TEST_CASE("a recorded file that stands elsewhere is not what the cluster has ins
         const local_record* at_v = recovered.state.synced.find_inode(w.status("v"));
         CHECK((at_v == nullptr) == newer);  // else a look takes it for moved
         REQUIRE(recovered.state.synced.find(lost));
-        CHECK(recovered.state.synced.find(lost)->certain != newer);
+        CHECK(recovered.state.synced.find(lost)->stamps_trusted != newer);
     }
 }
 

@@ -42,7 +42,7 @@ TEST_CASE("records of a copied directory name what stands at their paths") {
     const auto now = w.relocate(std::move(state)).synced;
     CHECK(sync::same_inode(now.find(id(1))->disk, w.status("d")));
     CHECK(sync::same_state(now.find(id(2))->disk, w.status("d/same")));
-    CHECK(!now.find(id(3))->certain);  // and the hash is the recorded one
+    CHECK(!now.find(id(3))->stamps_trusted);  // and the hash is the recorded one
     CHECK(now.find(id(3))->hash == sha256(as_bytes("before")));
     CHECK(!now.find(id(4)));  // an incomplete copy removes nothing
 }

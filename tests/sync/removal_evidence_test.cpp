@@ -98,7 +98,7 @@ TEST_CASE("what stands on the disk under a passing name is held, and what never 
     w.lose("top");
     for (const bool is_on_disk : {true, false}) {
         sync::local_record record = *w.local.find(id(1));
-        record.where.name = sync::passing_name("site", is_on_disk ? record.id : id(99));
+        record.where.name = sync::temporary_name("site", is_on_disk ? record.id : id(99));
         w.local.put(record);
         CHECK(w.why_missing(record.where.name) == (is_on_disk ? sync::hold::unexplained : sync::hold::none));
     }
@@ -108,7 +108,7 @@ TEST_CASE("a removal that the kernel told of is believed whatever the directory'
     known_world w;
     w.lose("d/one");
     w.wait(200ms);
-    sync::scan_target told{.path = "d/one", .settled = true};
+    sync::scan_target told{.path = "d/one", .grace_over = true};
     told.removal_seen = true;
     const auto found = w.scan(w.local, {told}).findings;
     REQUIRE(found.size() == 1);

@@ -28,9 +28,9 @@ struct scan_world : disk_world {
     void know(const std::string& path, std::uint64_t n, entry_id parent = root_entry) {
         local.put(record_at(path, n, parent));
     }
-    std::vector<sync::finding> look(const std::string& path, bool settled = false,
+    std::vector<sync::finding> look(const std::string& path, bool grace_over = false,
                                     open_file written = open_file::wait) {
-        return scan(local, {{.path = path, .settled = settled, .written = written}}).findings;
+        return scan(local, {{.path = path, .grace_over = grace_over, .written = written}}).findings;
     }
     std::vector<sync::finding> all() {
         wait(200ms);
@@ -77,7 +77,7 @@ TEST_CASE("a new file, link and directory appear, with what they hold") {
                                   {"dir/inside", kind::appeared}});
     CHECK(text_of(found[1].content) == "bytes");
     CHECK(found[1].hash == sha256(as_bytes("bytes")));
-    CHECK(found[1].certain);
+    CHECK(found[1].stamps_trusted);
     CHECK(text_of(found[2].content) == "there");
 }
 
@@ -122,7 +122,7 @@ TEST_CASE("a renamed file is its entry elsewhere, and what is missing is told la
 TEST_CASE("a renamed directory is one finding, and is looked into under its new name") {
     scan_world w;
     w.rename("d", "e");
-    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}});
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}});
     CHECK(brief(result.findings) == brief_t{{"e", kind::moved}, {"d", kind::vanished}});
     REQUIRE(result.directories.size() == 1);
     CHECK(result.directories[0].path == "e");
@@ -193,19 +193,19 @@ TEST_CASE("what was written within the clock's grain of the look is not certain,
     scan_world w;
     w.write("f", "CONTENT");
     auto found = w.look("f");
-    CHECK_FALSE(only(found).certain);
+    CHECK_FALSE(only(found).stamps_trusted);
     CHECK(text_of(only(found).content) == "CONTENT");
 
     // The same size and times, and other bytes: only a second read tells.
     sync::local_record known = w.record_at("f", 1);
-    known.certain = false;
+    known.stamps_trusted = false;
     w.local.put(known);
     w.write("f", "content");
     CHECK(sync::same_state(known.disk, w.status("f")));
     found = w.look("f");
     CHECK(only(found).what == kind::changed);
     CHECK(text_of(only(found).content) == "content");
-    known.certain = true;
+    known.stamps_trusted = true;
     w.local.put(known);
     CHECK(w.look("f").empty());
 }
@@ -214,9 +214,9 @@ TEST_CASE("a time in the future is as good as any: what has it is not hashed aga
     scan_world w;
     w.write("f", "CONTENT");
     w.set_mtime("f", w.fs().clock_ns() + 3'600'000'000'000);
-    CHECK_FALSE(only(w.look("f")).certain);
+    CHECK_FALSE(only(w.look("f")).stamps_trusted);
     w.wait(200ms);
-    CHECK(only(w.look("f")).certain);
+    CHECK(only(w.look("f")).stamps_trusted);
 }
 
 TEST_CASE("what is missing is told as it was looked for, and still only where nothing else goes on") {
@@ -224,11 +224,11 @@ TEST_CASE("what is missing is told as it was looked for, and still only where no
     w.remove("f");
     auto found = w.look("f", false);
     CHECK(only(found).what == kind::vanished);
-    CHECK_FALSE(only(found).settled);
+    CHECK_FALSE(only(found).grace_over);
     CHECK_FALSE(only(found).still);
     w.wait(200ms);
     found = w.look("f", true);
-    CHECK(only(found).settled);
+    CHECK(only(found).grace_over);
     CHECK(only(found).still);
     w.write("neighbour", "just now");
     CHECK_FALSE(only(w.look("f", true)).still);
@@ -255,9 +255,9 @@ TEST_CASE("a directory that was moved into a new one of its own name is not in t
     w.rename("d", "moved");
     w.make_directory("d");
     w.rename("moved", "d/e");
-    const auto found = brief(
-        w.scan(w.local, {{.path = "d", .inside = true, .deep = true, .settled = true}, {.path = "d", .settled = true}})
-            .findings);
+    const auto found = brief(w.scan(w.local, {{.path = "d", .inside = true, .deep = true, .grace_over = true},
+                                              {.path = "d", .grace_over = true}})
+                                 .findings);
     CHECK(std::ranges::count(found, std::pair(std::string("d/e"), kind::moved)) == 1);
     CHECK(std::ranges::count(found, std::pair(std::string("d"), kind::refreshed)) == 1);
     CHECK(std::ranges::count(found, std::pair(std::string("d"), kind::appeared)) == 0);
@@ -268,10 +268,10 @@ TEST_CASE("a directory that was made again under its name is the same entry") {
     w.remove("d/g");
     w.remove("d");
     w.make_directory("d");
-    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}});
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}});
     CHECK(brief(result.findings) == brief_t{{"d", kind::refreshed}});
     REQUIRE(result.directories.size() == 1);
-    CHECK(brief(w.scan(w.local, {{.path = "d", .inside = true, .deep = true, .settled = true}}).findings) ==
+    CHECK(brief(w.scan(w.local, {{.path = "d", .inside = true, .deep = true, .grace_over = true}}).findings) ==
           brief_t{{"d/g", kind::vanished}});
 }
 
@@ -334,7 +334,7 @@ TEST_CASE("a root without its marker, at the start of a look or at its end, give
             if (c == sim::fs_call::list && ++call == 1) w.write(".lockstep/marker", "another's");
         });
     }
-    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}});
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}});
     CHECK(result.root_error == errc::not_found);
     CHECK(result.findings.empty());
 }
@@ -344,14 +344,14 @@ TEST_CASE("a file that is open for writing waits, is taken between writes, or as
     w.write("f", "content, and more");
     const auto writer = w.hold("f");
     w.wait(100ms);
-    CHECK(only(w.look("f")).what == kind::unsettled);
+    CHECK(only(w.look("f")).what == kind::changing);
     SECTION("it only grew") {
         CHECK(text_of(only(w.look("f", false, open_file::between_writes)).content) == "content, and more");
     }
     SECTION("it was written in another way") {
         REQUIRE(w.disk().write_at(writer, 0, as_bytes("CONTENT")));
         w.wait(100ms);
-        CHECK(only(w.look("f", false, open_file::between_writes)).what == kind::unsettled);
+        CHECK(only(w.look("f", false, open_file::between_writes)).what == kind::changing);
         w.wait(1s);
         CHECK(text_of(only(w.look("f", false, open_file::between_writes)).content) == "CONTENT, and more");
     }
@@ -368,14 +368,14 @@ TEST_CASE("a large file is named and not read, and a look that found enough hand
     w.write("also new", "y");
     w.wait(200ms);
     const auto small = [](sync::scan_request& r) { r.inline_max = 50; };
-    auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}}, small);
+    auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}}, small);
     CHECK(brief(result.findings) == brief_t{{"also new", kind::appeared}, {"large", kind::large}});
-    result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}},
+    result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}},
                     [](sync::scan_request& r) { r.names_max = 2; });
     CHECK(result.names_seen == 2);
     CHECK(result.findings.size() == 1);
     REQUIRE(result.rest.size() == 3);
-    for (const auto& rest : result.rest) CHECK(rest.settled);
+    for (const auto& rest : result.rest) CHECK(rest.grace_over);
     const auto more = w.scan(w.local, result.rest).findings;
     CHECK(brief(more) == brief_t{{"large", kind::appeared}});
 }
@@ -386,16 +386,16 @@ TEST_CASE("what a file that is held open holds is never certain: read again in p
     w.wait(1s);
     w.local.put([&] {
         auto record = *w.local.find(id(1));
-        record.certain = false;
+        record.stamps_trusted = false;
         return record;
     }());
     CHECK(w.look("f").empty());
     const auto found = w.look("f", false, open_file::between_writes);
     CHECK(only(found).what == kind::refreshed);
     CHECK(only(found).held);
-    CHECK(!only(found).certain);
+    CHECK(!only(found).stamps_trusted);
     w.disk().close(writer);
-    CHECK(only(w.look("f")).certain);
+    CHECK(only(w.look("f")).stamps_trusted);
 }
 
 TEST_CASE("a file that is held open is read twice, and counts the looks that found it in the midst of being written") {
@@ -406,10 +406,10 @@ TEST_CASE("a file that is held open is read twice, and counts the looks that fou
     w.box().set_before_call([&, reads = 0](sim::fs_call c) mutable {  // the marker, the file, the file
         if (c == sim::fs_call::read && ++reads == 3) REQUIRE(w.disk().write_at(writer, 0, as_bytes("CON")));
     });
-    sync::scan_target target{.path = "f", .written = open_file::take, .unsettled = 7};
+    sync::scan_target target{.path = "f", .written = open_file::take, .changing = 7};
     const auto found = w.scan(w.local, {target}).findings;
-    CHECK(only(found).what == kind::unsettled);
-    CHECK(only(found).unsettled == 7);
+    CHECK(only(found).what == kind::changing);
+    CHECK(only(found).changing == 7);
     w.box().set_before_call({});
     CHECK(text_of(only(w.scan(w.local, {target}).findings).content) == "CONtent, and more");
     w.disk().close(writer);
@@ -452,8 +452,8 @@ TEST_CASE("a look that runs out of open files gives no findings, at whichever ca
         return c == sim::fs_call::open_directory || c == sim::fs_call::open_directory_at ||
                c == sim::fs_call::open_file;
     };
-    const std::vector<sync::scan_target> targets{{.path = "", .inside = true, .deep = true, .settled = true},
-                                                 {.path = "d", .inside = true, .deep = true, .settled = true}};
+    const std::vector<sync::scan_target> targets{{.path = "", .inside = true, .deep = true, .grace_over = true},
+                                                 {.path = "d", .inside = true, .deep = true, .grace_over = true}};
     std::uint64_t opens = 0;
     w.box().set_before_call([&](sim::fs_call c) { opens += is_open(c); });
     CHECK_FALSE(w.scan(w.local, targets).root_error);
@@ -469,7 +469,7 @@ TEST_CASE("a look that runs out of open files gives no findings, at whichever ca
 TEST_CASE("a look hands over few open directories at a time, and the rest to be looked at") {
     scan_world w;
     for (int i = 0; i < 20; ++i) w.make_directory("many" + std::to_string(i));
-    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .settled = true}},
+    const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}},
                                [](sync::scan_request& request) { request.open_max = 5; });
     CHECK(result.directories.size() == 5);
     CHECK(result.rest.size() >= 15);

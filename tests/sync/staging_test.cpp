@@ -22,7 +22,7 @@ struct aside_world : disk_world {
     static std::string staged() { return ".lockstep/staging/new-7-0"; }
     displaced_state look() {
         auto root = fs().open_directory("/r/.lockstep/staging").value();
-        return sync::look_at_displaced(fs(), root, item.staged, item.expected);
+        return sync::check_displaced(fs(), root, item.staged, item.expected);
     }
     sync::displaced_result examine(bool safe = false, std::uint64_t most = 1000) {
         return sync::examine_displaced(fs(), journal(), root(), {item, safe}, most);
@@ -57,7 +57,7 @@ TEST_CASE("what came out is as expected where only a rename touched it, and else
         w.write(w.staged(), "KNOWN");
         w.item.expected.disk = w.status(w.staged());
         CHECK(w.look() == displaced_state::expected);  // what certain means
-        w.item.expected.certain = false;
+        w.item.expected.stamps_trusted = false;
         CHECK(w.look() == displaced_state::edited);
     }
     // Swarm seed 1406968: the clock came to the very tick that another's had given the file, as a user wrote to it.

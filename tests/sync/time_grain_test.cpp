@@ -8,7 +8,7 @@ using namespace lockstep;
 using namespace sync_test;
 using namespace std::chrono_literals;
 using sync::keeps_mtime;
-using sync::times_tell;
+using sync::stamps_reveal_writes;
 using sync::until_time_tells;
 
 namespace {
@@ -36,10 +36,10 @@ TEST_CASE("a stamp of whole seconds can be trusted two seconds later") {
     const std::int64_t at = 1000 * second;
     CHECK(until_time_tells(at, at + second, grain) == second + grain + 1);
     CHECK(until_time_tells(at, at + 2 * second + grain + 1, grain) == 0);
-    CHECK_FALSE(times_tell(stamped(at + 1, at), at + second, grain));
-    CHECK_FALSE(times_tell(stamped(at, at + 1), at + second, grain));
-    CHECK(times_tell(stamped(at + 1, at + 1), at + second, grain));
-    CHECK(times_tell(stamped(at - 100 * second, at + 1), at + second, grain));
+    CHECK_FALSE(stamps_reveal_writes(stamped(at + 1, at), at + second, grain));
+    CHECK_FALSE(stamps_reveal_writes(stamped(at, at + 1), at + second, grain));
+    CHECK(stamps_reveal_writes(stamped(at + 1, at + 1), at + second, grain));
+    CHECK(stamps_reveal_writes(stamped(at - 100 * second, at + 1), at + second, grain));
 }
 
 TEST_CASE("a disk with coarse stamps keeps the time that a file was given, rounded down") {
@@ -91,9 +91,9 @@ TEST_CASE("a file on a disk that keeps whole seconds is certain only once a save
     sync::local_tree local;
     const auto look = [&] { return w.scan(local, {{.path = "mounted/f"}}).findings.back(); };
     w.wait(500ms);
-    CHECK_FALSE(look().certain);
-    CHECK(look().tells_in_ns > 1'200'000'000);
-    CHECK(look().tells_in_ns < 1'300'000'000);
+    CHECK_FALSE(look().stamps_trusted);
+    CHECK(look().trusted_in_ns > 1'200'000'000);
+    CHECK(look().trusted_in_ns < 1'300'000'000);
     w.wait(1300ms);
-    CHECK(look().certain);
+    CHECK(look().stamps_trusted);
 }

@@ -34,7 +34,7 @@ struct tracked {
         f.what = what;
         f.path = path;
         f.disk = disk;
-        f.settled = f.still = true;
+        f.grace_over = f.still = true;
         if (disk.type == file_type::directory) return f;
         f.content = shared_bytes::copy_of(text);
         f.hash = sha256(f.content.view());
@@ -53,21 +53,21 @@ struct tracked {
         f.entry = tracker.local().resolve(path).value();
         tracker.find(f, generation);
     }
-    void vanishes(const std::string& path, bool settled = true) {
+    void vanishes(const std::string& path, bool grace_over = true) {
         sync::finding f;
         f.what = kind::vanished;
         f.path = path;
         f.entry = tracker.local().resolve(path).value();
-        f.settled = f.still = settled;
+        f.grace_over = f.still = grace_over;
         tracker.find(f, generation);
     }
-    void moves(const std::string& path, const std::string& to, bool settled = true) {
+    void moves(const std::string& path, const std::string& to, bool grace_over = true) {
         sync::finding f;
         f.what = kind::moved;
         f.path = to;
         f.entry = tracker.local().resolve(path).value();
         f.disk = tracker.local().find(f.entry)->disk;
-        f.settled = f.still = settled;
+        f.grace_over = f.still = grace_over;
         tracker.find(f, generation);
         if (f.disk.type == file_type::directory) proposes_moves();
     }

@@ -13,7 +13,7 @@
 
 namespace lockstep::folder {
 
-/// Plans the steps that bring the entries `look_at` from their state on the disk (`local`) to that in the tree
+/// Plans the steps that bring the entries `entries` from their state on the disk (`local`) to that in the tree
 /// (`committed`). Also plans steps for entries that occupy their names, and for the directories above them. All other
 /// entries are ignored.
 ///
@@ -23,9 +23,9 @@ namespace lockstep::folder {
 /// Precondition: all other local content is committed or stored elsewhere, so it may be overwritten or removed.
 template <disk_view View, class Busy>
 requires std::predicate<Busy&, entry_id> plan make_plan(const tree& committed, const View& local,
-                                                        const std::vector<entry_id>& look_at, Busy is_busy,
+                                                        const std::vector<entry_id>& entries, Busy is_busy,
                                                         plan_limits limits = {}) {
-    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits).run(look_at);
+    return detail::planner<View, Busy>(committed, local, std::move(is_busy), limits).run(entries);
 }
 
 }  // namespace lockstep::folder

@@ -41,11 +41,11 @@ public:
     void find(std::vector<sync::disk_action> batch, const std::string& volume) {
         batch_ = std::move(batch);
         volume_ = volume;
-        go_on(0);
+        resume(0);
     }
 
 private:
-    void go_on(std::size_t at) {
+    void resume(std::size_t at) {
         while (at < batch_.size()) {
             auto& action = batch_[at];
             const auto* wanted = committed_.find(action.entry);
@@ -69,12 +69,12 @@ private:
     void was_read(std::size_t at, std::optional<shared_bytes>& bytes) {
         if (bytes) {
             batch_[at].content = std::move(*bytes);
-            return go_on(at + 1);
+            return resume(at + 1);
         }
         // Steps of this batch that depend on this one will fail, and be planned again.
         hooks_.put_off(batch_[at]);
         drop(at);
-        go_on(at);
+        resume(at);
     }
 
     void drop(std::size_t at) { batch_.erase(batch_.begin() + static_cast<std::ptrdiff_t>(at)); }

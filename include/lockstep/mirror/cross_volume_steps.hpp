@@ -112,7 +112,7 @@ private:
         sync::disk_action back = move;
         back.record = *move.expected;
         back.record.parked = false;
-        back.record.where = {*top, sync::passing_name(move.expected->where.name, move.entry)};
+        back.record.where = {*top, sync::temporary_name(move.expected->where.name, move.entry)};
         back.to_path = (volume_.empty() ? std::string{} : volume_ + "/") + back.record.where.name;
         actions.push_back(std::move(back));
         hooks_.plan_again(move.entry);

@@ -10,11 +10,11 @@
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/options.hpp>
 #include <lockstep/mirror/status.hpp>
+#include <lockstep/sync/check_kept.hpp>
 #include <lockstep/sync/displaced_files.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/examine_displaced.hpp>
 #include <lockstep/sync/kept_files.hpp>
-#include <lockstep/sync/look_at_kept.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -29,15 +29,15 @@ namespace lockstep {
 
 struct displaced_edits_hooks {
     unique_function<void()> begun;                   ///< a check begins: nothing else may work on the disk
-    unique_function<void()> looked;                  ///< the check has ended
-    unique_function<void(error_code)> root_trouble;  ///< called instead of looked() if the root is missing
+    unique_function<void()> checked;                 ///< the check has ended
+    unique_function<void(error_code)> root_trouble;  ///< called instead of checked() if the root is missing
     unique_function<void()> told;                    ///< the state has changed outside of a check
     unique_function<std::uint64_t()> generation;     ///< returns the generation of the newest scans
     unique_function<void()> collect;                 ///< the tracker has new proposals to collect
     /// Reads a large file in pieces, and passes the result to was_read().
     unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged)> read_large;
     /// Scans a path that may have been written to.
-    unique_function<void(const std::string& path, std::uint64_t generation)> look_at;
+    unique_function<void(const std::string& path, std::uint64_t generation)> scan;
     unique_function<void(const sync::local_record&)> returned;  ///< the file is parked, and must be moved to its place
     unique_function<void(report)> observe;
 };
@@ -61,7 +61,7 @@ public:
     }
 
     /// Starts a check of the files that are due. Returns false if there are none.
-    bool look() {
+    bool check() {
         const time_point now = rt_.now();
         if (const sync::displaced_file* due = files_.due(now)) {
             hooks_.begun();
@@ -69,7 +69,7 @@ public:
             else examine(*due);
             return true;
         }
-        auto requests = kept_.due(now, looks_max);
+        auto requests = kept_.due(now, checks_max);
         if (requests.empty()) return false;
         hooks_.begun();
         offload(
@@ -77,8 +77,8 @@ public:
             [&fs = fs_, journal = journal_, root = root_, requests = std::move(requests)]() mutable {
                 return sync::kept_examiner<FileSystem, Journal>(fs, *journal).run(root, std::move(requests));
             },
-            alive_.guard([this, began = hooks_.generation()](sync::kept_looks result) {
-                looked_at_kept(std::move(result), began);
+            alive_.guard([this, began = hooks_.generation()](sync::kept_checks result) {
+                checked_kept(std::move(result), began);
             }));
         return true;
     }
@@ -90,8 +90,8 @@ public:
         const bool read = found.what == sync::finding::kind::large;
         const bool unreadable = found.what == sync::finding::kind::unreadable;
         file->proposed = read && propose(*file, std::move(found));
-        file->look_at = rt_.now() + options_.retry_after;
-        if (unreadable) give_up(staged, file->look_at);
+        file->check_at = rt_.now() + options_.retry_after;
+        if (unreadable) give_up(staged, file->check_at);
         hooks_.collect();
         hooks_.told();
     }
@@ -103,7 +103,7 @@ public:
         if (!file) return;
         if (!file->maybe_open) return files_.release(edit.staged, rt_.now());
         file->proposed = false;
-        file->look_at = rt_.now();
+        file->check_at = rt_.now();
         const folder::entry* const now = committed_.find(edit.entry);
         sync::local_record& known = file->item.expected;
         known.id = edit.entry;
@@ -123,7 +123,7 @@ public:
     /// A barrier begins, which waits for scans up to this generation. All files that programs may have written to are
     /// checked again.
     void barrier_begins(std::uint64_t generation) {
-        files_.look_at_open_ones(rt_.now());
+        files_.check_open_ones(rt_.now());
         kept_.ask(generation, rt_.now());
     }
 
@@ -158,7 +158,7 @@ public:
     }
 
 private:
-    static constexpr std::size_t looks_max = 4096;  ///< kept files that one job checks
+    static constexpr std::size_t checks_max = 4096;  ///< kept files that one job checks
     /// Kept files take at most this fraction of the space that would be free without them.
     static constexpr std::uint64_t kept_part = 4;
 
@@ -171,7 +171,7 @@ private:
 
     void examine(const sync::displaced_file& due) {
         const sync::displaced_request request{due.item, due.safe, due.closed,
-                                              due.unsettled >= options_.unsettled_looks_max};
+                                              due.changing >= options_.unsettled_looks_max};
         offload(
             rt_, lane::files,
             [&fs = fs_, journal = journal_, root = root_, request, most = options_.inline_max] {
@@ -192,15 +192,15 @@ private:
         if (result.what == state::open || result.what == state::stuck)
             file.generation = std::max(file.generation, began);
         file.open = result.what == state::open && !asked_again;
-        file.look_at = asked_again ? rt_.now() : rt_.now() + options_.retry_after;
+        file.check_at = asked_again ? rt_.now() : rt_.now() + options_.retry_after;
         if (result.what == state::gone) {
             files_.erase(staged);
         } else if (result.what == state::kept) {
             kept_.add(std::move(result.item), asked_again ? std::optional(began) : std::nullopt, rt_.now());
             files_.erase(staged);
-        } else if (result.what == state::unsettled) {
-            ++file.unsettled;
-            file.look_at = rt_.now() + std::chrono::nanoseconds(sync::displaced_quiet_ns);
+        } else if (result.what == state::changing) {
+            ++file.changing;
+            file.check_at = rt_.now() + std::chrono::nanoseconds(sync::displaced_quiet_ns);
         } else if ((result.what == state::edited || result.what == state::large) &&
                    has_another_name(file, result.found)) {
             files_.erase(staged);
@@ -211,20 +211,21 @@ private:
             file.proposed = true;
             hooks_.read_large(std::move(result.found), file.generation, staged);
         } else if (result.what == state::stuck && !asked_again) {
-            give_up(staged, file.look_at);
+            give_up(staged, file.check_at);
         }
-        hooks_.looked();
+        hooks_.checked();
     }
 
     /// Whether users still see the file under another of its hard links. Then the edit is proposed there. This file is
     /// kept for the case that the other name disappears.
     bool has_another_name(const sync::displaced_file& file, const sync::finding& found) {
-        const auto* other = found.held && found.disk.links > 1 ? tracker_.local().find_inode(found.disk) : nullptr;
+        const auto* other =
+            found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk) : nullptr;
         const auto path = other ? tracker_.local().path_of(other->id) : std::nullopt;
         if (!path) return false;
-        hooks_.look_at(*path, file.generation);
+        hooks_.scan(*path, file.generation);
         sync::displaced_item item = file.item;
-        item.kept = item.expected.certain = true;
+        item.kept = item.expected.stamps_trusted = true;
         item.expected.disk = found.disk;
         kept_.add(std::move(item), std::nullopt, rt_.now());
         return true;
@@ -232,8 +233,8 @@ private:
 
     /// Returns false if the edit cannot be proposed now: ask again later.
     bool propose(sync::displaced_file& file, sync::finding found) {
-        file.maybe_open = found.held;
-        file.unsettled = 0;
+        file.maybe_open = found.has_writer;
+        file.changing = 0;
         // The power has failed since, so a difference may be damage. It must not replace the committed content.
         if (file.item.expected.doubted) file.item.expected.content_version = {};
         sync::local_record read = file.item.expected;
@@ -242,7 +243,7 @@ private:
         read.mode = found.disk.mode & 0777;
         read.mtime_ns = found.disk.mtime_ns;
         read.disk = found.disk;
-        read.certain = read.doubted = false;
+        read.stamps_trusted = read.doubted = false;
         if (!tracker_.find_displaced(file.item, std::move(found), file.generation)) return false;
         // From now on, this record is the base of the file's next edit. release() sets its versions after the commit.
         if (file.maybe_open) file.item.expected = std::move(read);
@@ -266,13 +267,13 @@ private:
                     files_.erase(staged);
                     hooks_.returned(record);
                 }
-                hooks_.looked();
+                hooks_.checked();
             }));
     }
 
     /// Leaves the file in staging for an administrator. No barrier waits for it.
-    void give_up(const std::string& staged, time_point look_at) {
-        if (!files_.keep(staged, look_at)) return;
+    void give_up(const std::string& staged, time_point check_at) {
+        if (!files_.keep(staged, check_at)) return;
         hooks_.observe({report::level::error, files_.find(staged)->item.path +
                                                   ": an edit of this file is kept in .lockstep/staging/" + staged +
                                                   " because it cannot be replicated"});
@@ -280,23 +281,23 @@ private:
 
     // --- unchanged files that a program may have open ---------------------------------------------------------------
 
-    void looked_at_kept(sync::kept_looks result, std::uint64_t began) {
+    void checked_kept(sync::kept_checks result, std::uint64_t began) {
         if (result.root_error) return hooks_.root_trouble(result.root_error);
         available_ = result.available_bytes;
-        for (auto& look : result.looks) {
-            if (look.what == sync::kept_look::state::changed) changed(look);
-            kept_.looked(std::move(look), began, rt_.now());
+        for (auto& check : result.checks) {
+            if (check.what == sync::kept_check::state::changed) changed(check);
+            kept_.checked(std::move(check), began, rt_.now());
         }
-        hooks_.looked();
+        hooks_.checked();
     }
 
-    void changed(const sync::kept_look& look) {
+    void changed(const sync::kept_check& check) {
         sometimes(probe::kept_file_written);
-        sync::displaced_item item = look.item;
+        sync::displaced_item item = check.item;
         item.kept = false;
         const std::uint64_t generation =
             std::min(kept_.oldest_generation().value_or(hooks_.generation()), hooks_.generation());
-        files_.add(std::move(item), generation, rt_.now()).closed = look.closed;
+        files_.add(std::move(item), generation, rt_.now()).closed = check.closed;
     }
 
     Runtime& rt_;

@@ -88,7 +88,7 @@ public:
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         proposals_.start(std::move(proposals), std::move(recovered.unsynced));
         turns_.start();
-        reader_.look_everywhere();
+        reader_.scan_everything();
         turns_.turn();
     }
 
@@ -103,7 +103,7 @@ public:
         committed_index_ = index;
         for (entry_id id : entries) {
             changed(id, index);
-            reader_.look_at_skipped(id);
+            reader_.scan_skipped(id);
         }
         turns_.turn_soon();
     }
@@ -123,7 +123,7 @@ public:
         tracker_.decided(index, command, outcome, committed_);
         names_.changed_by_this_node(outcome.entry, rt_.now());
         collect();
-        large_.go_on();
+        large_.resume();
         turns_.turn();
     }
 
@@ -134,10 +134,10 @@ public:
         tracker_.decided_unseen(index, decided_last, committed_);
         for (entry_id id : entries) {
             changed(id, index);
-            reader_.look_at_skipped(id);
+            reader_.scan_skipped(id);
         }
         collect();
-        large_.go_on();
+        large_.resume();
         turns_.turn();
     }
 
@@ -161,7 +161,7 @@ public:
         watcher_.flush(alive_.guard([this, until = std::move(until), done = std::move(done)](error_code) mutable {
             const bool small = tracker_.local().size() <= options_.barrier_files_max;
             if (!small || watcher_.counters().polling) return begin_flush(std::move(done), std::move(until));
-            reader_.look_for_unseen_changes([this, until = std::move(until), done = std::move(done)]() mutable {
+            reader_.find_unseen_changes([this, until = std::move(until), done = std::move(done)]() mutable {
                 begin_flush(std::move(done), std::move(until));
             });
         }));
@@ -187,14 +187,14 @@ public:
 
     /// Removes the held entries at or below `path` from the cluster, or has them written here again. Returns the number
     /// of paths.
-    std::size_t settle_removals(const std::string& path, removal_choice choice) {
+    std::size_t decide_removals(const std::string& path, removal_choice choice) {
         if (!turns_.is_running()) return 0;
-        const std::size_t settled = choice == removal_choice::accept ? tracker_.accept_removals(path, generation_)
+        const std::size_t decided = choice == removal_choice::accept ? tracker_.accept_removals(path, generation_)
                                                                      : tracker_.restore_removals(path);
         collect();
         writer_.plan_deferred();
         turns_.turn();
-        return settled;
+        return decided;
     }
 
     const sync::edit_tracker& tracker() const noexcept { return tracker_; }
@@ -215,7 +215,7 @@ public:
     /// Describes the work that is left, to find out why a disk stays behind.
     std::string explain() const {
         std::string text = turns_.is_busy() ? "busy" : "idle";
-        text += ", queued scans " + std::to_string(reader_.looks()) + ", displaced files " +
+        text += ", queued scans " + std::to_string(reader_.queued_scans()) + ", displaced files " +
                 std::to_string(displaced_.size());
         return text + writer_.explain();
     }
@@ -223,7 +223,7 @@ public:
 private:
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
     void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
-        reader_.look_for_barrier();
+        reader_.scan_for_barrier();
         displaced_.barrier_begins(generation_);
         flushes_.add(generation_++, std::move(done), std::move(until));
         turns_.turn();
@@ -250,8 +250,10 @@ private:
         hooks.begin = [this](disk_work kind) {
             switch (kind) {
                 case disk_work::scan: return reader_.scan();
-                case disk_work::write: write_generation_ = generation_; return reader_.looked_once() && writer_.write();
-                case disk_work::displaced: return room_for_proposals() != 0 && displaced_.look();
+                case disk_work::write:
+                    write_generation_ = generation_;
+                    return reader_.scanned_once() && writer_.write();
+                case disk_work::displaced: return room_for_proposals() != 0 && displaced_.check();
             }
             return false;
         };
@@ -268,7 +270,7 @@ private:
                              tracker_.delayed().next_due(rt_.now())});
         };
         hooks.wake = [this](time_point now) { writer_.wake(now); };
-        hooks.resume = [this] { reader_.look_everywhere(); };
+        hooks.resume = [this] { reader_.scan_everything(); };
         return hooks;
     }
 
@@ -296,14 +298,14 @@ private:
         if (proposed)
             proposals_.propose(std::move(commands), tracker_.local(),
                                [this](const folder::command& command) { hooks_.submit(command); });
-        for (auto& again : tracker_.take_looks()) {
+        for (auto& again : tracker_.take_scans()) {
             if (again.after == duration{}) {
-                reader_.look(std::move(again.target), again.generation);
+                reader_.request_scan(std::move(again.target), again.generation);
                 continue;
             }
             // A missing entry counts as removed only after the watcher had time to report its new path.
-            if (again.target.settled) again.after += watcher_.counters().told_within;
-            reader_.look_after(again.after, std::move(again.target), again.generation);
+            if (again.target.grace_over) again.after += watcher_.counters().told_within;
+            reader_.scan_after(again.after, std::move(again.target), again.generation);
         }
         for (entry_id id : tracker_.take_stale()) {
             writer_.add(id, committed_index_);
@@ -318,7 +320,7 @@ private:
     /// Called between scans, when everything that is still to be scanned is queued.
     void propose_moves() {
         for (entry_id id : names_.take_due(rt_.now())) tracker_.restore_name(id, committed_, generation_);
-        const auto wait_max = [this](const std::string& path) { return reader_.wait_for_news_in(path); };
+        const auto wait_max = [this](const std::string& path) { return reader_.wait_for_changes_in(path); };
         if (!turns_.paused_for()) tracker_.propose_moves(rt_.now(), wait_max);
         collect();
     }
@@ -334,7 +336,7 @@ private:
             const auto take = [&](std::optional<std::uint64_t> g) {
                 if (g) oldest = std::min(oldest.value_or(*g), *g);
             };
-            if (!reader_.looked_once()) take(0);
+            if (!reader_.scanned_once()) take(0);
             take(displaced_.oldest_generation());
             take(large_.oldest_generation());
             return oldest;
@@ -375,21 +377,24 @@ private:
         void collect() { mirror.collect(); }
         void recorded(entry_id id) { mirror.proposals_.recorded(id); }
 
-        void look(sync::scan_target target) { mirror.reader_.look(std::move(target), mirror.write_generation_); }
-        void look_at_moved(sync::scan_target target) {
-            mirror.reader_.look(std::move(target), mirror.oldest_waited_for());
+        void request_scan(sync::scan_target target) {
+            mirror.reader_.request_scan(std::move(target), mirror.write_generation_);
         }
-        void look_at_written(sync::scan_target target, bool changed) {
-            mirror.reader_.look_after(mirror.options_.open_file_interval, std::move(target),
+        void scan_moved(sync::scan_target target) {
+            mirror.reader_.request_scan(std::move(target), mirror.oldest_waited_for());
+        }
+        void scan_written(sync::scan_target target, bool changed) {
+            mirror.reader_.scan_after(mirror.options_.open_file_interval, std::move(target),
                                       changed ? mirror.oldest_waited_for() : mirror.write_generation_);
         }
-        void look_once_trusted(sync::scan_target target, const file_status& disk) {
-            const auto until_ns = sync::until_times_tell(disk, mirror.fs_.clock_ns(), sync::scan_request{}.racy_ns);
-            mirror.reader_.look_after(sync::look_after(until_ns, mirror.options_.racy), std::move(target),
+        void scan_once_trusted(sync::scan_target target, const file_status& disk) {
+            const auto until_ns =
+                sync::until_stamps_reveal_writes(disk, mirror.fs_.clock_ns(), sync::scan_request{}.racy_ns);
+            mirror.reader_.scan_after(sync::rescan_delay(until_ns, mirror.options_.racy), std::move(target),
                                       mirror.write_generation_);
         }
 
-        void put_aside(sync::displaced_item item) {
+        void add_displaced(sync::displaced_item item) {
             mirror.displaced_.add(std::move(item), mirror.oldest_waited_for(), !mirror.flushes_.empty());
         }
         bool is_returning(entry_id entry) const { return mirror.displaced_.is_returning(entry); }
@@ -413,7 +418,7 @@ private:
     displaced_edits_hooks displaced_hooks() {
         displaced_edits_hooks hooks;
         hooks.begun = [this] { turns_.begun(); };
-        hooks.looked = [this] {
+        hooks.checked = [this] {
             turns_.ended();
             turns_.turn();
             hooks_.progress();
@@ -428,8 +433,8 @@ private:
         hooks.read_large = [this](sync::finding found, std::uint64_t generation, const std::string& staged) {
             large_.read(std::move(found), generation, {}, staged);
         };
-        hooks.look_at = [this](const std::string& path, std::uint64_t generation) {
-            reader_.look({.path = path}, generation);
+        hooks.scan = [this](const std::string& path, std::uint64_t generation) {
+            reader_.request_scan({.path = path}, generation);
         };
         hooks.returned = [this](const sync::local_record& record) {
             tracker_.placed(record);
@@ -444,14 +449,14 @@ private:
 
     large_files_hooks large_hooks() {
         large_files_hooks hooks;
-        hooks.is_news = [this](const sync::finding& found) { return reader_.is_news(found); };
+        hooks.is_change = [this](const sync::finding& found) { return reader_.is_change(found); };
         hooks.found = [this](sync::finding found, std::uint64_t generation, const std::string& staged,
                              const std::optional<sync::local_record>& known) {
             if (staged.empty()) reader_.found_large(std::move(found), generation, known);
             else displaced_.was_read(std::move(found), staged);
         };
-        hooks.look_again = [this](const std::string& path, bool settled, std::uint64_t generation) {
-            reader_.look({.path = path, .settled = settled}, generation);
+        hooks.scan_again = [this](const std::string& path, bool grace_over, std::uint64_t generation) {
+            reader_.request_scan({.path = path, .grace_over = grace_over}, generation);
         };
         hooks.built = [this](entry_id entry, error_code error) {
             writer_.built(entry, error);

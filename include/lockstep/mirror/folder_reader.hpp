@@ -5,7 +5,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/watcher.hpp>
-#include <lockstep/mirror/barrier_looks.hpp>
+#include <lockstep/mirror/barrier_scans.hpp>
 #include <lockstep/mirror/edit_flushes.hpp>
 #include <lockstep/mirror/incomplete_moves.hpp>
 #include <lockstep/mirror/left_out.hpp>
@@ -16,8 +16,8 @@
 #include <lockstep/mirror/unconfirmed_edits.hpp>
 #include <lockstep/mirror/waiting_links.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
-#include <lockstep/sync/look_queue.hpp>
 #include <lockstep/sync/open_file_pace.hpp>
+#include <lockstep/sync/scan_queue.hpp>
 #include <lockstep/sync/scanner.hpp>
 #include <lockstep/sync/stale_listings.hpp>
 #include <lockstep/sync/unseen_changes.hpp>
@@ -61,8 +61,8 @@ public:
 
     // --- where to look ----------------------------------------------------------------------------------------------
 
-    void look(sync::scan_target target, std::uint64_t generation) { queue_.add(std::move(target), generation); }
-    void look_after(duration wait, sync::scan_target target, std::uint64_t generation) {
+    void request_scan(sync::scan_target target, std::uint64_t generation) { queue_.add(std::move(target), generation); }
+    void scan_after(duration wait, sync::scan_target target, std::uint64_t generation) {
         queue_.add_at(rt_.now() + wait, std::move(target), generation);
     }
 
@@ -73,70 +73,70 @@ public:
                 list_later(h.what == hint::kind::directory ? h.path : sync::split_path(h.path).parent);
             if (h.what == hint::kind::everything) {
                 ++rescans_;
-                look(sync::whole_directory(), host_.generation());
+                request_scan(sync::whole_directory(), host_.generation());
             } else if (h.what == hint::kind::directory) {
-                if (!h.path.empty()) look({.path = h.path}, host_.generation());
-                look({.path = h.path, .inside = true}, host_.generation());
+                if (!h.path.empty()) request_scan({.path = h.path}, host_.generation());
+                request_scan({.path = h.path, .inside = true}, host_.generation());
             } else {
                 sync::scan_target target{
                     .path = h.path, .removal_seen = h.removed, .moved_here = h.moved_here, .by_other_name = h.by_file};
                 if (h.open_for_write) target.written = sync::open_file::between_writes;
-                if (h.open_for_write) look_after(options_.open_file_interval, std::move(target), host_.generation());
+                if (h.open_for_write) scan_after(options_.open_file_interval, std::move(target), host_.generation());
                 else queue_.add_changed(std::move(target), host_.generation());
             }
         }
     }
 
     /// Scans the whole directory. Adds the watch of the root again, since the root may be another inode than before.
-    void look_everywhere() {
+    void scan_everything() {
         if (auto opened = sync::open_root(fs_, root_)) watcher_.add("", opened->root);
-        look(sync::whole_directory(), host_.generation());
+        request_scan(sync::whole_directory(), host_.generation());
     }
 
     /// Scans a skipped path again. It may be replicated once the cluster has an entry there.
-    void look_at_skipped(entry_id id) {
+    void scan_skipped(entry_id id) {
         if (tracker_.skipped().empty()) return;
         const auto path = committed_.path_of(id);
         if (!path || !tracker_.skipped().contains(*path) || tracker_.local().resolve(*path)) return;
         const sync::scan_target there{.path = *path};
         tracker_.forget_skipped(there);
-        look(there, host_.generation());
+        request_scan(there, host_.generation());
     }
 
     /// Finds changes that caused no event, and then calls `done`. One pass over the files at a time answers all callers
     /// from before its start.
-    void look_for_unseen_changes(unique_function<void()> done) {
+    void find_unseen_changes(unique_function<void()> done) {
         unseen_.push_back(std::move(done));
-        if (!looks_for_unseen_) begin_unseen_pass();
+        if (!finds_unseen_) begin_unseen_pass();
     }
 
     /// Requests the scans that each barrier needs, after all hints were processed.
-    void look_for_barrier() {
+    void scan_for_barrier() {
         // Scan at least the root. Unmounting it causes no event, and must not look like a directory without changes.
-        look({}, host_.generation());
-        for (auto& target : barrier_looks_.targets()) look(std::move(target), host_.generation());
-        for (const auto& [entry, held] : tracker_.held()) look({.path = held.path}, host_.generation());
+        request_scan({}, host_.generation());
+        for (auto& target : barrier_scans_.targets()) request_scan(std::move(target), host_.generation());
+        for (const auto& [entry, held] : tracker_.held()) request_scan({.path = held.path}, host_.generation());
     }
 
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
-    bool has_news_in(const std::string& path) const {
-        return queue_.has_news_in(path) || tracker_.waits_to_look_in(path) || large_.any_read_in(path);
+    bool has_changes_in(const std::string& path) const {
+        return queue_.has_changes_in(path) || tracker_.waits_to_scan_in(path) || large_.any_read_in(path);
     }
 
     /// How long the move of a directory to this path may wait, in total, for edits in it that are still to be found.
-    duration wait_for_news_in(const std::string& path) const {
+    duration wait_for_changes_in(const std::string& path) const {
         if (large_.any_read_in(path)) return waiting_links::large_wait_max;
-        return has_news_in(path) ? waiting_links::wait_max : duration{};
+        return has_changes_in(path) ? waiting_links::wait_max : duration{};
     }
 
     // --- scans ------------------------------------------------------------------------------------------------------
 
     /// Makes scans ready that are due, or that barriers wait for.
     void prepare() {
-        queue_.pass_by(rt_.now(), options_.rescan_interval);
+        queue_.schedule_full_scan(rt_.now(), options_.rescan_interval);
         for (std::string& path : listings_.take_due(rt_.now()))
             if (tracker_.local().resolve(path))
-                queue_.add(sync::names_in(std::move(path)), sync::look_queue::in_passing);
+                queue_.add(sync::names_in(std::move(path)), sync::scan_queue::background);
         queue_.turn(rt_.now(), host_.flushes().hurry());
     }
     time_point next_due() const { return std::min(queue_.next_due(), listings_.next_due()); }
@@ -151,13 +151,14 @@ public:
         // Most scans find nothing new. Findings for which there is no room are scanned again.
         const std::size_t names_max = std::clamp<std::size_t>(host_.room_for_proposals(), 64, 512);
         auto batch = queue_.take(names_max);
-        const bool passing = batch.generation == sync::look_queue::in_passing;
+        const bool in_background = batch.generation == sync::scan_queue::background;
         // No barrier waits for a scan of the whole directory. But each barrier that may have needed a finding waits for
         // that.
-        if (passing) batch.generation = host_.flushes().oldest().value_or(host_.generation());
+        if (in_background) batch.generation = host_.flushes().oldest().value_or(host_.generation());
         for (auto target : batch.targets) {
             if (target.names_only) continue;
-            target.deep = target.deep && !passing;  // entries below are scanned later, and stay blocked until then
+            target.deep =
+                target.deep && !in_background;  // entries below are scanned later, and stay blocked until then
             tracker_.forget_skipped(target);
         }
         sync::scan_request request;
@@ -167,8 +168,8 @@ public:
         request.targets = std::move(batch.targets);
         request.inline_max = options_.inline_max;
         request.names_max = names_max;
-        request.first_pass = !looked_once_;
-        request.guesses_renames = looked_once_ && watcher_.counters().polling;
+        request.first_pass = !scanned_once_;
+        request.guesses_renames = scanned_once_ && watcher_.counters().polling;
         request.open_max = open_max_;
         host_.begun();
         (void)tracker_.take_filled();
@@ -179,21 +180,21 @@ public:
             [&fs = fs_, request = std::move(request)]() mutable {
                 return sync::scanner<FileSystem>(fs, std::move(request)).run();
             },
-            alive_.guard([this, passing, generation = batch.generation,
+            alive_.guard([this, in_background, generation = batch.generation,
                           targets = std::move(targets)](sync::scan_result<directory> result) mutable {
-                scanned(std::move(result), std::move(targets), generation, passing);
+                scanned(std::move(result), std::move(targets), generation, in_background);
             }));
         return true;
     }
 
     /// Whether the whole directory was scanned since the start.
-    bool looked_once() const noexcept { return looked_once_; }
+    bool scanned_once() const noexcept { return scanned_once_; }
     /// Call when no scan is queued. Returns true if this ends the first scan of the whole directory.
     bool end_first_pass(bool paused) {
         // Large files were found by then, but may still be being read.
-        if (looked_once_ && large_.idle()) lacks_records_ = false;
-        if (looked_once_ || paused || !queue_.idle()) return false;
-        looked_once_ = true;
+        if (scanned_once_ && large_.idle()) lacks_records_ = false;
+        if (scanned_once_ || paused || !queue_.idle()) return false;
+        scanned_once_ = true;
         return true;
     }
     /// Call if the node lost its records or never had any. Files are then first compared with the committed tree.
@@ -203,7 +204,7 @@ public:
 
     // --- large files: see large_file_reader_hooks -------------------------------------------------------------------
 
-    bool is_news(const sync::finding& found) const {
+    bool is_change(const sync::finding& found) const {
         const auto known = known_at(found.path);
         return !known || sync::is_new_content(found, *known, tracker_.local());
     }
@@ -214,11 +215,11 @@ public:
         using kind = sync::finding::kind;
         const auto known = known_at(found.path);
         if (known != before) {
-            look({.path = found.path}, generation);
+            request_scan({.path = found.path}, generation);
             return host_.turn();
         }
         open_files_.was_read(found, rt_.now());
-        barrier_looks_.add_if_unreadable(found);
+        barrier_scans_.add_if_unreadable(found);
         found.entry = known ? known->id : root_entry;
         if (found.what == kind::large) sync::compare_content(found, known ? &*known : nullptr, tracker_.local());
         const bool learned = is_learned(found);
@@ -226,9 +227,9 @@ public:
         // Scan again only if the tracker has accepted the finding and trusts its stamps. Otherwise the tracker requests
         // a scan itself at the right time, and an earlier one would read the file in vain.
         const auto now_known = known_at(found.path);
-        if (now_known && now_known->certain && sync::same_state(now_known->disk, found.disk))
-            look({.path = found.path}, generation);
-        tracker_.looked();
+        if (now_known && now_known->stamps_trusted && sync::same_state(now_known->disk, found.disk))
+            request_scan({.path = found.path}, generation);
+        tracker_.scan_ended();
         if (host_.collect() || learned) host_.plan_deferred();
         host_.turn();
         host_.progress();
@@ -238,7 +239,7 @@ public:
 
     /// Edits on this disk that barriers skip, because a user must act first.
     left_out edits_left_out() const {
-        left_out edits = barrier_looks_.unreadable();
+        left_out edits = barrier_scans_.unreadable();
         for (const auto& [entry, held] : tracker_.held()) {
             const bool absent = held.why != sync::hold::unexplained;
             edits.add(held.path, absent ? barrier_failure::disk_absent : barrier_failure::removal_held,
@@ -247,7 +248,7 @@ public:
         return edits;
     }
 
-    std::size_t looks() const { return queue_.size(); }
+    std::size_t queued_scans() const { return queue_.size(); }
 
     void fill(mirror_status& status) const {
         status.hints = queue_.size();
@@ -261,30 +262,30 @@ public:
         for (const auto& [path, why] : tracker_.skipped())
             if (!status.skipped.add(path, why)) break;
         status.skipped.count = tracker_.held().size() + tracker_.skipped().size();
-        status.unreadable = barrier_looks_.unreadable_count();
+        status.unreadable = barrier_scans_.unreadable_count();
     }
 
 private:
     void begin_unseen_pass() {
-        looks_for_unseen_ = true;
+        finds_unseen_ = true;
         offload(
             rt_, lane::scan,
             [&fs = fs_, root = root_, known = tracker_.local()] {
                 return sync::unseen_changes(fs, root, known, sync::scan_request{}.racy_ns);
             },
             alive_.guard([this, callers = std::exchange(unseen_, {})](const std::vector<std::string>& paths) mutable {
-                looks_for_unseen_ = false;
-                for (const auto& path : paths) look({.path = path}, host_.generation());
+                finds_unseen_ = false;
+                for (const auto& path : paths) request_scan({.path = path}, host_.generation());
                 for (auto& done : callers) done();
-                if (!unseen_.empty() && !looks_for_unseen_) begin_unseen_pass();
+                if (!unseen_.empty() && !finds_unseen_) begin_unseen_pass();
             }));
     }
 
     void scanned(sync::scan_result<directory> result, std::vector<sync::scan_target> targets, std::uint64_t generation,
-                 bool passing) {
-        const std::uint64_t on_the_way = passing ? sync::look_queue::in_passing : generation;
+                 bool in_background) {
+        const std::uint64_t on_the_way = in_background ? sync::scan_queue::background : generation;
         if (result.root_error) {
-            for (auto& target : targets) look(std::move(target), on_the_way);
+            for (auto& target : targets) request_scan(std::move(target), on_the_way);
             return host_.root_trouble(result.root_error);
         }
         drop_outdated_listings(result.complete);
@@ -292,18 +293,19 @@ private:
         reports_.root_read();
         moves_.scanned(result, targets, rt_.now());
         moves_.mark_incomplete(result.findings, tracker_.local(),
-                               [this](const std::string& path) { return has_news_in(path); });
-        look_below(result, generation, on_the_way);
-        for (const auto& path : barrier_looks_.looked(watcher_, targets, result)) look({.path = path}, generation);
+                               [this](const std::string& path) { return has_changes_in(path); });
+        watch_and_scan(result, generation, on_the_way);
+        for (const auto& path : barrier_scans_.scanned(watcher_, targets, result))
+            request_scan({.path = path}, generation);
         std::set<std::string> told;
         for (const auto& found : result.findings) told.insert(found.path);
         for (const auto& target : result.rest) told.insert(target.path);
-        for (auto& target : result.rest) look(std::move(target), on_the_way);
+        for (auto& target : result.rest) request_scan(std::move(target), on_the_way);
         files_read_ += result.files_read;
         bool learned = false;
         for (auto& found : result.findings) {
             if (found.what == sync::finding::kind::large) {
-                read_large(std::move(found), generation, passing);
+                read_large(std::move(found), generation, in_background);
                 continue;
             }
             if (has_to_wait(found, result.findings, generation)) continue;
@@ -313,7 +315,7 @@ private:
         for (const auto& target : targets)
             if (!told.contains(target.path)) tracker_.found_as_known(target.path);
         for (const auto& found : result.complete) tracker_.found_complete(found);
-        tracker_.looked();
+        tracker_.scan_ended();
         reports_.held(tracker_);
         reports_.coarse(result.coarse_volumes);
         // Findings that still need confirmation are no reason to plan again.
@@ -342,29 +344,29 @@ private:
 
     /// Watches directories, and then requests scans of them. In this order, a file that is created in between is found
     /// by the watch or by the scan.
-    void look_below(sync::scan_result<directory>& result, std::uint64_t generation, std::uint64_t on_the_way) {
-        const bool passing = on_the_way == sync::look_queue::in_passing;
+    void watch_and_scan(sync::scan_result<directory>& result, std::uint64_t generation, std::uint64_t on_the_way) {
+        const bool in_background = on_the_way == sync::scan_queue::background;
         for (auto& found : result.directories) {
             const bool watched_anew = watcher_.add(found.path, *found.handle);
             if (!found.fresh && !found.deep && !watched_anew) continue;
-            look({.path = found.path,
-                  .inside = true,
-                  .deep = true,
-                  .written = passing ? sync::open_file::between_writes : sync::open_file::wait},
-                 found.fresh || watched_anew ? generation : on_the_way);
+            request_scan({.path = found.path,
+                          .inside = true,
+                          .deep = true,
+                          .written = in_background ? sync::open_file::between_writes : sync::open_file::wait},
+                         found.fresh || watched_anew ? generation : on_the_way);
         }
     }
 
     /// Starts reading a large file, unless it is open and was read recently.
-    void read_large(sync::finding found, std::uint64_t generation, bool passing) {
-        tracker_.name_if_written_without_end(found.path, found.unsettled);
+    void read_large(sync::finding found, std::uint64_t generation, bool in_background) {
+        tracker_.name_if_written_without_end(found.path, found.changing);
         // A barrier does not wait for the next permitted read, unless earlier reads have failed.
         const auto hurry = host_.flushes().hurry();
-        const bool hurried = hurry && generation <= *hurry && found.unsettled <= options_.unsettled_looks_max;
+        const bool hurried = hurry && generation <= *hurry && found.changing <= options_.unsettled_looks_max;
         const time_point now = rt_.now();  // read only once, since the clock advances
         if (open_files_.due(found, now) > now && !hurried) {
             // Otherwise, the next scan of the whole directory finds it.
-            if (!passing) tracker_.read_later(found, generation);
+            if (!in_background) tracker_.read_later(found, generation);
             return;
         }
         const auto known = known_at(found.path);
@@ -376,18 +378,18 @@ private:
     /// scan.
     bool has_to_wait(const sync::finding& found, const std::vector<sync::finding>& all, std::uint64_t generation) {
         if (found.what == sync::finding::kind::vanished && goes_on_in_large(found.entry)) {
-            look_after(options_.settle, {.path = found.path, .settled = true}, generation);
+            scan_after(options_.settle, {.path = found.path, .grace_over = true}, generation);
             return true;
         }
         if (host_.room_for_proposals() == 0) {
-            look({.path = found.path, .settled = found.settled}, generation);
+            request_scan({.path = found.path, .grace_over = found.grace_over}, generation);
             return true;
         }
         if (found.disk.type != file_type::symlink) return false;
         const bool waits = links_.has_to_wait(
             found, all, rt_.now(), [this](const std::string& path) { return large_.any_read_in(path); },
-            [this](const std::string& path) { return has_news_in(path) || tracker_.delays_move_at(path); });
-        if (waits) look_after(waiting_links::pause, {.path = found.path}, generation);
+            [this](const std::string& path) { return has_changes_in(path) || tracker_.delays_move_at(path); });
+        if (waits) scan_after(waiting_links::pause, {.path = found.path}, generation);
         return waits;
     }
 
@@ -430,17 +432,17 @@ private:
     mirror_reports& reports_;
     scan_records<Runtime, Journal>& records_;
 
-    sync::look_queue queue_;
+    sync::scan_queue queue_;
     sync::stale_listings listings_;
     sync::open_file_pace open_files_;
-    barrier_looks barrier_looks_;
+    barrier_scans barrier_scans_;
     waiting_links links_;
     incomplete_moves moves_;
-    std::vector<unique_function<void()>> unseen_;  ///< callers that wait for the next pass of look_for_unseen_changes()
-    bool looks_for_unseen_ = false;
+    std::vector<unique_function<void()>> unseen_;  ///< callers that wait for the next pass of find_unseen_changes()
+    bool finds_unseen_ = false;
     /// The records of the directory were lost, or never existed.
     bool lacks_records_ = false;
-    bool looked_once_ = false;
+    bool scanned_once_ = false;
     /// Directories that a scan may open; fewer after the process has run out of open files.
     std::size_t open_max_ = sync::open_directories_max;
     std::uint64_t rescans_ = 0;

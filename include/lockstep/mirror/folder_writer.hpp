@@ -40,14 +40,14 @@ namespace lockstep {
 ///     folder_mirror_hooks& hooks()
 ///     void collect()                     carries out the new requests of the edit tracker
 ///     void recorded(entry_id)            the disk holds the committed state of the entry, and the records say so
-///     void look(scan_target)             scans a place where the disk may differ from the local tree
-///     void look_at_moved(scan_target)    like look(), but open barriers wait for this scan, which may find an edit
-///     void look_at_written(scan_target, bool changed)
+///     void request_scan(scan_target)             scans a place where the disk may differ from the local tree
+///     void scan_moved(scan_target)    like request_scan(), but open barriers wait for this scan, which may find an edit
+///     void scan_written(scan_target, bool changed)
 ///                                        scans a file as rarely as an open one, because a program may have it open.
 ///                                        `changed`: the file was written since it was last read
-///     void look_once_trusted(scan_target, const file_status&)
+///     void scan_once_trusted(scan_target, const file_status&)
 ///                                        scans a file later, because its time stamps cannot reveal an edit yet
-///     void put_aside(displaced_item)     takes over a file in staging that was not expected or may be open
+///     void add_displaced(displaced_item)     takes over a file in staging that was not expected or may be open
 ///     bool is_returning(entry_id)        whether such a file becomes this entry, so that no other may be written
 ///     std::uint64_t room_for_kept()      bytes of replaced files that may still be kept because programs may use them
 ///     void begun(), void written()       called before and after each batch. No other disk work runs in between
@@ -144,14 +144,14 @@ public:
 
 private:
     bool write_some(std::size_t planned_max) {
-        const std::vector<entry_id> look_at = backlog_.take(planned_max);
+        const std::vector<entry_id> entries = backlog_.take(planned_max);
         bool anew = false;
-        for (entry_id id : look_at) {
-            anew = tracker_.go_on_as(id, committed_) || anew;
-            tracker_.go_on_as_mount_point(id, committed_);
+        for (entry_id id : entries) {
+            anew = tracker_.adopt_directory(id, committed_) || anew;
+            tracker_.adopt_mount_point(id, committed_);
         }
         if (anew) host_.collect();
-        std::set<entry_id> todo(look_at.begin(), look_at.end());
+        std::set<entry_id> todo(entries.begin(), entries.end());
         const bool is_stuck = rt_.now() - moved_at_ > publication_wait_max && !large_.is_building();
         if (!publications_.empty() && is_stuck) publications_.give_up();
         const bool publishes = !publications_.empty();
@@ -163,7 +163,7 @@ private:
                       : committed_;
         const folder::tree next = names_.next_tree(published, committed_);
         auto plan = folder::make_plan(
-            next, tracker_.local(), look_at,
+            next, tracker_.local(), entries,
             [this](entry_id id) {
                 return tracker_.is_busy(id) || large_.is_read(id) || host_.is_returning(id) || waits_for_room(id);
             },
@@ -175,7 +175,7 @@ private:
                 continue;
             }
             backlog_.rest(id);
-            if (tracker_.is_contested(id)) look_at_rivals(id);
+            if (tracker_.is_contested(id)) scan_rivals(id);
         }
         for (entry_id id : plan.rest) {
             backlog_.add(id, host_.committed_index());
@@ -200,7 +200,7 @@ private:
         if (backlog_.has_resting()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
         if (actions.empty()) {
             // The cluster may have removed the last entry that could not be written.
-            if (auto over = unwritable_.settle()) host_.hooks().observe(std::move(*over));
+            if (auto over = unwritable_.batch_ended()) host_.hooks().observe(std::move(*over));
             host_.hooks().progress();
             return false;
         }
@@ -229,10 +229,10 @@ private:
 
     /// Two entries are recorded with the same inode. If the cluster has moved neither, one of them is no longer at its
     /// path. Scans of both paths show which one.
-    void look_at_rivals(entry_id id) {
+    void scan_rivals(entry_id id) {
         const auto* record = tracker_.local().find(id);
         for (const auto* claims : {record, tracker_.local().rival(*record)})
-            if (auto path = tracker_.local().path_of(claims->id)) host_.look({.path = *path});
+            if (auto path = tracker_.local().path_of(claims->id)) host_.request_scan({.path = *path});
         if (tracker_.forget_if_unseen(id)) host_.collect();
     }
 
@@ -308,30 +308,30 @@ private:
                 unfinished.insert(actions[i].entry);
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
-            if (outcome.displaced && outcome.what != status::done) host_.put_aside(*outcome.displaced);
+            if (outcome.displaced && outcome.what != status::done) host_.add_displaced(*outcome.displaced);
             // If the content of the entry could not be built during this step, the entry is tried again.
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
                 backlog_.add(actions[i].entry, host_.committed_index());
             const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
-            if (outcome.what == status::done) moved_at_ = rt_.now(), settle(actions[i], outcome);
+            if (outcome.what == status::done) moved_at_ = rt_.now(), step_done(actions[i], outcome);
             else if (outcome.what == status::held) rest(actions[i]);
-            else if (outcome.what == status::retry && confirm) wait_for_news(actions[i]);
-            else if (outcome.what == status::retry) look_closer(actions[i], outcome.lost);
+            else if (outcome.what == status::retry && confirm) wait_for_event(actions[i]);
+            else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
             else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
                 trouble(actions[i], outcome.error);
         }
-        if (auto over = unwritable_.settle()) host_.hooks().observe(std::move(*over));
+        if (auto over = unwritable_.batch_ended()) host_.hooks().observe(std::move(*over));
         forget_lost();
         host_.written();
         host_.hooks().progress();
     }
 
-    void settle(const sync::disk_action& action, const sync::disk_outcome& outcome) {
+    void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
         using kind = sync::disk_action::kind;
         const std::string& path = action.to_path.empty() ? action.path : action.to_path;
         if (outcome.returned) {
             tracker_.placed(outcome.record);
-            host_.look_at_moved({.path = tracker_.local().path_of(outcome.record.id).value_or(""), .deep = true});
+            host_.scan_moved({.path = tracker_.local().path_of(outcome.record.id).value_or(""), .deep = true});
             return plan_deferred();
         }
         if (action.what == kind::remove_file || action.what == kind::remove_directory) {
@@ -345,19 +345,20 @@ private:
         if (action.what == kind::make_directory || action.what == kind::move) watch_again(action, path);
         // The other hard links of the file now have these attributes too.
         if (action.what == kind::set_attributes && outcome.record.disk.links > 1)
-            for (auto& other : tracker_.local().other_paths_of(outcome.record)) host_.look({.path = std::move(other)});
+            for (auto& other : tracker_.local().other_paths_of(outcome.record))
+                host_.request_scan({.path = std::move(other)});
         // A file that a program may have open is scanned as rarely as an open one.
-        if (action.what == kind::confirm && outcome.record.unsure) {
-            if (outcome.look_again || !outcome.record.certain)
-                host_.look_at_written({.path = path}, outcome.look_again);
+        if (action.what == kind::confirm && outcome.record.maybe_open) {
+            if (outcome.scan_again || !outcome.record.stamps_trusted)
+                host_.scan_written({.path = path}, outcome.scan_again);
         }
         // No event reports an edit that was made during the step. If the edit came before a move, a scan of the old
         // path can no longer find it.
-        else if (outcome.look_again || (action.what == kind::move && !outcome.record.certain))
-            host_.look_at_moved({.path = path});
-        else if (!outcome.record.certain && action.what != kind::park && !path.empty())
-            host_.look_once_trusted({.path = path}, outcome.record.disk);
-        if (outcome.displaced) host_.put_aside(*outcome.displaced);
+        else if (outcome.scan_again || (action.what == kind::move && !outcome.record.stamps_trusted))
+            host_.scan_moved({.path = path});
+        else if (!outcome.record.stamps_trusted && action.what != kind::park && !path.empty())
+            host_.scan_once_trusted({.path = path}, outcome.record.disk);
+        if (outcome.displaced) host_.add_displaced(*outcome.displaced);
         if (outcome.rights_dropped)
             host_.hooks().observe(
                 {report::level::warning,
@@ -379,17 +380,18 @@ private:
     /// Requests a scan inside a directory that was created or moved. The scan watches it under its new path.
     void watch_again(const sync::disk_action& action, const std::string& path) {
         if (action.record.type != folder::entry_type::directory) return;
-        if (action.what == sync::disk_action::kind::move) host_.look_at_moved({.path = path, .deep = true});
-        else host_.look({.path = path, .deep = true});
+        if (action.what == sync::disk_action::kind::move) host_.scan_moved({.path = path, .deep = true});
+        else host_.request_scan({.path = path, .deep = true});
     }
 
     /// The disk differs from the local tree. Requests scans that show how, and plans the entry again later. `lost`: the
     /// entry is neither at its path nor in staging. If it was in a parked directory, no scan can reach it. Then the
     /// entry is written again, and a scan finds its old file, if that still exists, as a new one.
-    void look_closer(const sync::disk_action& action, bool lost) {
+    void scan_and_retry(const sync::disk_action& action, bool lost) {
         for (const auto& path : {action.path, action.to_path})
-            if (!path.empty()) host_.look({.path = path});
-        if (action.what == sync::disk_action::kind::remove_directory) host_.look({.path = action.path, .inside = true});
+            if (!path.empty()) host_.request_scan({.path = path});
+        if (action.what == sync::disk_action::kind::remove_directory)
+            host_.request_scan({.path = action.path, .inside = true});
         rest(action);
         if (lost) lost_.push_back(action.entry);
     }
@@ -405,16 +407,16 @@ private:
     /// watcher does so late. An earlier scan of the old path would take the file for removed, and the cluster would
     /// drop its content. A power failure could then destroy the only copy before the file is found at its new path. So
     /// the old path is scanned only if no report comes for some time.
-    void wait_for_news(const sync::disk_action& action) {
+    void wait_for_event(const sync::disk_action& action) {
         const time_point since = unconfirmed_.missed(action.entry, rt_.now());
-        if (rt_.now() - since > 3 * options_.retry_after) return look_closer(action, false);
+        if (rt_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, false);
         rest(action);
     }
 
     void trouble(const sync::disk_action& action, error_code why) {
         if (why == errc::halted) return;
         unconfirmed_.add_again(action);
-        if (why == errc::cross_device) host_.look({});  // a disk was mounted there without an event
+        if (why == errc::cross_device) host_.request_scan({});  // a disk was mounted there without an event
         if (why == errc::cross_device && volumes_.learn_immovable(action)) return rest(action);
         cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why);
     }

@@ -31,16 +31,16 @@ public:
         }
     }
 
-    /// Marks the moves of directories in which earlier edits are still to be found. `has_news(path)` returns whether
+    /// Marks the moves of directories in which earlier edits are still to be found. `has_changes(path)` returns whether
     /// changes below a path will be scanned.
     template <class News>
-    void mark_incomplete(std::vector<sync::finding>& findings, const sync::local_tree& local, News has_news) const {
+    void mark_incomplete(std::vector<sync::finding>& findings, const sync::local_tree& local, News has_changes) const {
         for (sync::finding& found : findings) {
             const bool is_move = found.what == sync::finding::kind::moved && found.disk.type == file_type::directory;
             const auto before = is_move ? local.path_of(found.entry) : std::nullopt;
             if (!before) continue;
             const auto has_all = [&](const std::string& path) { return sync::lies_in(*before, path); };
-            found.incomplete = has_news(*before) || any_in(missed_, *before) || any_in(scanned_, *before) ||
+            found.incomplete = has_changes(*before) || any_in(missed_, *before) || any_in(scanned_, *before) ||
                                std::ranges::any_of(whole_, has_all);
         }
     }

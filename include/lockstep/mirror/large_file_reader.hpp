@@ -31,7 +31,7 @@ struct large_files_options {
 
 struct large_file_reader_hooks {
     /// Whether the content differs from the one that is known at its path.
-    unique_function<bool(const sync::finding&)> is_news;
+    unique_function<bool(const sync::finding&)> is_change;
     /// A large file was read. If its content is new, the finding holds its manifest, and its chunks are stored. If the
     /// file could not be read, the finding says so.
     /// `staged` is the name in staging of a displaced file, otherwise empty. `known` is the record of the path from
@@ -39,10 +39,10 @@ struct large_file_reader_hooks {
     unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged,
                          const std::optional<sync::local_record>& known)>
         found;
-    /// The file was requested again while it was read. `settled` is copied from the scan target of that request.
-    unique_function<void(const std::string& path, bool settled, std::uint64_t generation)> look_again;
+    /// The file was requested again while it was read. `grace_over` is copied from the scan target of that request.
+    unique_function<void(const std::string& path, bool grace_over, std::uint64_t generation)> scan_again;
     unique_function<void()> progress;
-    /// Whether an edit may be proposed now. If not, no further file is started until go_on().
+    /// Whether an edit may be proposed now. If not, no further file is started until resume().
     unique_function<bool()> has_room;
 };
 
@@ -56,14 +56,14 @@ public:
     large_file_reader(const large_file_reader&) = delete;
     large_file_reader& operator=(const large_file_reader&) = delete;
 
-    /// Reads a file that a scan found. If the file is already being read, hooks.look_again is called at the end, since
+    /// Reads a file that a scan found. If the file is already being read, hooks.scan_again is called at the end, since
     /// the part that was read before this call may have changed.
     void read(sync::finding found, std::uint64_t generation, std::optional<sync::local_record> known,
               std::string staged = {}) {
         const key k{staged, found.path};
         if (const auto at = readings_.find(k); at != readings_.end()) {
             at->second.again = std::min(at->second.again.value_or(generation), generation);
-            at->second.again_settled |= found.settled;
+            at->second.again_grace_over |= found.grace_over;
             return;
         }
         reading& r = readings_[k];
@@ -87,7 +87,7 @@ public:
         start_waiting();
     }
     /// Call when there may be room for proposals again.
-    void go_on() { start_waiting(); }
+    void resume() { start_waiting(); }
 
     /// Stores the checksum of a file with large holes. When an equal file is read later, its holes need not be hashed.
     void remember_checksum(const content_hash& hash, std::optional<std::uint64_t> checksum) {
@@ -150,7 +150,7 @@ private:
         std::string volume;  ///< for a displaced file: the mounted disk whose staging directory holds it
         std::uint64_t generation = 0;
         std::optional<std::uint64_t> again;  ///< the generation of a request that came while the file was being read
-        bool again_settled = false;
+        bool again_grace_over = false;
         std::optional<sync::local_record> known;
         std::shared_ptr<sync::file_cutter<FileSystem>> cutter;
         std::vector<content::chunk_ref> chunks;
@@ -193,7 +193,7 @@ private:
         reading& r = readings_.at(k);
         r.cutting = false;
         r.cut = cut.done;
-        if (cut.changed) return give_up(k, sync::finding::kind::unsettled);
+        if (cut.changed) return give_up(k, sync::finding::kind::changing);
         if (cut.error) return cut.error == errc::halted ? void() : give_up(k, sync::finding::kind::unreadable);
         r.done_bytes = r.cutter->bytes_read();
         for (const auto& chunk : cut.chunks)
@@ -206,16 +206,16 @@ private:
             ++r.storing;
             store(k, std::move(cut.chunks), [this, k] { was_stored(k); });
         }
-        go_on_reading(k);
+        resume_reading(k);
         hooks_.progress();
     }
 
     void was_stored(const key& k) {
         --readings_.at(k).storing;
-        go_on_reading(k);
+        resume_reading(k);
     }
 
-    void go_on_reading(const key& k) {
+    void resume_reading(const key& k) {
         const reading& r = readings_.at(k);
         if (r.cut && r.storing == 0) was_read(k);
         else if (!r.cut && !r.cutting && r.storing < 2) cut_next(k);
@@ -224,7 +224,7 @@ private:
     void was_read(const key& k) {
         reading& r = readings_.at(k);
         sync::finding found = r.cutter->take_found();
-        const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !hooks_.is_news(found));
+        const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !hooks_.is_change(found));
         if (seen_before) return finish(k, std::move(found));
         auto built = content::build_manifest(r.chunks, options_.cuts.listed_max);
         if (!built) return give_up(k, sync::finding::kind::unreadable);
@@ -260,8 +260,8 @@ private:
     }
 
     void give_up_if_removed(const key& k) {
-        look_for_file(k, [this, k](const reading& r, bool there) {
-            if (!there && !r.cutting && r.prepared_from == 0) give_up(k, sync::finding::kind::unsettled);
+        check_exists(k, [this, k](const reading& r, bool there) {
+            if (!there && !r.cutting && r.prepared_from == 0) give_up(k, sync::finding::kind::changing);
         });
     }
 
@@ -270,16 +270,16 @@ private:
     void check_prepared(const key& k, std::uint64_t number) {
         rt_.schedule(rt_.now() + prepared_checks, alive_.guard([this, k, number] {
             if (!still(k, number)) return;
-            look_for_file(k, [this, k](const reading& r, bool there) {
+            check_exists(k, [this, k](const reading& r, bool there) {
                 if (there) return check_prepared(k, r.number);
                 exchange_.stop_preparing(r.prepared_from);
-                give_up(k, sync::finding::kind::unsettled);
+                give_up(k, sync::finding::kind::changing);
             });
         }));
     }
 
     /// Calls `then` with whether the file still exists, unless its reading has ended.
-    void look_for_file(const key& k, unique_function<void(const reading&, bool there)> then) {
+    void check_exists(const key& k, unique_function<void(const reading&, bool there)> then) {
         const reading& waits = readings_.at(k);
         offload(
             rt_, lane::reads,
@@ -296,7 +296,7 @@ private:
         if (r.cut) remember_checksum(found.hash, r.cutter->checksum());
         readings_.erase(k);
         if (--read_entries_.at(r.entry) == 0) read_entries_.erase(r.entry);
-        if (r.again && k.first.empty()) hooks_.look_again(k.second, r.again_settled, *r.again);
+        if (r.again && k.first.empty()) hooks_.scan_again(k.second, r.again_grace_over, *r.again);
         hooks_.found(std::move(found), std::min(r.generation, r.again.value_or(r.generation)), k.first, r.known);
         start_waiting();
     }
@@ -307,7 +307,7 @@ private:
     }
     void read_once_more(const key& k) {
         sometimes(probe::large_file_lost_its_chunks);
-        give_up(k, sync::finding::kind::unsettled);
+        give_up(k, sync::finding::kind::changing);
     }
 
     void give_up(const key& k, sync::finding::kind why) {

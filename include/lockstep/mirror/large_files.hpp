@@ -14,9 +14,9 @@ namespace lockstep {
 
 /// The hooks of the reader and the builder, which describe them.
 struct large_files_hooks {
-    decltype(large_file_reader_hooks::is_news) is_news;
+    decltype(large_file_reader_hooks::is_change) is_change;
     decltype(large_file_reader_hooks::found) found;
-    decltype(large_file_reader_hooks::look_again) look_again;
+    decltype(large_file_reader_hooks::scan_again) scan_again;
     decltype(large_file_reader_hooks::has_room) has_room;
     decltype(large_file_builder_hooks::built) built;
     decltype(large_file_builder_hooks::sync_failed) sync_failed;
@@ -32,7 +32,7 @@ public:
                 std::uint64_t nonce, large_files_hooks hooks)
         : progress_(std::move(hooks.progress)),
           reader_(rt, fs, exchange, root, options,
-                  {std::move(hooks.is_news), std::move(hooks.found), std::move(hooks.look_again),
+                  {std::move(hooks.is_change), std::move(hooks.found), std::move(hooks.scan_again),
                    [this] { progress_(); }, std::move(hooks.has_room)}),
           builder_(rt, fs, exchange, std::move(root), {options.piece_bytes, options.at_once, options.cuts, nonce},
                    {std::move(hooks.built),
@@ -49,7 +49,7 @@ public:
               std::string staged = {}) {
         reader_.read(std::move(found), generation, std::move(known), std::move(staged));
     }
-    void go_on() { reader_.go_on(); }
+    void resume() { reader_.resume(); }
     void damaged() { reader_.damaged(); }
     bool is_read(entry_id entry) const { return reader_.is_read(entry); }
     template <class F>

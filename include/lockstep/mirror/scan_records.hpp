@@ -36,13 +36,14 @@ public:
         std::vector<byte_buffer> records;
         const auto add = [&](entry_id id, bool listed) {
             const auto* record = tracker.local().find(id);
-            const bool still = record && !record->parked && (record->certain || record->held != sync::hold::none);
+            const bool still =
+                record && !record->parked && (record->stamps_trusted || record->held != sync::hold::none);
             if (!still || !tracker.may_be_recorded(id) || unconfirmed.contains(id)) return;
             sync::local_record known = *record;
             if (!listed) known.listed_ns = 0;
             records.push_back(sync::encode_record(known));
         };
-        for (entry_id id : tracker.take_settled()) add(id, false);
+        for (entry_id id : tracker.take_rerecorded()) add(id, false);
         if (tracker.proposals().empty() && tracker.delayed().empty() && unconfirmed.empty() && all_seen) {
             for (entry_id id : tracker.take_listed()) {
                 if (id == root_entry) records.push_back(sync::encode_record(tracker.local().root()));

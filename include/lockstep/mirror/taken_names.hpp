@@ -88,7 +88,7 @@ private:
 
     /// A user may have given the usual temporary name to another file. `next` shows that only if the case is the same.
     static std::string temporary_name(const folder::tree& next, const folder::entry& wanted, std::size_t refused) {
-        std::string name = std::string(refused, '.') + sync::passing_name(wanted.where.name, wanted.id);
+        std::string name = std::string(refused, '.') + sync::temporary_name(wanted.where.name, wanted.id);
         while (next.child(wanted.where.parent, name)) name = "." + name;
         return name;
     }

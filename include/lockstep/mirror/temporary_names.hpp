@@ -26,7 +26,7 @@ public:
 
     /// Call after each change of an entry of the cluster. `now_there` is null if it was removed.
     void changed(entry_id id, const folder::entry* now_there, node_id here, time_point now) {
-        if (!now_there || !sync::name_before_passing(now_there->where.name)) {
+        if (!now_there || !sync::name_before_temporary(now_there->where.name)) {
             due_.erase(id);
             return;
         }

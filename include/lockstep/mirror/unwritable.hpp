@@ -52,7 +52,7 @@ public:
     bool erase(entry_id entry) { return items_.erase(entry) != 0; }
 
     /// Call after a batch of work. Returns a message if the disk accepts writes again.
-    std::optional<report> settle() {
+    std::optional<report> batch_ended() {
         if (items_.empty()) pause_ = 1;
         if (!disk_ || std::any_of(items_.begin(), items_.end(), [](const auto& i) { return i.second.by_disk; }))
             return std::nullopt;

@@ -28,19 +28,19 @@ public:
     explicit waiting_links(std::string root) : root_(std::move(root)) {}
 
     /// Whether the link must wait. `all` are the findings of the same scan, in order. `reads(path)` returns whether
-    /// large files below the path are being read, and `has_news(path)` whether changes below it will be scanned.
+    /// large files below the path are being read, and `has_changes(path)` whether changes below it will be scanned.
     template <class Reads, class News>
     bool has_to_wait(const sync::finding& link, const std::vector<sync::finding>& all, time_point now, Reads reads,
-                     News has_news) {
-        const bool is_news = link.what == sync::finding::kind::appeared || link.what == sync::finding::kind::changed;
-        const auto goal = is_news
+                     News has_changes) {
+        const bool is_change = link.what == sync::finding::kind::appeared || link.what == sync::finding::kind::changed;
+        const auto goal = is_change
                               ? sync::link_goal(sync::split_path(link.path).parent, as_text(link.content.view()), root_)
                               : std::nullopt;
         const auto is_later = [&](const sync::finding& other) {
             return &other > &link && sync::lies_in(other.path, *goal);
         };
         const bool waits_for_large = goal && reads(*goal);
-        const bool waits = waits_for_large || (goal && (std::ranges::any_of(all, is_later) || has_news(*goal)));
+        const bool waits = waits_for_large || (goal && (std::ranges::any_of(all, is_later) || has_changes(*goal)));
         // A link that was not found for this long counts as a new one.
         std::erase_if(waiting_, [now](const auto& known) { return now - known.second.seen > wait_max; });
         if (waits) {

@@ -64,7 +64,7 @@ enum class copied_state : std::uint8_t {
 /// node gave, so the node must not vote any more. Only an administrator knows whether a copy is older: `moved` says
 /// that it is not. `alone` means that the cluster has one node, so no other node has newer state. Unless the result is
 /// `none`, the caller must write the identity.
-inline copied_state settle_copied_state(node_identity& identity, bool is_copy, bool moved, bool alone, disk_id fresh) {
+inline copied_state adopt_copied_state(node_identity& identity, bool is_copy, bool moved, bool alone, disk_id fresh) {
     const bool returns = !is_copy && moved && !identity.copied_from.empty();
     if (!is_copy && !returns) return copied_state::none;
     if (moved || alone) {

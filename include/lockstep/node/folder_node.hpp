@@ -92,8 +92,13 @@ public:
 
     /// Decides about files at or below `path` that are missing without evidence of a removal. An empty path means all
     /// of them. Returns the number of paths.
+    std::size_t decide_removals(const std::string& path, removal_choice choice) {
+        return mirror_running_ ? mirror_->decide_removals(path, choice) : 0;
+    }
+
+    /// An older name of decide_removals().
     std::size_t settle_removals(const std::string& path, removal_choice choice) {
-        return mirror_running_ ? mirror_->settle_removals(path, choice) : 0;
+        return decide_removals(path, choice);
     }
 
     /// Asks the other nodes how far their disks are. status() includes their latest answers.

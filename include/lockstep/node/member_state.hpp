@@ -56,7 +56,7 @@ public:
         state->identity_ = std::move(*identity);
         const bool is_copy = is_copied_state(fs, state->directory_, state->identity_);
         const copied_state what =
-            settle_copied_state(state->identity_, is_copy, options.state_moved, options.peers.empty(), fresh);
+            adopt_copied_state(state->identity_, is_copy, options.state_moved, options.peers.empty(), fresh);
         // The first version of an identity does not contain the birth time of its file.
         if (what != copied_state::none || state->identity_.written_to == identity_file{})
             if (auto written = state->write(state->identity_); !written)

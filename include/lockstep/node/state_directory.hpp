@@ -53,7 +53,7 @@ public:
         auto root = fs.open_directory(options.directory);
         if (!root) return failed(s.about_root(root.error()));
         // Before anything is created. Once more below, since another node may start at the same time.
-        if (auto why = s.look_above(); why.code) return failed(std::move(why));
+        if (auto why = s.refuse_if_nested(); why.code) return failed(std::move(why));
         auto control = s.subdirectory(*root, sync::control_directory);
         if (!control) return failed(s.about_root(control.error(), ": .lockstep cannot be created: "));
         auto staging = s.subdirectory(*control, sync::staging_name);
@@ -72,11 +72,11 @@ public:
                            start_option::state_directory});
         s.home_ = std::make_shared<directory>(std::move(*home));
         if (auto why = s.lock(*root, inside); why.code) return failed(std::move(why));
-        if (auto why = s.look_above(); why.code) return failed(std::move(why));
+        if (auto why = s.refuse_if_nested(); why.code) return failed(std::move(why));
         if (auto why = s.try_file_system(*root, *staging, out.file_system); why.code) return failed(std::move(why));
         if (auto why = s.identify(options, fresh); why.code) return failed(std::move(why));
         if (auto why = s.mark(*root); why.code) return failed(std::move(why));
-        if (auto why = s.settle_copy(*root, options, fresh, out.copied); why.code) return failed(std::move(why));
+        if (auto why = s.handle_copy(*root, options, fresh, out.copied); why.code) return failed(std::move(why));
         if (auto why = s.open_journal(options, out); why.code) return failed(std::move(why));
         const bool same_boot = s.compare_boots(out.disk);
         const bool put_back = !inside && s.find_place(*root);
@@ -213,7 +213,7 @@ private:
 
     /// Refuses a directory inside that of another running node. The two nodes would replicate each other's files
     /// without end.
-    start_result look_above() {
+    start_result refuse_if_nested() {
         if constexpr (tells_locks<FileSystem>) {
             std::string path = root_path_;
             file_status below;
@@ -289,9 +289,9 @@ private:
     }
 
     /// Handles a copied state. `told` is set to a message that says what the node does about it.
-    start_result settle_copy(directory& root, const node_options& options, disk_id fresh, std::string& told) {
+    start_result handle_copy(directory& root, const node_options& options, disk_id fresh, std::string& told) {
         const copied_state what =
-            settle_copied_state(identity_, is_copy_, options.state_moved, options.peers.empty(), fresh);
+            adopt_copied_state(identity_, is_copy_, options.state_moved, options.peers.empty(), fresh);
         if (what == copied_state::none) return {};
         if (what == copied_state::older && !identity_.founding)
             identity_.marked = false;  // the directory has the old id

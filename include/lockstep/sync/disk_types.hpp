@@ -63,7 +63,7 @@ struct disk_outcome {
     std::optional<displaced_item> displaced;
     /// The step succeeded, but the file lost its set-id bits or capabilities on this node.
     bool rights_dropped = false;
-    bool look_again = false;  ///< the step succeeded, but the file has changed again since: scan it
+    bool scan_again = false;  ///< the step succeeded, but the file has changed again since: scan it
     bool lost = false;        ///< with `retry`: the entry is neither at `path` nor in staging
     bool returned = false;    ///< the removal was undone: the entry is back as `record` says, and must be scanned
 };

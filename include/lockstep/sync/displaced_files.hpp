@@ -17,7 +17,7 @@ namespace lockstep::sync {
 struct displaced_file {
     displaced_item item;
     std::uint64_t generation = 0;  ///< the scan generation; barriers of later generations wait for this file
-    time_point look_at;            ///< time of the next check; never: an administrator must handle the file
+    time_point check_at;           ///< time of the next check; never: an administrator must handle the file
     bool proposed = false;         ///< its edit was proposed and is not decided yet
     /// A program can still write to it, or it cannot be replicated: barriers do not wait.
     bool open = false;
@@ -25,7 +25,7 @@ struct displaced_file {
     bool told = false;                      ///< the log already says that the file cannot be replicated
     bool closed = false;                    ///< no program can have it open any more, whatever the kernel reports
     bool maybe_open = false;                ///< the kernel could not say whether the file was open when it was read
-    unsigned unsettled = 0;                 ///< number of checks in a row that found it freshly written
+    unsigned changing = 0;                  ///< number of checks in a row that found it freshly written
     std::optional<local_record> returning;  ///< set while the file goes back into the directory, as this entry
 };
 
@@ -35,7 +35,7 @@ public:
         displaced_file fresh;
         fresh.item = std::move(item);
         fresh.generation = generation;
-        fresh.look_at = now;
+        fresh.check_at = now;
         files_.push_back(std::move(fresh));
         return files_.back();
     }
@@ -53,14 +53,14 @@ public:
     /// The first file whose check is due, or nullptr.
     const displaced_file* due(time_point now) const {
         const auto at = std::find_if(files_.begin(), files_.end(),
-                                     [&](const displaced_file& f) { return waits(f) && f.look_at <= now; });
+                                     [&](const displaced_file& f) { return waits(f) && f.check_at <= now; });
         return at == files_.end() ? nullptr : &*at;
     }
 
     time_point next_due() const {
         time_point next = never;
         for (const auto& file : files_)
-            if (waits(file)) next = std::min(next, file.look_at);
+            if (waits(file)) next = std::min(next, file.check_at);
         return next;
     }
 
@@ -69,28 +69,28 @@ public:
         if (displaced_file* file = find(staged)) {
             file->safe = true;
             file->proposed = false;
-            file->look_at = now;
+            file->check_at = now;
         }
     }
 
     /// The file cannot be replicated: it stays in staging, and no barrier waits for it. Returns true the first time,
     /// when the caller must report it.
-    bool keep(const std::string& staged, time_point look_at) {
+    bool keep(const std::string& staged, time_point check_at) {
         displaced_file* file = find(staged);
         if (!file) return false;
         file->open = true;
         file->proposed = false;
-        file->look_at = look_at;
+        file->check_at = check_at;
         return !std::exchange(file->told, true);
     }
 
     /// A barrier begins. Programs may have closed files since the last check, so all files that were open are checked
     /// again.
-    void look_at_open_ones(time_point now) {
+    void check_open_ones(time_point now) {
         for (auto& file : files_) {
-            if (!file.open || file.look_at == never) continue;
+            if (!file.open || file.check_at == never) continue;
             file.open = false;
-            file.look_at = now;
+            file.check_at = now;
         }
     }
 
@@ -112,7 +112,7 @@ public:
     std::size_t size() const noexcept { return files_.size(); }
 
 private:
-    static bool waits(const displaced_file& f) { return !f.proposed && f.look_at != never; }
+    static bool waits(const displaced_file& f) { return !f.proposed && f.check_at != never; }
 
     std::vector<displaced_file> files_;
 };

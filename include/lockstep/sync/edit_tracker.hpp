@@ -24,7 +24,7 @@ namespace lockstep::sync {
 
 /// A request to scan a place after some time. Each barrier ends a generation of scans, and waits for all scans of that
 /// generation and earlier ones.
-struct look {
+struct requested_scan {
     scan_target target;
     duration after{};
     std::uint64_t generation = 0;
@@ -103,10 +103,10 @@ public:
     LOCKSTEP_DECL bool recognise(const finding& found, std::uint64_t generation, const folder::tree& committed);
     /// Delays reading a large file that is open for writing. It is then read as it is, unless it is closed before.
     void read_later(const finding& found, std::uint64_t generation) {
-        look_again({.path = found.path,
+        scan_again({.path = found.path,
                     .written = open_file::take,
-                    .unsettled = found.unsettled,
-                    .unsettled_since = found.unsettled_since},
+                    .changing = found.changing,
+                    .changing_since = found.changing_since},
                    options_.open_file_interval, generation);
     }
     /// Proposes the edit of a displaced file, based on the version that it was made from. Returns false if the entry
@@ -121,16 +121,16 @@ public:
     /// Proposes delayed moves of directories whose content is proposed by now. `wait_max(path)` returns how long a move
     /// may wait in total for edits below this path that are still to be found; zero if there are none.
     LOCKSTEP_DECL void propose_moves(time_point now, const std::function<duration(const std::string&)>& wait_max);
-    /// Proposes to give an entry back the name that it had before a temporary one (passing_name()). Does nothing while the
+    /// Proposes to give an entry back the name that it had before a temporary one (temporary_name()). Does nothing while the
     /// entry is being edited, or is not on this disk under its temporary name.
     LOCKSTEP_DECL void restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation);
     const delayed_moves& delayed() const noexcept { return delayed_; }
     /// Call when the cluster removed a directory and created a new one at its path. The directory on the disk is
     /// recorded as the new one, so that its files need not move. Returns false if this case does not apply.
-    LOCKSTEP_DECL bool go_on_as(entry_id anew, const folder::tree& committed);
+    LOCKSTEP_DECL bool adopt_directory(entry_id anew, const folder::tree& committed);
     /// Call before an entry is planned. If the cluster removed the directory of an empty disk that is not mounted, only
     /// its mount point is left. The record becomes that of the mount point, so that it can be removed.
-    LOCKSTEP_DECL void go_on_as_mount_point(entry_id entry, const folder::tree& committed);
+    LOCKSTEP_DECL void adopt_mount_point(entry_id entry, const folder::tree& committed);
     /// Call when the materialiser has written or removed an entry.
     LOCKSTEP_DECL void placed(const local_record& record);
     LOCKSTEP_DECL void removed(entry_id entry);
@@ -178,7 +178,7 @@ public:
     std::uint64_t proposal_bytes() const noexcept { return proposal_bytes_; }
     const std::map<std::string, std::string>& skipped() const noexcept { return skipped_; }
     /// Lists a file as skipped if a program keeps overwriting it, so that no scan could read it without a change.
-    LOCKSTEP_DECL void name_if_written_without_end(const std::string& path, unsigned unsettled);
+    LOCKSTEP_DECL void name_if_written_without_end(const std::string& path, unsigned changing);
     /// Text that names the first such file, for a barrier that waits for it. Empty if there is none.
     LOCKSTEP_DECL std::string written_without_end() const;
     /// Paths with users' edits that cannot be proposed. They must not be overwritten.
@@ -194,17 +194,17 @@ public:
     /// Lets the held entries at `path` or below it be written to this disk again. Returns the number of paths.
     LOCKSTEP_DECL std::size_t restore_removals(const std::string& path);
 
-    /// Call before reporting a new scan of the path (with `inside`, of the entries of the directory). Call looked()
+    /// Call before reporting a new scan of the path (with `inside`, of the entries of the directory). Call scan_ended()
     /// after all its findings. Entries that were blocked before and were not reported again are then free.
     LOCKSTEP_DECL void forget_skipped(const scan_target& target);
-    LOCKSTEP_DECL void looked();
+    LOCKSTEP_DECL void scan_ended();
     /// The smallest generation of undecided commands and of scans that wait for them, if there are any.
     LOCKSTEP_DECL std::optional<std::uint64_t> oldest_generation() const;
 
     /// Whether a scan at or below a directory waits until another edit is decided. Delayed moves do not count, since
     /// they wait for such scans themselves.
-    bool waits_to_look_in(const std::string& directory) const {
-        const auto is_in = [&](const look& l) { return lies_in(l.target.path, directory); };
+    bool waits_to_scan_in(const std::string& directory) const {
+        const auto is_in = [&](const requested_scan& l) { return lies_in(l.target.path, directory); };
         return std::ranges::any_of(waiting_, [&](const auto& w) {
             return by_entry_.contains(w.first) && std::ranges::any_of(w.second, is_in);
         });
@@ -219,17 +219,17 @@ public:
 
     // Results of the calls above. Each is returned once.
     std::vector<folder::command> take_commands() { return std::exchange(commands_, {}); }
-    std::vector<look> take_looks() {
+    std::vector<requested_scan> take_scans() {
         asked_by_name_.clear();
-        return std::exchange(looks_, {});
+        return std::exchange(scans_, {});
     }
     std::set<entry_id> take_stale() { return std::exchange(stale_, {}); }  ///< entries to be planned
     /// Displaced files whose edits are committed.
     std::vector<released_edit> take_released() { return std::exchange(released_, {}); }
     /// Displaced files whose edits were refused. They must be kept: the cluster does not have these edits.
     std::vector<std::string> take_refused() { return std::exchange(refused_, {}); }
-    /// Entries that are unchanged, and whose time stamps are trusted now.
-    std::vector<entry_id> take_settled() { return std::exchange(settled_, {}); }
+    /// Entries whose records must be written again without an edit, for example because their stamps are trusted now.
+    std::vector<entry_id> take_rerecorded() { return std::exchange(rerecorded_, {}); }
     /// Directories in which all recorded entries were found, maybe with the root. Record them only while no edit is
     /// undecided or unrecorded. Only then have all entries that left a directory been recorded.
     std::set<entry_id> take_listed() { return std::exchange(listed_, {}); }
@@ -242,7 +242,7 @@ public:
 
 private:
     LOCKSTEP_DECL void take_mount(const finding& found);
-    LOCKSTEP_DECL void look_between_writes(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void scan_between_writes(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_new(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_changed(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
@@ -253,7 +253,7 @@ private:
     LOCKSTEP_DECL void end_hold(entry_id entry);
     LOCKSTEP_DECL std::uint64_t files_below(entry_id entry) const;
     LOCKSTEP_DECL std::vector<entry_id> held_below(const std::string& path) const;
-    LOCKSTEP_DECL void look_at_other_names(const local_record& old, std::uint64_t generation);
+    LOCKSTEP_DECL void scan_other_names(const local_record& old, std::uint64_t generation);
     LOCKSTEP_DECL void refresh(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void wait_for_directory(entry_id entry, const std::string& path, std::uint64_t generation);
     LOCKSTEP_DECL bool wait_for_arriving(const finding& found, std::uint64_t generation);
@@ -293,24 +293,24 @@ private:
     LOCKSTEP_DECL folder::version version_seen(const local_record& record) const;
     LOCKSTEP_DECL void free(entry_id entry);
 
-    void look_again(scan_target target, duration after, std::uint64_t generation) {
-        looks_.push_back({std::move(target), after, generation});
+    void scan_again(scan_target target, duration after, std::uint64_t generation) {
+        scans_.push_back({std::move(target), after, generation});
     }
     /// Requests another scan if the stamps of the file are not trusted yet. Only later barriers wait for it. An open
     /// file needs none: it is scanned when it is closed, and by each scan of the whole directory.
-    void look_when_certain(const finding& found, std::uint64_t generation) {
-        if (found.certain || found.held) return;
+    void scan_once_trusted(const finding& found, std::uint64_t generation) {
+        if (found.stamps_trusted || found.has_writer) return;
         // A file that may be open is read no more often than an open one.
-        const duration after = found.unsure ? std::max(options_.racy, options_.open_file_interval) : options_.racy;
-        look_again({.path = found.path}, look_after(found.tells_in_ns, after), generation + 1);
+        const duration after = found.maybe_open ? std::max(options_.racy, options_.open_file_interval) : options_.racy;
+        scan_again({.path = found.path}, rescan_delay(found.trusted_in_ns, after), generation + 1);
     }
-    void look_when_decided(entry_id entry, const std::string& path, std::uint64_t generation) {
-        look_when_decided(entry, scan_target{.path = path, .settled = true}, generation);
+    void scan_when_decided(entry_id entry, const std::string& path, std::uint64_t generation) {
+        scan_when_decided(entry, scan_target{.path = path, .grace_over = true}, generation);
     }
-    LOCKSTEP_DECL void look_when_decided(entry_id entry, scan_target target, std::uint64_t generation);
-    LOCKSTEP_DECL void look_now_for(entry_id entry);
+    LOCKSTEP_DECL void scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation);
+    LOCKSTEP_DECL void release_scans(entry_id entry);
     bool has_edit(entry_id entry) const { return by_entry_.contains(entry) || delayed_.contains(entry); }
-    LOCKSTEP_DECL void look_when_its_directory_is_known(const std::string& path, std::uint64_t generation);
+    LOCKSTEP_DECL void scan_when_parent_known(const std::string& path, std::uint64_t generation);
 
     /// An entry that recent scans did not find at its path.
     struct absence {
@@ -325,7 +325,7 @@ private:
         entry_id waits_for;
         bool scanned = false;  ///< by the current scan, after the decision
     };
-    LOCKSTEP_DECL bool look_where_it_went(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL bool scan_new_path_first(const finding& found, std::uint64_t generation);
     static LOCKSTEP_DECL bool believed(const finding& found, const absence& gone);
 
     tracker_options options_;
@@ -336,8 +336,8 @@ private:
     std::uint64_t proposal_bytes_ = 0;
     std::map<entry_id, std::uint64_t> by_entry_;  // at most one undecided command for each entry
     delayed_moves delayed_;
-    std::map<std::string, arriving_directory> arriving_;  // by path
-    std::map<entry_id, std::vector<look>> waiting_;       // scans that wait until the entry's command is decided
+    std::map<std::string, arriving_directory> arriving_;       // by path
+    std::map<entry_id, std::vector<requested_scan>> waiting_;  // scans that wait until the entry's command is decided
     std::map<entry_id, absence> missing_;
     std::map<entry_id, std::string> blocked_;     // entries whose content cannot be proposed, with their paths
     std::map<entry_id, held_entry> held_;         // entries whose `held` is not none
@@ -347,12 +347,12 @@ private:
     std::map<std::string, std::string> skipped_;  // by path, with the reason
 
     std::vector<folder::command> commands_;
-    std::vector<look> looks_;
+    std::vector<requested_scan> scans_;
     // Inode and generation of files whose other names were all requested.
     std::set<std::pair<std::uint64_t, std::uint64_t>> asked_by_name_;
     std::set<entry_id> stale_;
     std::set<entry_id> unconfirmed_;
-    std::vector<entry_id> settled_;
+    std::vector<entry_id> rerecorded_;
     std::set<entry_id> listed_;
     std::set<entry_id> filled_;
     std::vector<held_entry> newly_held_;

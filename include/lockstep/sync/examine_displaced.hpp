@@ -13,18 +13,18 @@ namespace lockstep::sync {
 
 struct displaced_result {
     enum class state : std::uint8_t {
-        gone,       ///< deleted: it held no user's edit, or the edit is safe
-        kept,       ///< unchanged, but a program may have it open: `item` has its new status
-        open,       ///< a program can still write to it
-        unsettled,  ///< written just now, maybe by a program that is still writing
-        edited,     ///< `found` holds the user's edit
-        large,      ///< edited, but too large to be read here: read it in pieces
-        stuck,      ///< cannot be read
-        returned,   ///< moved to the parked name of the entry that it became
+        gone,      ///< deleted: it held no user's edit, or the edit is safe
+        kept,      ///< unchanged, but a program may have it open: `item` has its new status
+        open,      ///< a program can still write to it
+        changing,  ///< written just now, maybe by a program that is still writing
+        edited,    ///< `found` holds the user's edit
+        large,     ///< edited, but too large to be read here: read it in pieces
+        stuck,     ///< cannot be read
+        returned,  ///< moved to the parked name of the entry that it became
     };
     state what = state::stuck;
     error_code root_error;
-    finding found;  ///< `found.held` is set if a program may still write to the file
+    finding found;  ///< `found.has_writer` is set if a program may still write to the file
     displaced_item item;
 };
 
@@ -53,7 +53,7 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     if (!staging) return out.root_error = staging.error(), out;
 
     const auto state = request.safe ? displaced_state::expected
-                                    : look_at_displaced(fs, *staging, item.staged, item.expected, request.closed);
+                                    : check_displaced(fs, *staging, item.staged, item.expected, request.closed);
     if (state == displaced_state::written) return out.what = displaced_result::state::open, out;
     if (state == displaced_state::unknown) return out;
     if (state == displaced_state::maybe_open) {
@@ -70,11 +70,11 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     auto status = fs.status_at(*staging, item.staged);
     if (!status) return out;
     if (maybe_open && !request.take && !is_past(status->ctime_ns, fs.clock_ns(), displaced_quiet_ns))
-        return out.what = displaced_result::state::unsettled, out;
+        return out.what = displaced_result::state::changing, out;
     out.found.path = item.path;
     out.found.entry = item.expected.id;
     out.found.disk = *status;
-    out.found.held = maybe_open;
+    out.found.has_writer = maybe_open;
     out.found.volume = item.volume;
     if (status->type == file_type::symlink) {
         auto target = fs.read_symlink(*staging, item.staged);
@@ -88,7 +88,7 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
         if (maybe_open) {
             const auto after = fs.status_at(*staging, item.staged);
             const bool one_moment = bytes && after && same_state(*status, *after) && bytes->size() == after->size;
-            if (!one_moment) return out.what = displaced_result::state::unsettled, out;
+            if (!one_moment) return out.what = displaced_result::state::changing, out;
         }
         if (!bytes) return out;
         out.found.content = shared_bytes(std::move(*bytes));

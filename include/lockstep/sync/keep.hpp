@@ -25,7 +25,7 @@ displaced_item keep_unchanged(FileSystem& fs, typename FileSystem::directory& st
     // If the file was written since the check, the current stamps belong to unread content. The next check must read
     // it.
     const bool same = same_state_but_ctime(*now, known.disk);
-    known.certain = known.certain && same && is_past(now->mtime_ns, fs.clock_ns(), kept_grain_ns);
+    known.stamps_trusted = known.stamps_trusted && same && is_past(now->mtime_ns, fs.clock_ns(), kept_grain_ns);
     known.doubted = false;
     known.disk = *now;
     item.kept = true;

@@ -1,5 +1,5 @@
 // Replaced files that are kept because a program may have them open: when each is checked next, which of them barriers
-// wait for, and how much disk space they take. Does no I/O; look_at_kept.hpp does the checks.
+// wait for, and how much disk space they take. Does no I/O; check_kept.hpp does the checks.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -24,7 +24,7 @@ struct kept_request {
 };
 
 /// The result of a check.
-struct kept_look {
+struct kept_check {
     enum class state : std::uint8_t {
         unchanged,
         changed,  ///< or it needs a check by examine_displaced()
@@ -62,7 +62,7 @@ public:
         asked_last_ = generation;
         for (auto& [name, f] : files_) {
             if (!f.waited_for) wait_for(f, generation);
-            if (f.look_at > now) schedule(f, name, now);
+            if (f.check_at > now) schedule(f, name, now);
         }
     }
 
@@ -80,12 +80,12 @@ public:
 
     /// Records the result of a check that began at generation `began`. A changed file is removed from this list, and
     /// the caller takes care of it.
-    void looked(kept_look look, std::uint64_t began, time_point now) {
-        const auto at = files_.find(look.item.staged);
-        if (at == files_.end() || look.what == kept_look::state::later) return;
+    void checked(kept_check check, std::uint64_t began, time_point now) {
+        const auto at = files_.find(check.item.staged);
+        if (at == files_.end() || check.what == kept_check::state::later) return;
         file& f = at->second;
-        if (look.what == kept_look::state::unchanged) update(f, std::move(look), now);
-        else if (look.what != kept_look::state::away) return erase(std::string(at->first));
+        if (check.what == kept_check::state::unchanged) update(f, std::move(check), now);
+        else if (check.what != kept_check::state::away) return erase(std::string(at->first));
         if (f.waited_for && *f.waited_for < began) {
             // Barriers that began during this check wait for another one.
             const bool asked_again = asked_last_ && *asked_last_ >= began;
@@ -106,9 +106,9 @@ private:
         displaced_item item;
         std::uint64_t bytes = 0;
         time_point unchanged_since;
-        time_point look_at;
+        time_point check_at;
         std::optional<std::uint64_t> waited_for;
-        bool looked_at = false;
+        bool checked_once = false;
     };
 
     static constexpr duration pause_min = std::chrono::seconds(1);
@@ -117,15 +117,15 @@ private:
     /// A program that wrote lately will probably write again, so such a file is checked more often.
     static duration pause(duration unchanged) { return std::clamp(unchanged / 4, pause_min, pause_max); }
 
-    void update(file& f, kept_look look, time_point now) {
-        const bool written = f.item.expected.disk.ctime_ns != look.item.expected.disk.ctime_ns;
-        if (written || !f.looked_at)
+    void update(file& f, kept_check check, time_point now) {
+        const bool written = f.item.expected.disk.ctime_ns != check.item.expected.disk.ctime_ns;
+        if (written || !f.checked_once)
             f.unchanged_since =
-                now - std::min<duration>(kept_for_, std::chrono::nanoseconds(std::max<std::int64_t>(0, look.age_ns)));
-        f.looked_at = true;
-        f.item = std::move(look.item);
-        bytes_ += look.bytes - f.bytes;
-        f.bytes = look.bytes;
+                now - std::min<duration>(kept_for_, std::chrono::nanoseconds(std::max<std::int64_t>(0, check.age_ns)));
+        f.checked_once = true;
+        f.item = std::move(check.item);
+        bytes_ += check.bytes - f.bytes;
+        f.bytes = check.bytes;
     }
 
     void wait_for(file& f, std::optional<std::uint64_t> generation) {
@@ -136,8 +136,8 @@ private:
     }
 
     void schedule(file& f, const std::string& name, time_point when) {
-        due_.erase({f.look_at, name});
-        f.look_at = when;
+        due_.erase({f.check_at, name});
+        f.check_at = when;
         due_.emplace(when, name);
     }
 
@@ -145,7 +145,7 @@ private:
         const auto at = files_.find(name);
         if (at == files_.end()) return;
         wait_for(at->second, std::nullopt);
-        due_.erase({at->second.look_at, name});
+        due_.erase({at->second.check_at, name});
         bytes_ -= at->second.bytes;
         files_.erase(at);
     }

@@ -93,7 +93,7 @@ private:
         const auto now = fs_.status(*file);
         if (!now || !same_inode(*now, found_.disk) || now->size < found_.disk.size) return out.changed = true, false;
         // The scan found the file some time ago. A program that opened it since then may be in the middle of a save.
-        if (const auto writers = fs_.has_writers(*file); !found_.held && writers && *writers)
+        if (const auto writers = fs_.has_writers(*file); !found_.has_writer && writers && *writers)
             return out.changed = true, false;
         found_.disk = last_ = *now;
         started_ns_ = fs_.clock_ns();
@@ -112,7 +112,7 @@ private:
         const std::uint64_t left = found_.disk.size - read_;
         const auto wanted = std::min<std::uint64_t>(piece_bytes_, left);
         if (const std::uint64_t hole = std::min(hole_bytes(), left); hole != 0 && hole >= wanted) {
-            if (!found_.held && !is_unchanged()) return out.changed = true, std::nullopt;
+            if (!found_.has_writer && !is_unchanged()) return out.changed = true, std::nullopt;
             const std::uint64_t skipped = std::min(hole == left ? hole : hole - hole % piece_bytes_, hole_at_once_max);
             read_ += skipped;
             found_holes_bytes_ += skipped;
@@ -123,7 +123,7 @@ private:
         const auto got = fs_.read_at(*file_, read_, bytes);
         if (!got) return out.error = got.error(), std::nullopt;
         if (*got != bytes.size()) return out.changed = true, std::nullopt;  // the file was truncated
-        if (found_.held && is_written_over()) return out.changed = true, std::nullopt;
+        if (found_.has_writer && is_written_over()) return out.changed = true, std::nullopt;
         read_ += *got;
         return file_piece{bytes, 0};
     }
@@ -165,8 +165,8 @@ private:
     bool ended(cut_progress& out) {
         const auto now = fs_.status(*file_);
         if (!now) return out.error = now.error(), false;
-        const bool same = found_.held ? now->size == found_.disk.size : same_state(*now, found_.disk);
-        if (sometimes(probe::open_file_grew_while_read, found_.held && now->size > found_.disk.size))
+        const bool same = found_.has_writer ? now->size == found_.disk.size : same_state(*now, found_.disk);
+        if (sometimes(probe::open_file_grew_while_read, found_.has_writer && now->size > found_.disk.size))
             found_.disk = *now;
         else if (sometimes(probe::large_file_changed_while_read, !same)) out.changed = true;
         else found_.disk = *now;
@@ -177,7 +177,7 @@ private:
     /// stamps, an open file may be overwritten, and two writes within the clock's resolution leave the same stamps.
     void finish(cut_progress& out) {
         found_.size = found_.disk.size;
-        if (!found_.held && times_tell(found_.disk, started_ns_, racy_ns)) return done(out);
+        if (!found_.has_writer && stamps_reveal_writes(found_.disk, started_ns_, racy_ns)) return done(out);
         verifying_ = true;
         read_again();
     }
@@ -209,8 +209,8 @@ private:
 
     void done(cut_progress& out) {
         const file_status& disk = found_.disk;
-        found_.tells_in_ns = until_times_tell(disk, started_ns_, racy_ns);
-        found_.certain = !found_.held && found_.tells_in_ns == 0;
+        found_.trusted_in_ns = until_stamps_reveal_writes(disk, started_ns_, racy_ns);
+        found_.stamps_trusted = !found_.has_writer && found_.trusted_in_ns == 0;
         out.done = true;
         file_.reset();
     }

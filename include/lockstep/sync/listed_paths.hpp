@@ -33,7 +33,7 @@ private:
         }
         const split_path at(target.path);
         if (!at.parent.empty()) target.path = listed(at.parent) + "/" + at.name;
-        if (!target.settled || !local_.resolve(target.path)) return;
+        if (!target.grace_over || !local_.resolve(target.path)) return;
         // Only a list of the directory shows whether a recorded name is gone.
         const auto parent = handles_.open(at.parent);
         if (!parent || !fs_.ignores_case(**parent, at.name) || lists_name(fs_, **parent, at.name)) return;

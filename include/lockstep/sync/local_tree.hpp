@@ -25,15 +25,15 @@ enum class hold : std::uint8_t {
     unexplained,  ///< the directory no longer lists the entry, but has not changed since it did
 };
 
-/// A local entry with the status of its file on the disk. If `certain`, the stamps in `disk` are trusted: any later
+/// A local entry with the status of its file on the disk. If `stamps_trusted`, the stamps in `disk` are trusted: any later
 /// write changes them. Otherwise the file was written within the clock's resolution of the scan, and the next scan
 /// hashes it again. `doubted` means that the power failed since: if the content differs under the same stamps, it may
 /// be damage instead of an edit.
 struct local_record : folder::local_entry {
     file_status disk;
-    bool certain = true;
+    bool stamps_trusted = true;
     bool doubted = false;
-    bool unsure = false;  ///< the kernel could not say whether a program has the file open; not recorded
+    bool maybe_open = false;  ///< the kernel could not say whether a program has the file open; not recorded
     hold held = hold::none;
     /// For a directory: its mtime when a scan last found every recorded entry in it. 0: unknown.
     std::int64_t listed_ns = 0;

@@ -6,10 +6,10 @@
 #pragma once
 
 #include <lockstep/sync/disk_types.hpp>
+#include <lockstep/sync/failed_paths.hpp>
 #include <lockstep/sync/file_system_probe.hpp>
 #include <lockstep/sync/journal_records.hpp>
 #include <lockstep/sync/keep.hpp>
-#include <lockstep/sync/spoiled_ground.hpp>
 #include <lockstep/sync/steps/attributes.hpp>
 #include <lockstep/sync/steps/confirm.hpp>
 #include <lockstep/sync/steps/directories.hpp>
@@ -35,9 +35,9 @@ public:
     using directory = typename FileSystem::directory;
 
     materialiser(FileSystem& fs, Journal& journal, disk_request request)
-        : fs_(fs), journal_(journal),
-          request_(std::move(request)), batch_{fs, request_, out_,
-                                               lent_rights<FileSystem, Journal>(fs, journal, request_.nonce)} {}
+        : fs_(fs), journal_(journal), request_(std::move(request)), batch_{fs, request_, out_,
+                                                                           temporary_permissions<FileSystem, Journal>(
+                                                                               fs, journal, request_.nonce)} {}
     materialiser(const materialiser&) = delete;
     materialiser& operator=(const materialiser&) = delete;
 
@@ -164,7 +164,7 @@ private:
 
     /// Runs a step, unless it depends on one that failed.
     void take(disk_step& step) {
-        if (step.is_done() && spoiled_.carries(step.action)) {
+        if (step.is_done() && failed_.affects(step.action)) {
             if (builds(step.action)) batch_.drop(step);
             step.hold();
         } else if (step.is_done()) {
@@ -174,7 +174,7 @@ private:
             perform(step);
             if (step.placed) latest_[step.action.entry] = *step.placed;
         }
-        if (!step.is_done()) spoiled_.add(step.action);
+        if (!step.is_done()) failed_.add(step.action);
     }
 
     void perform(disk_step& step) {
@@ -252,7 +252,7 @@ private:
     disk_result out_;
     disk_batch<FileSystem, Journal> batch_;
     std::vector<disk_step> steps_;
-    spoiled_ground spoiled_;
+    failed_paths failed_;
     std::map<entry_id, file_status> latest_;  ///< the status of each entry after earlier steps of this batch
 };
 

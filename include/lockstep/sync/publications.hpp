@@ -44,7 +44,7 @@ public:
             bool stays = wanted && is_change(*wanted, local.find(wanted->id));
             if (stays && lacks_something(at->first, at->second, committed, behind, may_wait_for))
                 is_directory ? hold_directory(next, *wanted, local, behind, since) : hold_link(next, *wanted, local);
-            else stays = stays && is_directory && put_aside(next, wanted->where, local, behind, since);
+            else stays = stays && is_directory && add_displaced(next, wanted->where, local, behind, since);
             at = stays ? std::next(at) : waiting_.erase(at);
         }
         return next;
@@ -99,7 +99,7 @@ private:
         const local_record* const here = local.find(wanted.id);
         if (here && here->parked) return;
         const placement before =
-            here ? here->where : folder::placement{wanted.where.parent, passing_name(wanted.where.name, wanted.id)};
+            here ? here->where : folder::placement{wanted.where.parent, temporary_name(wanted.where.name, wanted.id)};
         const bool is_possible = next.is_directory(before.parent) && before.parent != wanted.id &&
                                  !next.is_ancestor(wanted.id, before.parent) && !next.child(before.parent, before.name);
         const auto there = local.child(wanted.where.parent, wanted.where.name);
@@ -120,12 +120,12 @@ private:
 
     /// Renames the directory at a place to a temporary name if the cluster has removed it. Another one can then take
     /// the place at once, and not after the removal of each file. Returns false if there is no such directory.
-    bool put_aside(folder::tree& next, const placement& place, const local_tree& local, const backlog& behind,
-                   log_index index) {
+    bool add_displaced(folder::tree& next, const placement& place, const local_tree& local, const backlog& behind,
+                       log_index index) {
         const auto there = local.child(place.parent, place.name);
         if (!there || next.find(*there) || local.find(*there)->type != folder::entry_type::directory) return false;
         folder::entry aside = entry_of(*local.find(*there));
-        aside.where.name = passing_name(place.name, *there);
+        aside.where.name = temporary_name(place.name, *there);
         if (!next.is_directory(place.parent) || next.child(place.parent, aside.where.name)) return false;
         next.put(aside);
         held_.insert(*there);

@@ -18,7 +18,7 @@ namespace lockstep::sync {
 enum class read_outcome : std::uint8_t {
     read,       ///< the finding holds content and hash
     unchanged,  ///< its status is as recorded, so only writes through a mapping are possible
-    unsettled,  ///< it is being written: scan it again
+    changing,   ///< it is being written: scan it again
     unreadable,
     large,  ///< too large to be read by a scan: `disk` and `still` of the finding are set
 };
@@ -45,33 +45,33 @@ public:
 private:
     read_outcome read_link(directory& parent, const std::string& name, finding& found) {
         auto target = fs_.read_symlink(parent, name);
-        if (!target) return read_outcome::unsettled;
+        if (!target) return read_outcome::changing;
         found.content = shared_bytes::copy_of(*target);
         found.hash = sha256(found.content.view());
         found.size = found.content.size();
         // A link that replaces this one may get the same inode, and the same stamps if the clock has not advanced. Then
         // only a birth time can tell them apart.
         if (found.disk.birth_ns == 0)
-            found.tells_in_ns = until_times_tell(found.disk, fs_.clock_ns(), request_.racy_ns);
-        found.certain = found.tells_in_ns == 0;
+            found.trusted_in_ns = until_stamps_reveal_writes(found.disk, fs_.clock_ns(), request_.racy_ns);
+        found.stamps_trusted = found.trusted_in_ns == 0;
         return read_outcome::read;
     }
 
     read_outcome read_file(directory& parent, const std::string& name, finding& found, const local_record* known) {
         auto file = handles_.checked(fs_.open_file(parent, name, open_mode::read, 0));
-        if (!file) return file.error() == errc::not_found ? read_outcome::unsettled : read_outcome::unreadable;
+        if (!file) return file.error() == errc::not_found ? read_outcome::changing : read_outcome::unreadable;
         auto before = fs_.status(*file);
         if (!before) return read_outcome::unreadable;
         const auto writers = fs_.has_writers(*file);
-        found.unsure = !writers;
-        found.held = writers && *writers;
-        const bool may_be_renamed = target_.by_other_name || (found.held && request_.first_pass);
+        found.maybe_open = !writers;
+        found.has_writer = writers && *writers;
+        const bool may_be_renamed = target_.by_other_name || (found.has_writer && request_.first_pass);
         needs_watch_ = before->links <= 1 &&
                        needs_own_watch(*before, may_be_renamed, writers ? std::optional(*writers) : std::nullopt);
         // A write through a mapping leaves no stamps. If there was one, it is found when the file is closed, or by the
         // next scan of the whole directory.
-        if (found.held && target_.written == open_file::wait)
-            return known && same_state(known->disk, *before) ? read_outcome::unchanged : read_outcome::unsettled;
+        if (found.has_writer && target_.written == open_file::wait)
+            return known && same_state(known->disk, *before) ? read_outcome::unchanged : read_outcome::changing;
         if (before->size > request_.inline_max) return leave_large(found, *before);
         return read_whole(parent, name, *file, *before, found, known);
     }
@@ -80,7 +80,7 @@ private:
     /// them.
     read_outcome leave_large(finding& found, const file_status& disk) {
         found.still = is_past(disk.ctime_ns, fs_.clock_ns(), request_.quiet_ns);
-        if (found.held && !found.still && target_.written != open_file::take) return read_outcome::unsettled;
+        if (found.has_writer && !found.still && target_.written != open_file::take) return read_outcome::changing;
         found.disk = disk;
         return read_outcome::large;
     }
@@ -93,20 +93,21 @@ private:
         auto after = fs_.status(file);
         if (!got || !after) return read_outcome::unreadable;
         const bool one_moment = *got == bytes.size() && same_state(before, *after);
-        if (sometimes(probe::file_changed_while_read, !one_moment)) return read_outcome::unsettled;
+        if (sometimes(probe::file_changed_while_read, !one_moment)) return read_outcome::changing;
         // Writes through a mapping leave no stamps, and the clock has a limited resolution. If two reads agree, the
         // file held exactly this content between them.
-        if (found.held && !reads_again(file, bytes)) return read_outcome::unsettled;
+        if (found.has_writer && !reads_again(file, bytes)) return read_outcome::changing;
         // Another file may have taken the name while this one was read.
         if (auto again = fs_.status_at(parent, name); !again || !same_inode(*again, *after))
-            return read_outcome::unsettled;
+            return read_outcome::changing;
         found.disk = *after;
-        found.tells_in_ns = until_times_tell(*after, now, request_.racy_ns);
-        found.certain = !found.held && found.tells_in_ns == 0;
+        found.trusted_in_ns = until_stamps_reveal_writes(*after, now, request_.racy_ns);
+        found.stamps_trusted = !found.has_writer && found.trusted_in_ns == 0;
         const bool quiet = is_past(after->ctime_ns, now, request_.quiet_ns);
         const bool between_writes = quiet || target_.written == open_file::take || has_grown(bytes, known);
-        if (found.held && !between_writes) return read_outcome::unsettled;
-        sometimes(probe::open_file_read_between_writes, found.held && target_.written == open_file::between_writes);
+        if (found.has_writer && !between_writes) return read_outcome::changing;
+        sometimes(probe::open_file_read_between_writes,
+                  found.has_writer && target_.written == open_file::between_writes);
         found.content = shared_bytes(std::move(bytes));
         found.hash = sha256(found.content.view());
         found.size = found.content.size();

@@ -51,12 +51,12 @@ public:
         root_ = std::make_shared<directory>(std::move(opened->root));
         use_volume({});
         auto intents = std::exchange(out_.state.intents, {});
-        for (auto& [name, intent] : intents) settle(std::move(intent));
+        for (auto& [name, intent] : intents) complete(std::move(intent));
         // Deepest directories first, because a mode may close the way to everything below.
         std::map<std::string, loosened_record, std::greater<>> by_path;
         for (auto& [key, loosened] : std::exchange(out_.state.loosened, {}))
             by_path[loosened.path] = std::move(loosened);
-        for (const auto& [path, loosened] : by_path) tighten(loosened);
+        for (const auto& [path, loosened] : by_path) restore_mode(loosened);
         find_moved();
         for (const auto& [volume, unused] : volumes_) {
             use_volume(volume);
@@ -77,7 +77,7 @@ private:
     /// Completes one intent. The inode that is in staging now tells three cases apart. If it is the new file, nothing
     /// had happened yet. If it is another one, the exchange happened, and this is the old file. Staging may also hold
     /// neither.
-    void settle(intent_record intent) {
+    void complete(intent_record intent) {
         const std::string volume = volume_of(out_.state.synced, intent.path);
         if (!use_volume(volume)) return wait_for_disk(std::move(intent), volume);
         if (is_displaced_intent(intent)) return keep_on(intent);
@@ -227,7 +227,7 @@ private:
 
     /// Takes write access back from a directory that was made writable for a moment, unless somebody has changed its
     /// mode since.
-    void tighten(const loosened_record& loosened) {
+    void restore_mode(const loosened_record& loosened) {
         auto opened = fs_.open_directory_at(*root_, loosened.path);
         if (!opened) return;
         const auto now = fs_.status(*opened);
@@ -340,7 +340,7 @@ private:
         record.size = now.size;
         record.placement_version = now.placement_version;
         record.disk = disk;
-        record.certain = false;
+        record.stamps_trusted = false;
         return record;
     }
 
@@ -376,7 +376,7 @@ private:
             if (!sometimes(probe::replaced_while_unrecorded, !now || !same_inode(*now, known->disk))) continue;
             local_record record = *known;
             record.disk = {};
-            record.certain = false;
+            record.stamps_trusted = false;
             put(record);
         }
     }
@@ -399,12 +399,12 @@ private:
         local_record record = intent.record;
         const bool directory_entry = record.type == folder::entry_type::directory;
         record.disk = directory_entry || same_state_but_ctime(disk, intent.built) ? disk : intent.built;
-        record.certain = false;
+        record.stamps_trusted = false;
         put(record);
     }
 
     void examine(intent_record intent) {
-        const auto state = look_at_displaced(fs_, *staging_, intent.staged, *intent.expected);
+        const auto state = check_displaced(fs_, *staging_, intent.staged, *intent.expected);
         if (state == displaced_state::gone) return;
         if (state == displaced_state::expected && fs_.remove_file(*staging_, intent.staged)) return;
         sometimes(probe::intent_left_an_edit);

@@ -78,14 +78,14 @@ private:
         record.listed_ns = 0;
         if (!now || entry_type_of(now->type) != record.type || now->type == file_type::other) {
             record.disk = {};
-            record.certain = false;
+            record.stamps_trusted = false;
             return;
         }
         const bool directory = record.type == folder::entry_type::directory;
         // A file that is older than its record is from another backup, and not an edit made since.
         if (record.type == folder::entry_type::file && now->mtime_ns < record.disk.mtime_ns) record.doubted = true;
         const bool same_times = now->mtime_ns == record.disk.mtime_ns;
-        record.certain = record.certain && same_times && now->size == record.disk.size;
+        record.stamps_trusted = record.stamps_trusted && same_times && now->size == record.disk.size;
         if (record.type == folder::entry_type::file || (directory && !same_times)) record.mode = now->mode & 0777;
         if (!same_times && !directory) record.mtime_ns = record.type == folder::entry_type::file ? now->mtime_ns : 0;
         // The next scan compares the directory's mode with that of the record.
@@ -106,7 +106,7 @@ private:
         else if (is(placed, intent.built)) intent.built = *placed;
         if (!intent.expected) return;
         if (is(staged, intent.expected->disk)) intent.expected->disk = *staged;
-        else intent.expected->certain = false;
+        else intent.expected->stamps_trusted = false;
     }
 
     std::optional<file_status> status_in(directory& where, const std::string& name) {

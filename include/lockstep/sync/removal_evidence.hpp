@@ -23,7 +23,7 @@ public:
     removal_evidence(FileSystem& fs, const local_tree& local) : fs_(fs), local_(local) {}
 
     /// Finds the recorded mounts that are not in place. Call this first.
-    void look_at_mounts(std::shared_ptr<directory> root) {
+    void check_mounts(std::shared_ptr<directory> root) {
         root_ = std::move(root);
         away_ = absent_mounts();
         for (const auto& [path, why] : away_) closed_.insert(path);
@@ -46,7 +46,7 @@ public:
     }
     /// Paths of recorded mounts that are not in place, and the reasons.
     const std::map<std::string, hold>& away() const noexcept { return away_; }
-    /// Mounts that were unmounted since look_at_mounts(). Findings below them are invalid.
+    /// Mounts that were unmounted since check_mounts(). Findings below them are invalid.
     std::map<std::string, hold> mounts_gone_since() {
         std::map<std::string, hold> gone = absent_mounts();
         std::erase_if(gone, [this](const auto& mount) { return away_.contains(mount.first); });

@@ -24,14 +24,14 @@ struct scan_target {
     std::string path;
     bool inside = false;
     bool deep = false;
-    bool settled = false;  ///< the grace period is over: a missing name was removed, and is not half of a rename
+    bool grace_over = false;  ///< the grace period is over: a missing name was removed, and is not half of a rename
     open_file written = open_file::wait;
-    unsigned unsettled = 0;          ///< number of scans in a row that found the file being written
-    content_hash unsettled_since{};  ///< hash of the last content that was read, before those scans
-    bool removal_seen = false;       ///< the kernel reported that this name was removed or moved away
-    bool moved_here = false;         ///< the kernel reported a rename to this name
-    bool by_other_name = false;      ///< a program may have the file open under another name (own_watch.hpp)
-    bool names_only = false;         ///< compare only the names in the directory with the records
+    unsigned changing = 0;          ///< number of scans in a row that found the file being written
+    content_hash changing_since{};  ///< hash of the last content that was read, before those scans
+    bool removal_seen = false;      ///< the kernel reported that this name was removed or moved away
+    bool moved_here = false;        ///< the kernel reported a rename to this name
+    bool by_other_name = false;     ///< a program may have the file open under another name (own_watch.hpp)
+    bool names_only = false;        ///< compare only the names in the directory with the records
     friend bool operator==(const scan_target&, const scan_target&) = default;
 };
 
@@ -72,7 +72,7 @@ struct finding {
         refreshed,  ///< `entry` is unchanged, but its inode or times on the disk differ
         moved,      ///< `entry` is now at `path`, and no longer at its old path
         vanished,   ///< `entry` is missing at its path
-        unsettled,  ///< being written: scan it again
+        changing,   ///< being written: scan it again
         large,      ///< a large file, to be read in pieces (large_file.hpp). `disk` is its status
         unreadable,
         special,  ///< socket, device, FIFO
@@ -87,23 +87,23 @@ struct finding {
     file_status disk;       ///< if a disk is not mounted: its mount point; the inode is 0 if there is none
     file_status directory;  ///< of the directory that was scanned; its inode is 0 if it is unknown
     content_hash hash;
-    std::uint64_t size = 0;        ///< of the content; for an unsettled large file, the number of bytes read
+    std::uint64_t size = 0;        ///< of the content; for a changing large file, the number of bytes read
     bool chunked = false;          ///< `content` is the manifest of a large file, whose chunks are in the chunk store
     shared_bytes content;          ///< file bytes or link target, if the entry appeared or its content changed
     bool content_changed = false;  ///< for `changed`: the content differs, not only attributes
-    bool certain = true;
-    std::int64_t tells_in_ns = 0;  ///< if not certain: time until the stamps can be trusted
+    bool stamps_trusted = true;
+    std::int64_t trusted_in_ns = 0;  ///< time until the stamps can be trusted
     /// A program has the file open for writing, so its stamps cannot be trusted: writes through a mapping leave none.
-    bool held = false;
-    bool unsure = false;   ///< the kernel could not say whether a program has the file open
-    bool settled = false;  ///< copied from the target
+    bool has_writer = false;
+    bool maybe_open = false;  ///< the kernel could not say whether a program has the file open
+    bool grace_over = false;  ///< copied from the target
     /// The ctime of the file, or of the directory of a missing one, has gone back. So the disk is an older copy of itself,
     /// and this is no edit.
     bool older = false;
     bool moved_here = false;  ///< for a directory that appeared: it was renamed to its path, maybe with content
     bool incomplete = false;  ///< for a moved directory: edits in it from before the move are still to be found
-    unsigned unsettled = 0;   ///< copied from the target, like the next field
-    content_hash unsettled_since{};
+    unsigned changing = 0;    ///< copied from the target, like the next field
+    content_hash changing_since{};
     /// For `vanished`: why the entry does not count as removed. For a directory that was created anew: the same for its
     /// former entries.
     hold missing = hold::none;

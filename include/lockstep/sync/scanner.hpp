@@ -40,17 +40,17 @@ public:
         root_ = std::make_shared<directory>(std::move(root->root));
         handles_.set_root(root_);
         new_mounts_.set_root(root_);
-        evidence_.look_at_mounts(root_);
+        evidence_.check_mounts(root_);
         for (const auto& [path, why] : evidence_.away()) note_away(path, why);
         request_.targets = moved_directories_first(fs_, handles_, request_.local, std::move(request_.targets));
         for (auto& target : request_.targets) {
             if (target.path.empty() && !target.inside)
                 for (const std::string& path : new_mounts_.paths()) out_.rest.push_back({.path = path, .deep = true});
-            look_at_new_mount_above(target);
+            scan_new_mount_above(target);
             if (evidence_.is_out_of_reach(target.path) || (target.inside && evidence_.is_closed(target.path))) continue;
             if (spent()) out_.rest.push_back(std::move(target));
-            else if (target.inside) look_inside(target);
-            else look_at_path(target);
+            else if (target.inside) scan_inside(target);
+            else scan_path(target);
         }
         // If file descriptors ran out, a path that could not be opened is neither missing nor inaccessible.
         if (handles_.exhausted()) return failed(make_error_code(errc::too_many_open_files));
@@ -85,18 +85,18 @@ private:
             out_.findings.back().disk = bare_directory(fs_, *root_, path).value_or(file_status{});
     }
     /// Reports a new mount before the files in it, because they do not belong to the directory that it covers.
-    void look_at_new_mount_above(const scan_target& target) {
+    void scan_new_mount_above(const scan_target& target) {
         for (const std::string& top :
              new_mounts_.take_above(target.inside ? target.path : split_path(target.path).parent))
-            look_at_path({.path = top});
+            scan_path({.path = top});
     }
     bool asked_for(const std::string& path) const {
         return std::ranges::any_of(request_.targets, [&](const scan_target& target) { return target.path == path; });
     }
-    void note_missing(const std::string& path, entry_id id, hold why, bool settled = true) {
+    void note_missing(const std::string& path, entry_id id, hold why, bool grace_over = true) {
         note(finding::kind::vanished, path, id);
         out_.findings.back().missing = why;
-        out_.findings.back().settled = settled;
+        out_.findings.back().grace_over = grace_over;
         out_.findings.back().still = true;
     }
     void forget_below(const std::string& path) {
@@ -108,7 +108,7 @@ private:
     /// Notes a file system that seems to store whole seconds only. The root's ctime shows this, since the kernel set it
     /// when the control directory was created. The top directory of another file system may still have the time that
     /// mkfs wrote, which is always in whole seconds. So only the times of files count there.
-    void look_at_time_steps(const std::string& path, const file_status& disk) {
+    void check_time_grain(const std::string& path, const file_status& disk) {
         if (!may_be_coarse(disk.ctime_ns) || (disk.type != file_type::regular && !path.empty())) return;
         std::string volume = volume_of(request_.local, path);
         if (path.empty() || !volume.empty()) out_.coarse_volumes.insert(std::move(volume));
@@ -128,13 +128,13 @@ private:
         return parent.empty() ? std::string(name) : parent + "/" + std::string(name);
     }
 
-    void look_at_path(const scan_target& target) {
+    void scan_path(const scan_target& target) {
         const auto slash = target.path.rfind('/');
         const std::string parent = slash == std::string::npos ? std::string{} : target.path.substr(0, slash);
         const std::string name = slash == std::string::npos ? target.path : target.path.substr(slash + 1);
         if (name.empty() || reserved(parent, name)) return;
         auto opened = handles_.open(parent);
-        if (opened) return parent_ = *opened, look(**opened, parent, name, target);
+        if (opened) return parent_ = *opened, scan_name(**opened, parent, name, target);
         if (!is_gone(opened.error()))
             return note_directory(parent);  // also if the path is a new name in it, since no further event reports that
         out_.unreachable.push_back(target);
@@ -145,20 +145,20 @@ private:
         const auto told = out_.findings.size() + removals_.size();
         scan_target way = target;
         way.path = parent;
-        look_at_path(way);
+        scan_path(way);
         if (out_.findings.size() + removals_.size() == told) out_.rest.push_back(target);
     }
 
-    void look_inside(const scan_target& target) {
+    void scan_inside(const scan_target& target) {
         auto opened = handles_.open(target.path);
         if (!opened) {
             if (is_gone(opened.error())) out_.unreachable.push_back(target);
-            if (!target.path.empty()) look_at_path(target);  // this also reports that it cannot be opened
+            if (!target.path.empty()) scan_path(target);  // this also reports that it cannot be opened
             return;
         }
         const std::shared_ptr<directory>& here = *opened;
         const auto before = fs_.status(*here);
-        if (before && target.path.empty()) look_at_time_steps(target.path, *before);
+        if (before && target.path.empty()) check_time_grain(target.path, *before);
         auto items = handles_.checked(fs_.list(*here));
         if (!items) return note_directory(target.path);
         std::sort(items->begin(), items->end(), [](const auto& a, const auto& b) { return a.name < b.name; });
@@ -179,9 +179,9 @@ private:
             if (spent())
                 out_.rest.push_back({.path = join(target.path, item.name),
                                      .deep = target.deep,
-                                     .settled = target.settled,
+                                     .grace_over = target.grace_over,
                                      .written = target.written});
-            else parent_ = here, look(*here, target.path, item.name, target, true);
+            else parent_ = here, scan_name(*here, target.path, item.name, target, true);
         }
     }
 
@@ -212,15 +212,15 @@ private:
 
     /// Compares the file or directory with this name with the record of its path. `listed`: the directory lists that
     /// name.
-    void look(directory& parent, const std::string& parent_path, const std::string& name, const scan_target& how,
-              bool listed = false) {
+    void scan_name(directory& parent, const std::string& parent_path, const std::string& name, const scan_target& how,
+                   bool listed = false) {
         ++out_.names_seen;
         const std::string path = join(parent_path, name);
         const auto known_id = request_.local.resolve(path);
         const local_record* known = known_id ? request_.local.find(*known_id) : nullptr;
         if (!folder::valid_name(name) || !folder::is_within_limits(path))
             return note(finding::kind::invalid_name, path, root_entry);
-        auto status = status_at(fs_, parent, name, known && known->certain ? &known->disk : nullptr);
+        auto status = status_at(fs_, parent, name, known && known->stamps_trusted ? &known->disk : nullptr);
         if (!status) {
             if (status.error() == errc::not_found) {
                 if (known) vanished(parent, path, known->id, how);
@@ -242,11 +242,11 @@ private:
         finding found;
         found.path = path;
         found.disk = *status;
-        found.settled = how.settled;
+        found.grace_over = how.grace_over;
         found.moved_here =
             (how.moved_here && !how.inside) || (request_.guesses_renames && status->ctime_ns != status->mtime_ns);
-        found.unsettled = how.unsettled;
-        found.unsettled_since = how.unsettled_since;
+        found.changing = how.changing;
+        found.changing_since = how.changing_since;
         const bool has_older_ctime = known && status->ctime_ns < known->disk.ctime_ns;
         // A renamed directory may have brought another, older file to this path.
         found.older = has_older_ctime && known->disk.ctime_ns <= fs_.clock_ns() &&
@@ -259,7 +259,7 @@ private:
             }
             const bool replaced = known->type == folder::entry_type::directory && status->type != file_type::directory;
             const hold why = replaced ? evidence_.why_missing(*known, path, fs_.status(parent)) : hold::none;
-            if (why != hold::none) return note_missing(path, known->id, why, how.settled);
+            if (why != hold::none) return note_missing(path, known->id, why, how.grace_over);
         }
         if (!known && is_other_spelling(found, how)) return;
         if (!listed && (!known || !same_inode(known->disk, *status))) {
@@ -267,15 +267,15 @@ private:
             if (there != name) {
                 // The file with this name is gone. The file system ignores case and found one with another spelling.
                 if (known) vanished(parent, path, known->id, how);
-                return look(parent, parent_path, there, how, true);
+                return scan_name(parent, parent_path, there, how, true);
             }
         }
         const std::size_t told = out_.findings.size();
-        if (status->type == file_type::directory) look_at_directory(std::move(found), known, how.deep);
+        if (status->type == file_type::directory) scan_directory(std::move(found), known, how.deep);
         else {
-            look_at_time_steps(path, found.disk);
+            check_time_grain(path, found.disk);
             if (found.disk.links > 1 && needs_own_watch(found.disk, false, {})) watch(path, name, found.disk.inode);
-            look_at_content(parent, name, std::move(found), known, how);
+            scan_content(parent, name, std::move(found), known, how);
         }
         if (parent_path.empty() || out_.findings.size() == told) return;
         if (const auto here = fs_.status(parent)) out_.findings[told].directory = *here;
@@ -294,7 +294,7 @@ private:
     }
 
     /// Directories are recognised by their inode first: a known one at another path was moved.
-    void look_at_directory(finding found, const local_record* known, bool deep) {
+    void scan_directory(finding found, const local_record* known, bool deep) {
         const std::string path = found.path;
         if (is_used_by_node(fs_, *root_, path))
             return note(finding::kind::in_use_by_node, path, known ? known->id : root_entry);
@@ -321,7 +321,7 @@ private:
             found.entry = from->id;
             const local_record moved = *from;
             out_.findings.push_back(std::move(found));
-            look_at_successor(moved, path);
+            scan_successor(moved, path);
             fresh = true;
         } else if (same_place && !arrived) {
             // Another inode has the name, as after rm -r and mkdir. It is the same entry with new content.
@@ -344,7 +344,7 @@ private:
 
     /// Another directory may have taken the old path of a moved one. Reports it right after the move, so that the
     /// cluster decides both changes together, and no node lacks the old name for a moment.
-    void look_at_successor(const local_record moved, const std::string& path) {
+    void scan_successor(const local_record moved, const std::string& path) {
         const auto before = request_.local.path_of(moved.id);
         // The directory moved into a new directory that has its old name. Its new place can be recorded only after a
         // scan from the top has found the new directory.
@@ -367,7 +367,7 @@ private:
         request_.local.put(here);
         scan_target successor{.path = *before, .deep = true};
         successor.moved_here = now->ctime_ns != now->mtime_ns || was_renamed_to(*before);
-        look(*parent, split_path(*before).parent, moved.where.name, successor);
+        scan_name(*parent, split_path(*before).parent, moved.where.name, successor);
     }
     /// Whether the kernel reported a rename to this path. Otherwise, only a rename or chmod makes the ctime of a
     /// directory differ from its mtime.
@@ -376,11 +376,11 @@ private:
                                    [&](const scan_target& t) { return t.moved_here && t.path == path; });
     }
 
-    void look_at_content(directory& parent, const std::string& name, finding found, const local_record* known,
-                         const scan_target& how) {
+    void scan_content(directory& parent, const std::string& name, finding found, const local_record* known,
+                      const scan_target& how) {
         const auto type = entry_type_of(found.disk.type);
         const bool is_held = known && known->held != hold::none;
-        if (known && known->type == type && known->certain && !is_held && same_state(known->disk, found.disk)) {
+        if (known && known->type == type && known->stamps_trusted && !is_held && same_state(known->disk, found.disk)) {
             if (how.by_other_name && found.disk.links <= 1 &&
                 needs_own_watch(found.disk, true, writers_of(parent, name)))
                 watch(found.path, name, found.disk.inode);
@@ -391,7 +391,7 @@ private:
         if (from && from->type == type && renames_.has_left(*from, found)) {
             found.what = finding::kind::moved;
             found.entry = from->id;
-            found.certain = from->certain;
+            found.stamps_trusted = from->stamps_trusted;
             const auto old_path = request_.local.path_of(from->id);
             auto old_parent = old_path ? handles_.open_parent(*old_path) : make_error_code(errc::not_found);
             found.still = !old_parent || is_still(fs_.status(*old_parent));
@@ -409,7 +409,7 @@ private:
         const entry_id id = known ? known->id : root_entry;
         switch (outcome) {
             case read_outcome::unchanged: return;
-            case read_outcome::unsettled: return look_again(found, id);
+            case read_outcome::changing: return scan_again(found, id);
             case read_outcome::unreadable: return note(finding::kind::unreadable, found.path, id);
             case read_outcome::large:
                 found.what = finding::kind::large;
@@ -446,10 +446,10 @@ private:
         return now && is_past(now->ctime_ns, fs_.clock_ns(), request_.still_ns);
     }
 
-    void look_again(const finding& found, entry_id id) {
-        note(finding::kind::unsettled, found.path, id);
-        out_.findings.back().unsettled = found.unsettled;
-        out_.findings.back().unsettled_since = found.unsettled_since;
+    void scan_again(const finding& found, entry_id id) {
+        note(finding::kind::changing, found.path, id);
+        out_.findings.back().changing = found.changing;
+        out_.findings.back().changing_since = found.changing_since;
     }
 
     void vanished(directory& parent, const std::string& path, entry_id id, const scan_target& how) {
@@ -460,7 +460,7 @@ private:
         found.path = path;
         found.entry = id;
         if (parent_now) found.directory = *parent_now;
-        found.settled = how.settled;
+        found.grace_over = how.grace_over;
         found.missing = evidence_.why_missing(*request_.local.find(id), path, parent_now);
         found.older = evidence_.is_older_copy(*request_.local.find(id), parent_now);
         if (found.missing == hold::unexplained && how.removal_seen) found.missing = hold::none;

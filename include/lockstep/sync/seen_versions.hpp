@@ -75,9 +75,10 @@ public:
             const auto now = paths_.find(path);
             if (!now || entry_type_of(now->type) != entry->type) continue;
             const local_record* const known = local_.find(entry->id);
-            if (known && known->where == entry->where && known->certain && same_thing(known->disk, *now)) continue;
+            if (known && known->where == entry->where && known->stamps_trusted && same_thing(known->disk, *now))
+                continue;
             if (entry->type == folder::entry_type::directory) put(*entry, *now);
-            else if (entry->type == folder::entry_type::file) look(*entry, seen.find(entry->id), *now);
+            else if (entry->type == folder::entry_type::file) match_file(*entry, seen.find(entry->id), *now);
         }
         // The file was created and removed since. With a record, the planner removes it here too.
         seen.for_each_newest([&](const seen_versions::version& last) {
@@ -97,7 +98,8 @@ private:
         return now.type == file_type::regular && now.size == e.size && now.mtime_ns == e.mtime_ns;
     }
 
-    void look(const folder::entry& entry, const std::vector<seen_versions::version>* older, const file_status& now) {
+    void match_file(const folder::entry& entry, const std::vector<seen_versions::version>* older,
+                    const file_status& now) {
         if (holds(now, entry)) return put(entry, now);
         if (!older) return;
         const auto match =
@@ -124,9 +126,9 @@ private:
         record.content_version = e.content_version;
         record.placement_version = e.placement_version;
         record.disk = now;
-        record.certain = e.type == folder::entry_type::directory;
+        record.stamps_trusted = e.type == folder::entry_type::directory;
         // Different bytes with this size and mtime may not be an edit, since a power failure can leave them.
-        record.doubted = !record.certain;
+        record.doubted = !record.stamps_trusted;
         local_.put(record);
     }
 

@@ -46,23 +46,23 @@ inline std::optional<entry_id> entry_of_parked(std::string_view name) {
     return parked_name(id) == name ? std::optional(id) : std::nullopt;
 }
 
-inline std::string passing_name_end(entry_id id) {
+inline std::string temporary_name_end(entry_id id) {
     return ".lockstep-" + std::to_string(id.session.node.value) + "-" + std::to_string(id.session.number) + "-" +
            std::to_string(id.sequence);
 }
 /// A temporary name for an entry whose own name is still taken, or whose files are still arriving. Users do not create
 /// such names.
-inline std::string passing_name(std::string_view name, entry_id id) {
-    return "." + std::string(name.substr(0, 200)) + passing_name_end(id);
+inline std::string temporary_name(std::string_view name, entry_id id) {
+    return "." + std::string(name.substr(0, 200)) + temporary_name_end(id);
 }
 /// Whether a temporary name exists only in the cluster. Such a name has the number of a command. A temporary name on
 /// the disk has the entry's own number.
 inline bool is_name_of_command(std::string_view name, entry_id entry) {
-    return name.starts_with('.') && name.find(".lockstep-") != name.npos && !name.ends_with(passing_name_end(entry));
+    return name.starts_with('.') && name.find(".lockstep-") != name.npos && !name.ends_with(temporary_name_end(entry));
 }
 
-/// The name from which passing_name() made a temporary one, or nothing for other names.
-inline std::optional<std::string> name_before_passing(std::string_view name) {
+/// The name from which temporary_name() made a temporary one, or nothing for other names.
+inline std::optional<std::string> name_before_temporary(std::string_view name) {
     static constexpr std::string_view mark = ".lockstep-";
     const auto end = name.rfind(mark);
     if (!name.starts_with('.') || end == name.npos || end < 2) return std::nullopt;
@@ -153,8 +153,8 @@ result<content_hash> hash_of(FileSystem& fs, typename FileSystem::directory& dir
 /// Checks a file that an exchange moved to staging. Its ctime may differ from the record, because a rename sets it.
 /// `closed`: no program can have the file open any more, whatever the kernel reports.
 template <file_system FileSystem>
-displaced_state look_at_displaced(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged,
-                                  const local_record& expected, bool closed = false) {
+displaced_state check_displaced(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged,
+                                const local_record& expected, bool closed = false) {
     auto status = fs.status_at(staging, staged);
     if (!status) return status.error() == errc::not_found ? displaced_state::gone : displaced_state::unknown;
     bool maybe_open = false;
@@ -172,8 +172,8 @@ displaced_state look_at_displaced(FileSystem& fs, typename FileSystem::directory
     if (status->type != expected.disk.type) return edited;
     // The recorded mtime may come from another node whose clock is ahead. Once this node's clock reaches that time, a
     // write could leave the same mtime.
-    const bool times_tell_writes = expected.certain && expected.disk.mtime_ns <= expected.disk.ctime_ns;
-    if (times_tell_writes && same_state_but_ctime(*status, expected.disk)) return same;
+    const bool stamps_suffice = expected.stamps_trusted && expected.disk.mtime_ns <= expected.disk.ctime_ns;
+    if (stamps_suffice && same_state_but_ctime(*status, expected.disk)) return same;
     if (status->size != expected.size) return edited;
     auto hash = hash_of(fs, staging, staged, *status);
     if (!hash) return displaced_state::unknown;

@@ -33,19 +33,20 @@ inline std::int64_t until_time_tells(std::int64_t time_ns, std::int64_t now_ns, 
 }
 
 /// The same for all stamps of a file.
-inline std::int64_t until_times_tell(const file_status& disk, std::int64_t now_ns, std::int64_t grain_ns) noexcept {
+inline std::int64_t until_stamps_reveal_writes(const file_status& disk, std::int64_t now_ns,
+                                               std::int64_t grain_ns) noexcept {
     return std::max(until_time_tells(disk.ctime_ns, now_ns, grain_ns),
                     until_time_tells(disk.mtime_ns, now_ns, grain_ns));
 }
 
 /// Whether a write made now would leave other stamps than these.
-inline bool times_tell(const file_status& disk, std::int64_t now_ns, std::int64_t grain_ns) noexcept {
-    return until_times_tell(disk, now_ns, grain_ns) == 0;
+inline bool stamps_reveal_writes(const file_status& disk, std::int64_t now_ns, std::int64_t grain_ns) noexcept {
+    return until_stamps_reveal_writes(disk, now_ns, grain_ns) == 0;
 }
 
 /// The delay before the next scan of a file whose stamps can be trusted after `until_ns`. `racy` is enough for steps of
 /// the clock.
-inline duration look_after(std::int64_t until_ns, duration racy) noexcept {
+inline duration rescan_delay(std::int64_t until_ns, duration racy) noexcept {
     constexpr std::int64_t clock_steps_ns = 50'000'001, margin_ns = 10'000'000;
     return until_ns <= clock_steps_ns ? racy : std::max(racy, duration(until_ns + margin_ns));
 }

@@ -35,7 +35,7 @@ std::vector<std::string> unseen_changes(FileSystem& fs, const root_location& whe
                 continue;
             }
             if (record.type != folder::entry_type::file) continue;
-            const bool tells = record.certain || times_tell(record.disk, now_ns, grain_ns);
+            const bool tells = record.stamps_trusted || stamps_reveal_writes(record.disk, now_ns, grain_ns);
             const auto now = status_at(fs, *opened, record.where.name, tells ? &record.disk : nullptr);
             if (now && !(tells && same_state(*now, record.disk))) changed.push_back(std::move(name));
         }

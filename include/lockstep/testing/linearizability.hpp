@@ -188,7 +188,7 @@ public:
             point& here = points_.back();
             if (!nodes_[here.at].is_return) {
                 try_here();
-            } else if (!std::exchange(here.others, true) && !here.settled) {
+            } else if (!std::exchange(here.others, true) && !here.has_read) {
                 here.at = first_;
             } else if (!go_back()) {
                 return verdict::violation;
@@ -227,10 +227,10 @@ private:
     struct point {
         std::size_t call;  ///< the call of that operation; none at the start
         std::vector<chain> chains;
-        std::size_t now = 0;   ///< index of the current chain
-        std::size_t at;        ///< the next operation to try
-        bool others = false;   ///< trying the operations that fit most states
-        bool settled = false;  ///< a read-only operation was executed, so no other needs to be tried first
+        std::size_t now = 0;    ///< index of the current chain
+        std::size_t at;         ///< the next operation to try
+        bool others = false;    ///< trying the operations that fit most states
+        bool has_read = false;  ///< a read-only operation was executed, so no other needs to be tried first
     };
 
     void link() {
@@ -291,7 +291,7 @@ private:
         const operation_type& op = (*history_)[members_[call.member]];
         auto next = Model::step(behind.last, op.input, &op.output);
         if (!next) return;
-        if (only_reads(op.input)) settle(here);
+        if (only_reads(op.input)) note_read(here);
         toggle(call.member);
         const auto key = key_of(*next);
         if (tried_.covers(key, behind.done, 0, steps_)) return toggle(call.member);
@@ -313,8 +313,8 @@ private:
         else return false;
     }
     /// No other operation needs to be tried at this point.
-    void settle(point& here) {
-        here.settled = true;
+    void note_read(point& here) {
+        here.has_read = true;
         while (!nodes_[here.at].is_return) here.at = nodes_[here.at].after;
     }
 
@@ -324,10 +324,10 @@ private:
     bool go_back() {
         if (!longest_done_ || answered_ - open_ > *longest_done_) keep_longest();
         point& here = points_.back();
-        if (!here.settled) lengthen();
+        if (!here.has_read) lengthen();
         if (++here.now < here.chains.size()) {
             here.at = first_;
-            here.others = here.settled = false;
+            here.others = here.has_read = false;
             return true;
         }
         if (points_.size() > 1) {

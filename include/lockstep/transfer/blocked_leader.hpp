@@ -26,8 +26,8 @@ public:
     void doubt() noexcept { doubtful_ = true; }
 
     void turn(time_point now) {
-        if (!doubtful_ || look_at_ > now) return;
-        look_at_ = now + patience;
+        if (!doubtful_ || check_at_ > now) return;
+        check_at_ = now + patience;
         const log_index commit = member_.commit_index();
         const bool stuck =
             member_.is_leader() && commit < member_.log_end() && std::exchange(commit_, commit) == commit;
@@ -68,7 +68,7 @@ private:
     Member& member_;
     Exchange& exchange_;
     bool doubtful_ = false;
-    time_point look_at_{};
+    time_point check_at_{};
     log_index commit_;
     std::map<log_index, typename Exchange::id> missing_;  ///< requested since the last check
     std::uint64_t lifetime_ = 0;                          ///< of the requests; an answer to an earlier one is ignored

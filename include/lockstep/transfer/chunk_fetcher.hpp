@@ -55,7 +55,7 @@ public:
     id ensure(const content_hash& manifest, node_id source, unique_function<void()> done) {
         const id ticket = begin(source, std::move(done));
         wishes_.at(ticket).manifest = manifest;
-        look_for(ticket, {{manifest, content::encoded_manifest_bytes_max}});
+        request(ticket, {{manifest, content::encoded_manifest_bytes_max}});
         member_.turn_soon();
         return ticket;
     }
@@ -65,7 +65,7 @@ public:
         wish& w = wishes_.at(ticket);
         w.now = stage::chunks;
         w.list.emplace().refs = chunks;
-        look_for(ticket, chunks);
+        request(ticket, chunks);
         member_.turn_soon();
         return ticket;
     }
@@ -166,7 +166,7 @@ private:
         return ticket;
     }
 
-    void look_for(id ticket, const std::vector<content::chunk_ref>& refs) {
+    void request(id ticket, const std::vector<content::chunk_ref>& refs) {
         wish& w = wishes_.at(ticket);
         for (const auto& ref : refs) {
             if (store_.has(ref.hash) || !w.awaited.insert(ref.hash).second) continue;
@@ -183,18 +183,18 @@ private:
         if (w.now == stage::manifest) {
             if (!w.list) return read_manifest(ticket, *w.manifest);
             w.now = w.list->level == 1 ? stage::chunks : stage::pieces;
-            return look_for(ticket, w.list->refs);
+            return request(ticket, w.list->refs);
         }
         if (w.now == stage::pieces) {
             w.now = stage::chunks;
             return reader_.read_pieces(w.list->refs, [this, ticket](result<std::vector<content::chunk_ref>> chunks) {
                 const auto at = wishes_.find(ticket);
                 if (at == wishes_.end()) return;
-                if (chunks) return look_for(ticket, *chunks);
+                if (chunks) return request(ticket, *chunks);
                 // The piece is not part of a chunk list, so the request can never be completed.
                 if (chunks.error() == errc::corrupt) return;
                 at->second.now = stage::pieces;  // a piece could not be read: fetch it again
-                look_for(ticket, at->second.list->refs);
+                request(ticket, at->second.list->refs);
             });
         }
         auto done = std::move(w.done);
@@ -208,7 +208,7 @@ private:
         reader_.read({manifest}, [this, ticket, manifest](std::vector<std::optional<shared_bytes>> read) {
             const auto at = wishes_.find(ticket);
             if (at == wishes_.end()) return;
-            if (!read.front()) return look_for(ticket, {{manifest, content::encoded_manifest_bytes_max}});
+            if (!read.front()) return request(ticket, {{manifest, content::encoded_manifest_bytes_max}});
             auto list = content::decode_manifest(read.front()->view());
             if (!list) return;  // not the hash of a manifest: the request can never be completed
             at->second.list = std::move(*list);

@@ -88,7 +88,7 @@ public:
     void turn() {
         if (!first_turn_) see_if_in_need();
         if (now_ == stage::idle && is_due()) return begin();
-        if (now_ == stage::settling && member_.log_durable() >= std::min(settled_at_, member_.log_end()))
+        if (now_ == stage::syncing_log && member_.log_durable() >= std::min(log_end_, member_.log_end()))
             return read_log(member_.log_base() + 1);
     }
     /// The next turn begins a collection even if the store has not grown: the disk is full, or chunks are damaged.
@@ -98,7 +98,7 @@ public:
 private:
     enum class stage : std::uint8_t {
         idle,
-        settling,  ///< waits until the entries that the core knows are durable, and can be read from the log
+        syncing_log,  ///< waits until the entries that the core knows are durable, and can be read from the log
         working
     };
     static constexpr std::size_t manifests_at_once = 256;
@@ -129,9 +129,9 @@ private:
         stop_mending();
         callbacks_.add_roots(roots_);
         exchange_.begin_collection(roots_.manifests, roots_.chunks);
-        settled_at_ = member_.log_end();
-        now_ = stage::settling;
-        sometimes(probe::collection_waited_for_disk, member_.log_durable() < settled_at_);
+        log_end_ = member_.log_end();
+        now_ = stage::syncing_log;
+        sometimes(probe::collection_waited_for_disk, member_.log_durable() < log_end_);
         turn();
     }
 
@@ -287,7 +287,7 @@ private:
     content_roots roots_;
     lost lost_;  ///< needed, but damaged
     std::set<typename Exchange::id> mending_;
-    log_index settled_at_;
+    log_index log_end_;
     std::uint64_t bytes_after_ = 0;  ///< of the store, when the last collection ended
     time_point not_before_{};
     std::optional<time_point> first_turn_;

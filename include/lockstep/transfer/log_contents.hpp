@@ -46,7 +46,7 @@ public:
         p->from = from;
         p->to = to;
         p->done = std::move(done);
-        go_on(std::move(p));
+        resume(std::move(p));
     }
 
     /// Call when another member requests these chunks. Copies those that only the log has to the store, and then calls
@@ -58,15 +58,15 @@ public:
         for (const auto& ref : chunks)
             if (!exchange_.has(ref.hash)) asked.insert(ref.hash);
         const time_point now = rt_.now();
-        if (asked.empty() || exchange_.is_full() || now < look_again_at_) return done();
-        look_again_at_ = never;  // not before this one has ended
+        if (asked.empty() || exchange_.is_full() || now < search_again_at_) return done();
+        search_again_at_ = never;  // not before this one has ended
         offload(
             rt_, lane::reads,
             [asked = std::move(asked), before = state_.newest_snapshot().tree, after = state_.committed()] {
-                return look(asked, before, after);
+                return search(asked, before, after);
             },
             alive_.guard([this, began = now, done = std::move(done)](place found) mutable {
-                look_again_at_ = rt_.now() + 9 * (rt_.now() - began);
+                search_again_at_ = rt_.now() + 9 * (rt_.now() - began);
                 if (!sometimes(probe::asked_for_what_only_the_log_has, !found.wanted.empty())) return done();
                 keep(std::move(found.wanted), found.from, found.to,
                      [done = std::move(done)](const std::set<content_hash>&) mutable { done(); });
@@ -81,7 +81,7 @@ private:
     };
 
     /// Finds which of the requested chunks the log has, and in which entries.
-    static place look(const std::set<content_hash>& asked, const folder::tree& before, const folder::tree& after) {
+    static place search(const std::set<content_hash>& asked, const folder::tree& before, const folder::tree& after) {
         place found;
         diff(before, after, [&](entry_id, const folder::entry*, const folder::entry* now) {
             if (!now) return;
@@ -116,7 +116,7 @@ private:
         done_handler done;
     };
 
-    void go_on(std::shared_ptr<pass> p) {
+    void resume(std::shared_ptr<pass> p) {
         if (p->wanted.empty() || p->from > p->to) return p->done(std::move(p->wanted));
         member_.read_log(p->from, p->to, piece_bytes_, alive_.guard([this, p](std::vector<raft::entry> entries) {
             if (entries.empty()) return p->done(std::move(p->wanted));
@@ -124,7 +124,7 @@ private:
             offload(
                 rt_, lane::reads, [p, entries = std::move(entries)] { return p->take(entries); },
                 alive_.guard([this, p](std::vector<content::named_chunk> found) {
-                    exchange_.store(std::move(found), alive_.guard([this, p] { go_on(p); }));
+                    exchange_.store(std::move(found), alive_.guard([this, p] { resume(p); }));
                 }));
         }));
     }
@@ -134,7 +134,7 @@ private:
     Runtime& rt_;
     Exchange& exchange_;
     std::size_t piece_bytes_;
-    time_point look_again_at_{};
+    time_point search_again_at_{};
     lifetime alive_;
 };
 

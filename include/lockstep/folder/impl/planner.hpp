@@ -23,8 +23,8 @@ public:
     planner(const tree& committed, const View& local, Busy is_busy, plan_limits limits)
         : committed_(committed), disk_(local), is_busy_(std::move(is_busy)), limits_(limits) {}
 
-    plan run(const std::vector<entry_id>& look_at) {
-        std::vector<entry_id> todo = look_at;
+    plan run(const std::vector<entry_id>& entries) {
+        std::vector<entry_id> todo = entries;
         // Entries that had to wait may succeed in the next round. Stop after a round without new steps.
         for (bool progress = true; !todo.empty() && progress;) {
             const std::size_t before = plan_.actions.size();

@@ -26,7 +26,7 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
         if (auto owner = by_entry_.find(id); owner != by_entry_.end() && owner->second == command.sequence)
             by_entry_.erase(owner);
         stale_.insert(id);
-        look_now_for(id);
+        release_scans(id);
     }
     stale_.insert(outcome.entry);
     if (!proposal.staged.empty()) {
@@ -50,8 +50,8 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
     // moved the file and keeps it: the scan finds it as a new one. No user has moved a file with a temporary name, and
     // the planner removes it.
     const bool is_gone = record->type != folder::entry_type::directory && !committed.find(command.entry);
-    if (command.what == operation::move && is_gone && !name_before_passing(record->where.name)) {
-        if (auto path = local_.path_of(command.entry)) look_again({.path = *path}, {}, proposal.generation);
+    if (command.what == operation::move && is_gone && !name_before_temporary(record->where.name)) {
+        if (auto path = local_.path_of(command.entry)) scan_again({.path = *path}, {}, proposal.generation);
         unconfirmed_.insert(command.entry);
         return forget(command.entry);
     }
@@ -140,7 +140,7 @@ LOCKSTEP_DECL bool edit_tracker::become(entry_id id, entry_id other, const folde
     return true;
 }
 
-LOCKSTEP_DECL bool edit_tracker::go_on_as(entry_id anew, const folder::tree& committed) {
+LOCKSTEP_DECL bool edit_tracker::adopt_directory(entry_id anew, const folder::tree& committed) {
     const folder::entry* const wanted = committed.find(anew);
     if (!wanted || wanted->type != folder::entry_type::directory || local_.find(anew)) return false;
     const auto there = local_.child(wanted->where.parent, wanted->where.name);
@@ -199,8 +199,8 @@ LOCKSTEP_DECL std::optional<std::uint64_t> edit_tracker::oldest_generation() con
     std::optional<std::uint64_t> oldest;
     const auto take = [&](std::uint64_t generation) { oldest = std::min(oldest.value_or(generation), generation); };
     for (const auto& [sequence, proposal] : undecided_) take(proposal.generation);
-    for (const auto& [entry, looks] : waiting_)
-        for (const auto& waits : looks) take(waits.generation);
+    for (const auto& [entry, scans] : waiting_)
+        for (const auto& waits : scans) take(waits.generation);
     if (const auto delayed = delayed_.oldest_generation()) take(*delayed);
     return oldest;
 }

@@ -18,7 +18,7 @@ inline constexpr duration next_rename_wait = std::chrono::milliseconds(20);
 /// then, nothing that is found below the path can be compared with the records.
 LOCKSTEP_DECL void edit_tracker::wait_for_directory(entry_id entry, const std::string& path, std::uint64_t generation) {
     arriving_[path] = {entry, false};
-    look_when_decided(entry, path, generation);
+    scan_when_decided(entry, path, generation);
 }
 
 /// Whether something was found at such a path or below it. It is scanned again after the decision.
@@ -26,8 +26,8 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_arriving(const finding& found, std::ui
     for (std::string above = found.path; !above.empty(); above = split_path(above).parent) {
         const auto at = arriving_.find(above);
         if (at == arriving_.end() || at->second.scanned) continue;
-        if (has_edit(at->second.waits_for)) look_when_decided(at->second.waits_for, found.path, generation);
-        else look_again({.path = found.path, .settled = true}, {}, generation);
+        if (has_edit(at->second.waits_for)) scan_when_decided(at->second.waits_for, found.path, generation);
+        else scan_again({.path = found.path, .grace_over = true}, {}, generation);
         return true;
     }
     return false;
@@ -42,16 +42,16 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_records_above(const finding& found, st
     const local_record* const known = there ? local_.find(*there) : nullptr;
     if (!known || known->disk.inode == 0 || same_inode(known->disk, found.directory)) return false;
     sometimes(probe::found_in_another_directory);
-    scan_target again{.path = found.path, .settled = found.settled};
+    scan_target again{.path = found.path, .grace_over = found.grace_over};
     again.moved_here = found.moved_here;
     for (const local_record* above = known; above; above = local_.find(above->where.parent)) {
         if (!by_entry_.contains(above->id)) continue;
-        look_when_decided(above->id, std::move(again), generation);
+        scan_when_decided(above->id, std::move(again), generation);
         return true;
     }
     for (std::string above = parent; !above.empty(); above = split_path(above).parent)
-        look_again({.path = above, .settled = true}, {}, generation);
-    look_again(std::move(again), {}, generation);
+        scan_again({.path = above, .grace_over = true}, {}, generation);
+    scan_again(std::move(again), {}, generation);
     return true;
 }
 
@@ -84,16 +84,16 @@ LOCKSTEP_DECL bool edit_tracker::clear_the_place(const finding& found, const fol
     if (!there || *there == mover) return true;
     if (by_entry_.contains(*there) || (!delay && delayed_.contains(*there))) {
         if (delay) wait_for_directory(*there, found.path, generation);
-        else look_when_decided(*there, found.path, generation);
+        else scan_when_decided(*there, found.path, generation);
         return false;
     }
     sometimes(probe::place_cleared_for_swap);
     local_record other = *local_.find(*there);
     const folder::placement before = other.where;
-    other.where.name = passing_name(other.where.name, delay ? mover : next_id());
+    other.where.name = temporary_name(other.where.name, delay ? mover : next_id());
     put(other);
-    if (other.where.parent != root_entry) settled_.push_back(other.where.parent);
-    look_when_decided(other.id, whole_directory(), generation);
+    if (other.where.parent != root_entry) rerecorded_.push_back(other.where.parent);
+    scan_when_decided(other.id, whole_directory(), generation);
     if (delay) delayed_.add(other.id, before, generation, false);
     else propose(move_to(other.where, other), generation);
     return true;
@@ -119,7 +119,7 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
         if (step.is_last) {
             delayed_.erase(record.id);
         } else {
-            command.where.name = passing_name(record.where.name, next_id());
+            command.where.name = temporary_name(record.where.name, next_id());
             delayed_.passed_to(record.id, command.where);
         }
         propose(std::move(command), step.generation);
@@ -130,7 +130,7 @@ LOCKSTEP_DECL void edit_tracker::restore_name(entry_id entry, const folder::tree
     const local_record* const here = local_.find(entry);
     const folder::entry* const there = committed.find(entry);
     if (!here || !there || here->where != there->where || has_edit(entry)) return;
-    auto name = name_before_passing(there->where.name);
+    auto name = name_before_temporary(there->where.name);
     if (!name) return;
     sometimes(probe::temporary_name_replaced);
     propose(move_to({there->where.parent, std::move(*name)}, *there), generation);

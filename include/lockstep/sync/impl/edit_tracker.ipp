@@ -22,17 +22,17 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         const bool is_elsewhere = found.what != kind::moved && local_.path_of(found.entry) != found.path;
         if (is_elsewhere && found.what == kind::vanished && delayed_.contains(found.entry)) return;
         if (is_elsewhere && found.what != kind::vanished)
-            return look_again({.path = found.path, .settled = found.settled}, {}, generation);
-        if (found.what == kind::changed && found.content_changed && look_where_it_went(found, generation)) return;
+            return scan_again({.path = found.path, .grace_over = found.grace_over}, {}, generation);
+        if (found.what == kind::changed && found.content_changed && scan_new_path_first(found, generation)) return;
         if (found.what != kind::vanished && found.what != kind::moved) missing_.erase(found.entry);
         if (!local_.find(found.entry))
-            return look_again({.path = found.path, .settled = found.settled}, {}, generation);
+            return scan_again({.path = found.path, .grace_over = found.grace_over}, {}, generation);
         if (found.what != kind::vanished) end_hold(found.entry);
         take_mount(found);
         if (sometimes(probe::edit_waited_for_decision, by_entry_.contains(found.entry))) {
             if (found.what == kind::moved && found.disk.type == file_type::directory)
                 return wait_for_directory(found.entry, found.path, generation);
-            return look_when_decided(found.entry, found.path, generation);
+            return scan_when_decided(found.entry, found.path, generation);
         }
     }
     switch (found.what) {
@@ -41,13 +41,13 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::refreshed: return refresh(found, generation);
         case kind::moved: return find_moved(found, generation);
         case kind::vanished: return find_vanished(found, generation);
-        case kind::unsettled: return look_between_writes(found, generation);
+        case kind::changing: return scan_between_writes(found, generation);
         case kind::large: return;  // the file is read first, and reported again with its content
         case kind::unreadable:
             skipped_[found.path] = "cannot be read";
             // Some causes end without an event: too many open files, a failing disk, or permissions that are granted in
             // another way.
-            look_again(
+            scan_again(
                 {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
                 options_.unreadable, generation + 1);
             break;
@@ -79,30 +79,30 @@ LOCKSTEP_DECL void edit_tracker::take_mount(const finding& found) {
 
 /// The old file moved and another took its path. Scans the new path first, so that the move is proposed before the
 /// edit. Otherwise the old content would be missing in the cluster in between.
-LOCKSTEP_DECL bool edit_tracker::look_where_it_went(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL bool edit_tracker::scan_new_path_first(const finding& found, std::uint64_t generation) {
     const auto gone = missing_.find(found.entry);
     if (gone == missing_.end() || gone->second.seen_at.empty() || std::exchange(gone->second.asked_there, true))
         return false;
-    look_again({.path = gone->second.seen_at, .settled = true}, {}, generation);
-    look_again({.path = found.path, .settled = found.settled}, {}, generation);
+    scan_again({.path = gone->second.seen_at, .grace_over = true}, {}, generation);
+    scan_again({.path = found.path, .grace_over = found.grace_over}, {}, generation);
     return true;
 }
 
 /// Requests another scan of a file that is being written. After several such scans, the file is read as it is, so that
 /// the other nodes get it late instead of never.
-LOCKSTEP_DECL void edit_tracker::look_between_writes(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::uint64_t generation) {
     const auto id = local_.resolve(found.path);
     const auto* const known = id ? local_.find(*id) : nullptr;
     scan_target target{.path = found.path,
                        .written = open_file::between_writes,
-                       .unsettled = 1,
-                       .unsettled_since = known ? known->hash : content_hash{}};
+                       .changing = 1,
+                       .changing_since = known ? known->hash : content_hash{}};
     // If the file was read since, it is only saved often, and the count starts again.
-    if (target.unsettled_since == found.unsettled_since) target.unsettled += found.unsettled;
-    if (sometimes(probe::open_file_taken_as_it_is, target.unsettled >= options_.unsettled_looks_max))
+    if (target.changing_since == found.changing_since) target.changing += found.changing;
+    if (sometimes(probe::open_file_taken_as_it_is, target.changing >= options_.unsettled_looks_max))
         target.written = open_file::take;
-    name_if_written_without_end(found.path, target.unsettled);
-    look_again(std::move(target), options_.open_file_interval, generation);
+    name_if_written_without_end(found.path, target.changing);
+    scan_again(std::move(target), options_.open_file_interval, generation);
 }
 
 namespace detail {
@@ -110,8 +110,8 @@ inline constexpr std::string_view written_without_end = "a program writes to it 
 }
 
 /// Even reading the file as it is has failed.
-LOCKSTEP_DECL void edit_tracker::name_if_written_without_end(const std::string& path, unsigned unsettled) {
-    if (unsettled > options_.unsettled_looks_max) skipped_[path] = detail::written_without_end;
+LOCKSTEP_DECL void edit_tracker::name_if_written_without_end(const std::string& path, unsigned changing) {
+    if (changing > options_.unsettled_looks_max) skipped_[path] = detail::written_without_end;
 }
 
 LOCKSTEP_DECL std::string edit_tracker::written_without_end() const {
@@ -120,52 +120,52 @@ LOCKSTEP_DECL std::string edit_tracker::written_without_end() const {
     return at == skipped_.end() ? std::string{} : at->first + ": " + at->second;
 }
 
-LOCKSTEP_DECL void edit_tracker::look_when_decided(entry_id entry, scan_target target, std::uint64_t generation) {
-    auto& looks = waiting_[entry];
-    if (looks.empty() || looks.back().target != target) return looks.push_back({std::move(target), {}, generation});
-    looks.back().generation = std::min(looks.back().generation, generation);
+LOCKSTEP_DECL void edit_tracker::scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation) {
+    auto& scans = waiting_[entry];
+    if (scans.empty() || scans.back().target != target) return scans.push_back({std::move(target), {}, generation});
+    scans.back().generation = std::min(scans.back().generation, generation);
 }
 
 /// Requests the scans that wait for a decision about the entry.
-LOCKSTEP_DECL void edit_tracker::look_now_for(entry_id entry) {
+LOCKSTEP_DECL void edit_tracker::release_scans(entry_id entry) {
     const auto waits = waiting_.find(entry);
     if (waits == waiting_.end()) return;
-    for (auto& again : waits->second) looks_.push_back(std::move(again));
+    for (auto& again : waits->second) scans_.push_back(std::move(again));
     waiting_.erase(waits);
 }
 
 /// Waits for the record of a file's directory. The directory may have an undecided move, which can take until there is
 /// a leader again.
-LOCKSTEP_DECL void edit_tracker::look_when_its_directory_is_known(const std::string& path, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::scan_when_parent_known(const std::string& path, std::uint64_t generation) {
     scan_target directory{.path = split_path(path).parent, .deep = true};
     const auto at = std::ranges::find_if(waiting_, [this](const auto& w) { return by_entry_.contains(w.first); });
-    if (at == waiting_.end()) look_again(std::move(directory), options_.settle, generation);
-    else look_when_decided(at->first, std::move(directory), generation);
+    if (at == waiting_.end()) scan_again(std::move(directory), options_.settle, generation);
+    else scan_when_decided(at->first, std::move(directory), generation);
 }
 
 LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t generation) {
     const auto where = placement_of(found.path);
-    if (!where) return look_when_its_directory_is_known(found.path, generation);
+    if (!where) return scan_when_parent_known(found.path, generation);
     const bool arrived = found.moved_here && found.disk.type == file_type::directory && !is_in_delayed(where->parent);
     if (auto there = local_.child(where->parent, where->name); there && !arrived) {
         // The entry was recorded meanwhile, because one of our proposals was decided. Compare again.
-        return look_again(
-            {.path = found.path, .deep = found.disk.type == file_type::directory, .settled = found.settled}, {},
+        return scan_again(
+            {.path = found.path, .deep = found.disk.type == file_type::directory, .grace_over = found.grace_over}, {},
             generation);
     }
     if (const auto leaving = delayed_.leaving(*where); leaving && !arrived)
-        return look_when_decided(*leaving, found.path, generation);
+        return scan_when_decided(*leaving, found.path, generation);
     folder::command command = describe(found, operation::create);
     command.entry = next_id();
     command.where = *where;
     if (arrived) {
         // It is created under a temporary name, and moved to its own once its content is proposed.
-        command.where.name = passing_name(where->name, {session_, next_sequence_ + 1});
+        command.where.name = temporary_name(where->name, {session_, next_sequence_ + 1});
         command.path.clear();
         wait_for_directory(command.entry, found.path, generation);
     }
     put(record_of(found, command.entry, command.where));
-    look_when_certain(found, generation);
+    scan_once_trusted(found, generation);
     propose(std::move(command), generation);
 }
 
@@ -183,14 +183,14 @@ LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t g
     record.placement_version = entry.placement_version;
     put(record);
     unconfirmed_.insert(entry.id);
-    look_when_certain(found, generation);
+    scan_once_trusted(found, generation);
     return true;
 }
 
 LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_t generation) {
     const local_record old = *local_.find(found.entry);
     if (old.type != entry_type_of(found.disk.type)) return find_replaced(found, old, generation);
-    look_at_other_names(old, generation);
+    scan_other_names(old, generation);
     folder::command command = describe(found, found.content_changed ? operation::write : operation::set_attributes);
     command.entry = old.id;
     command.where = old.where;
@@ -205,15 +205,15 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
     const bool maybe_damage = found.content_changed && (found.older || (old.doubted && !since));
     // Other files may be missing on an older copy of the disk. They are found before this node writes there.
-    if (found.older) look_again(whole_directory(), {}, generation);
+    if (found.older) scan_again(whole_directory(), {}, generation);
     command.content_base = maybe_damage ? log_index{} : version_seen(old);
     command.placement_base = found.content_changed ? old.placement_version : log_index{};
     set_what_changed(command, old);
     local_record record = old;
     if (!same_inode(old.disk, found.disk)) record.volume = 0;
     record.disk = found.disk;
-    record.certain = found.certain;
-    record.unsure = found.unsure;
+    record.stamps_trusted = found.stamps_trusted;
+    record.maybe_open = found.maybe_open;
     record.doubted = false;
     record.mode = command.mode;
     record.mtime_ns = command.mtime_ns;
@@ -223,7 +223,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     }
     unseen_.erase(record.id);
     put(record);
-    look_when_certain(found, generation);
+    scan_once_trusted(found, generation);
     propose(std::move(command), generation);
 }
 
@@ -231,10 +231,10 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
                                                std::uint64_t generation) {
     const bool had_entries = local_.has_children(old.id) || !delayed_.leaving_from(old.id).empty();
     if (old.type == folder::entry_type::directory && had_entries) {
-        if (!found.settled) return look_again({.path = found.path, .settled = true}, options_.settle, generation);
+        if (!found.grace_over) return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
         if (!remove_below(old.id, generation)) return;
     }
-    look_at_other_names(old, generation);
+    scan_other_names(old, generation);
     folder::command command = describe(found, operation::replace);
     command.entry = old.id;
     command.where = old.where;
@@ -243,7 +243,7 @@ LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local
     const entry_id fresh = next_id();
     drop(old.id);
     put(record_of(found, fresh, old.where));
-    look_when_certain(found, generation);
+    scan_once_trusted(found, generation);
     propose(std::move(command), generation);
 }
 
@@ -255,16 +255,16 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         gone.seen_at = found.path;
         ++gone.times;
         if (!believed(found, gone))
-            return look_again({.path = found.path, .settled = true}, options_.settle, generation);
+            return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
     }
     const bool is_directory = old.type == folder::entry_type::directory;
     const auto where = placement_of(found.path);
-    if (!where) return look_when_its_directory_is_known(found.path, generation);
+    if (!where) return scan_when_parent_known(found.path, generation);
     // Only outdated records can say that a directory was moved into itself. Scan the directories above first.
     for (entry_id above = where->parent; above != root_entry; above = local_.find(above)->where.parent)
-        if (above == old.id) return look_again(whole_directory(), options_.settle, generation);
+        if (above == old.id) return scan_again(whole_directory(), options_.settle, generation);
     const auto leaving = delayed_.leaving(*where);
-    if (leaving && !is_directory) return look_when_decided(*leaving, found.path, generation);
+    if (leaving && !is_directory) return scan_when_decided(*leaving, found.path, generation);
     if (!clear_the_place(found, *where, old.id, is_directory, generation)) return;
     folder::command command = move_to(*where, old);
     local_record record = old;
@@ -272,7 +272,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     record.parked = false;
     // Another entry may be at the old path now, and may have been mistaken for this one.
     if (const auto before = local_.path_of(old.id); before && is_directory)
-        look_again({.path = *before, .deep = true}, {}, generation);
+        scan_again({.path = *before, .deep = true}, {}, generation);
     missing_.erase(old.id);
     if (is_directory) {
         record.disk = found.disk;
@@ -280,17 +280,17 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         // rename() updates ctime. If other stamps were restored too, only the content can reveal an earlier edit.
         const bool same = same_state_but_ctime(old.disk, found.disk);
         if (same) record.disk = found.disk;  // otherwise the next scan notices the difference
-        record.certain = false;
+        record.stamps_trusted = false;
         // Reading a large file takes long and will hardly find an edit here, so no barrier waits for it.
-        const bool behind = same && old.certain && found.disk.size > options_.inline_max;
-        scan_target there{.path = found.path, .settled = true};
+        const bool behind = same && old.stamps_trusted && found.disk.size > options_.inline_max;
+        scan_target there{.path = found.path, .grace_over = true};
         // If it was moved by link() and unlink(), a program may have it open under its old name.
         there.by_other_name = true;
-        look_when_decided(old.id, std::move(there), generation + (behind ? 1 : 0));
+        scan_when_decided(old.id, std::move(there), generation + (behind ? 1 : 0));
     }
     if (is_directory && old.disk.mode != found.disk.mode) {
         record.disk.mode = old.disk.mode;  // the next scan also finds a changed mode
-        look_when_decided(old.id, found.path, generation);
+        scan_when_decided(old.id, found.path, generation);
     }
     put(record);
     // Nobody has scanned a new directory that was renamed to its place: see find_new().
@@ -300,14 +300,14 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
 }
 
 /// inotify reports a change only for the hard link that it was made through. So the other links are scanned too.
-LOCKSTEP_DECL void edit_tracker::look_at_other_names(const local_record& old, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::scan_other_names(const local_record& old, std::uint64_t generation) {
     if (old.type != folder::entry_type::file || !asked_by_name_.emplace(old.disk.inode, generation).second) return;
-    for (auto& other : local_.other_paths_of(old)) look_again({.path = std::move(other)}, {}, generation);
+    for (auto& other : local_.other_paths_of(old)) scan_again({.path = std::move(other)}, {}, generation);
 }
 
 LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t generation) {
     local_record record = *local_.find(found.entry);
-    const bool was_certain = record.certain;
+    const bool was_trusted = record.stamps_trusted;
     const bool same = same_state(record.disk, found.disk);
     // A user created the directory again, and its name is not durable yet. A power failure could undo that, which would
     // look like a removal.
@@ -315,8 +315,8 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     if (!same_inode(record.disk, found.disk) || is_mount) unconfirmed_.insert(record.id);
     if (is_mount) record.volume = 0;  // it may be another disk, with another number
     record.disk = found.disk;
-    record.certain = found.certain;
-    record.unsure = found.unsure;
+    record.stamps_trusted = found.stamps_trusted;
+    record.maybe_open = found.maybe_open;
     record.doubted = false;
     // Another directory has this name, but the directory above has not changed, so nobody replaced it. Its missing
     // entries were not removed either.
@@ -325,8 +325,8 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     put(record);
     // This state was never synced, so the record must not be written before a sync.
     if (!same) drifted_.insert(record.id);
-    else if (!was_certain && record.certain && !drifted_.contains(record.id)) settled_.push_back(record.id);
-    look_when_certain(found, generation);
+    else if (!was_trusted && record.stamps_trusted && !drifted_.contains(record.id)) rerecorded_.push_back(record.id);
+    scan_once_trusted(found, generation);
 }
 
 LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, finding found, std::uint64_t generation) {
@@ -376,7 +376,7 @@ LOCKSTEP_DECL void edit_tracker::free(entry_id entry) {
     if (blocked_.erase(entry) != 0) freed_.insert(entry);
 }
 
-LOCKSTEP_DECL void edit_tracker::looked() {
+LOCKSTEP_DECL void edit_tracker::scan_ended() {
     std::erase_if(arriving_, [](const auto& place) { return place.second.scanned; });
     for (entry_id entry : std::exchange(freed_, {}))
         if (!blocked_.contains(entry)) stale_.insert(entry);
@@ -446,8 +446,8 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     record.hash = found.hash;
     record.size = found.size;
     record.disk = found.disk;
-    record.certain = found.certain;
-    record.unsure = found.unsure;
+    record.stamps_trusted = found.stamps_trusted;
+    record.maybe_open = found.maybe_open;
     return record;
 }
 
@@ -478,7 +478,7 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     unseen_.erase(entry);
     blocked_.erase(entry);
     held_.erase(entry);
-    if (delayed_.erase(entry) && !by_entry_.contains(entry)) look_now_for(entry);
+    if (delayed_.erase(entry) && !by_entry_.contains(entry)) release_scans(entry);
 }
 
 }  // namespace lockstep::sync

@@ -68,7 +68,7 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     append_le(to, r.size);
     append_le(to, r.content_version.value);
     append_le(to, r.placement_version.value);
-    append_le(to, static_cast<std::uint8_t>((r.parked ? 1 : 0) | (r.certain ? 2 : 0) | (r.doubted ? 4 : 0) |
+    append_le(to, static_cast<std::uint8_t>((r.parked ? 1 : 0) | (r.stamps_trusted ? 2 : 0) | (r.doubted ? 4 : 0) |
                                             (version >= 4 && is_subvolume(r) ? 8 : 0)));
     write(to, r.disk);
     if (version < 2) return;
@@ -95,7 +95,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     const auto flags = from.number<std::uint8_t>();
     if (flags > (version >= 4 ? 15 : 7)) from.fail();
     r.parked = (flags & 1) != 0;
-    r.certain = (flags & 2) != 0;
+    r.stamps_trusted = (flags & 2) != 0;
     r.doubted = (flags & 4) != 0;
     r.subvolume = (flags & 8) != 0;
     r.disk = read_status(from);
@@ -324,7 +324,7 @@ LOCKSTEP_DECL void doubt_contents(journal_state& state) {
     state.synced.for_each([&](const local_record& r) {
         if (r.type == folder::entry_type::file && !r.doubted) doubted.push_back(r);
     });
-    const auto doubt = [](local_record& r) { r.certain = false, r.doubted = true; };
+    const auto doubt = [](local_record& r) { r.stamps_trusted = false, r.doubted = true; };
     for (local_record& record : doubted) {
         doubt(record);
         state.synced.put(record);

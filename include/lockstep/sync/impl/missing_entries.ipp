@@ -15,27 +15,26 @@ using folder::operation;
 /// editor saves again and again, even two scans in a row may come in the middle of one.
 LOCKSTEP_DECL bool edit_tracker::believed(const finding& found, const absence& gone) {
     constexpr unsigned times_in_a_row_max = 5;
-    return found.settled && gone.times >= 2 && (found.still || gone.times >= times_in_a_row_max);
+    return found.grace_over && gone.times >= 2 && (found.still || gone.times >= times_in_a_row_max);
 }
 
 LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64_t generation) {
     // On an older copy of the disk, this node's next write in the directory would look like the removal.
-    const bool is_certain = found.missing == hold::unexplained && found.older;
-    if (found.missing == hold::disk_absent || found.missing == hold::covered || is_certain)
+    const bool is_older_copy = found.missing == hold::unexplained && found.older;
+    if (found.missing == hold::disk_absent || found.missing == hold::covered || is_older_copy)
         return keep(found, generation);
     absence& gone = missing_[found.entry];
     ++gone.times;
     gone.removed = gone.removed || found.missing == hold::none;
     const bool elsewhere = gone.elsewhere;
-    if (found.settled)
-        gone.elsewhere = false;  // a scan that is not settled proves nothing, so the other path still counts
+    if (found.grace_over) gone.elsewhere = false;  // the other path counts until the grace period is over
     // If a scan found the entry at another path, the move must be reported first.
     if (sometimes(probe::moved_file_seen_before_gone, elsewhere) || !believed(found, gone))
-        return look_again({.path = found.path, .settled = true}, options_.settle, generation);
+        return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
     // The content may have been moved or copied over another file, whose edit waits for a decision. That edit is
     // proposed first. Otherwise the content would be missing in the cluster in between.
-    if (const auto kept = kept_for_successor(found.entry)) return look_when_decided(*kept, found.path, generation);
-    if (!waiting_.empty()) return look_when_decided(waiting_.begin()->first, found.path, generation);
+    if (const auto kept = kept_for_successor(found.entry)) return scan_when_decided(*kept, found.path, generation);
+    if (!waiting_.empty()) return scan_when_decided(waiting_.begin()->first, found.path, generation);
     if (!gone.removed) return keep(found, generation);
     propose_removal(found.entry, found.path, generation);
 }
@@ -44,7 +43,7 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
 LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::string& path, std::uint64_t generation) {
     const local_record old = *local_.find(entry);
     if (old.type == folder::entry_type::directory && !remove_below(old.id, generation)) return false;
-    look_at_other_names(old, generation);
+    scan_other_names(old, generation);
     folder::command command;
     command.what = operation::remove;
     command.entry = old.id;
@@ -66,7 +65,7 @@ LOCKSTEP_DECL void edit_tracker::keep(const finding& found, std::uint64_t genera
     // A disk may be mounted again at any time, without an event. Other held entries are found by the next scan of the
     // whole directory.
     if (found.missing != hold::unexplained)
-        look_again({.path = found.path, .settled = true}, options_.absent_disk, generation + 1);
+        scan_again({.path = found.path, .grace_over = true}, options_.absent_disk, generation + 1);
     if (record.held == found.missing) {
         held_entry& held = held_.at(record.id);
         held.path = found.path;  // the entry may have moved with its directory
@@ -79,11 +78,11 @@ LOCKSTEP_DECL void edit_tracker::keep(const finding& found, std::uint64_t genera
     missing_.erase(record.id);
     held_[record.id] = {record.held, found.path, files_below(record.id), found.disk};
     newly_held_.push_back(held_.at(record.id));
-    settled_.push_back(record.id);
+    rerecorded_.push_back(record.id);
     stale_.insert(record.id);  // this disk lacks the entry
 }
 
-LOCKSTEP_DECL void edit_tracker::go_on_as_mount_point(entry_id entry, const folder::tree& committed) {
+LOCKSTEP_DECL void edit_tracker::adopt_mount_point(entry_id entry, const folder::tree& committed) {
     const auto at = held_.find(entry);
     if (at == held_.end() || at->second.why != hold::disk_absent || at->second.mount_point.inode == 0) return;
     if (committed.find(entry) || local_.has_children(entry)) return;
@@ -102,7 +101,7 @@ LOCKSTEP_DECL void edit_tracker::end_hold(entry_id entry) {
     local_.put(record);
     found_again_.push_back(std::move(at->second));
     held_.erase(at);
-    settled_.push_back(entry);
+    rerecorded_.push_back(entry);
     stale_.insert(entry);
 }
 
@@ -130,7 +129,7 @@ LOCKSTEP_DECL std::size_t edit_tracker::accept_removals(const std::string& path,
         ++accepted;
         // A directory may be at the path: the mount point of the missing disk, or the file system that covers the
         // entry. A scan finds it as a new one.
-        look_again({.path = held.path, .deep = true}, {}, generation);
+        scan_again({.path = held.path, .deep = true}, {}, generation);
     }
     return accepted;
 }
@@ -185,12 +184,12 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_busy_below(entry_id directory, entry_i
         const local_record* above = local_.find(left);
         while (above && above->id != top) above = local_.find(above->where.parent);
         if (above) continue;
-        look_when_decided(left, local_.path_of(top).value_or(""), generation);
+        scan_when_decided(left, local_.path_of(top).value_or(""), generation);
         return true;
     }
     for (entry_id child : local_.children(directory)) {
         if (by_entry_.contains(child)) {
-            look_when_decided(child, local_.path_of(top).value_or(""), generation);
+            scan_when_decided(child, local_.path_of(top).value_or(""), generation);
             return true;
         }
         if (local_.find(child)->type == folder::entry_type::directory && wait_for_busy_below(child, top, generation))

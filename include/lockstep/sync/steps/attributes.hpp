@@ -41,7 +41,7 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     else if (is_written) now->mtime_ns = action.record.mtime_ns;
     step.done(*now);
     step.outcome.rights_dropped = (before->mode & set_id_bits) != 0 && (mode & set_id_bits) == 0;
-    step.outcome.record.certain = false;
+    step.outcome.record.stamps_trusted = false;
 }
 
 template <file_system FileSystem, class Journal>

@@ -4,8 +4,8 @@
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/sync/disk_types.hpp>
-#include <lockstep/sync/lent_rights.hpp>
 #include <lockstep/sync/staging.hpp>
+#include <lockstep/sync/temporary_permissions.hpp>
 
 #include <memory>
 #include <optional>
@@ -69,7 +69,7 @@ struct disk_batch {
     FileSystem& fs;
     const disk_request& request;
     disk_result& out;
-    lent_rights<FileSystem, Journal> rights;
+    temporary_permissions<FileSystem, Journal> rights;
     std::shared_ptr<directory> root{};
     std::shared_ptr<directory> staging{};
     std::set<std::string> touched{};  ///< directories to sync before records are written

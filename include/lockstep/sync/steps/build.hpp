@@ -12,7 +12,7 @@ namespace lockstep::sync {
 
 namespace detail {
 
-/// Gives the owner full access, so that the directory can be filled. lent_rights sets its final mode at the end of the
+/// Gives the owner full access, so that the directory can be filled. temporary_permissions sets its final mode at the end of the
 /// batch.
 template <file_system FileSystem, class Journal>
 result<file_status> build_directory(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {

@@ -67,8 +67,8 @@ void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if (!now || !same_thing(*now, action.record.disk)) {
         // A user has changed the file again. The durable content is at least as new as the committed one, so the record
         // is valid. But its status matches no file.
-        step.outcome.record.certain = false;
-        step.outcome.look_again = true;
+        step.outcome.record.stamps_trusted = false;
+        step.outcome.scan_again = true;
     } else if (now->mount == mount_point::yes && now->type == file_type::directory) {
         detail::identify_volume(batch, step, **parent, at.name);
     }

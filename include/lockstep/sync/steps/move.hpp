@@ -49,8 +49,8 @@ void finish_moved(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
                            batch.rights.mode_of(step.action.path, *now) == expected.disk.mode;
     step.done(unchanged ? *now : expected.disk);
     step.outcome.record.disk.mode = expected.disk.mode;  // without the rights that this batch gives the owner
-    step.outcome.record.certain = expected.certain && unchanged;
-    if (!unchanged) step.outcome.look_again = true;
+    step.outcome.record.stamps_trusted = expected.stamps_trusted && unchanged;
+    if (!unchanged) step.outcome.scan_again = true;
 }
 
 /// Handles the case that another file was parked, because a user moved it over the entry a moment before. Nobody looks

@@ -57,11 +57,11 @@ void finish_in_place(disk_batch<FileSystem, Journal>& batch, disk_step& step, ty
         step.done(*now);
     } else {
         step.done(step.staged.disk);
-        step.outcome.look_again = true;
+        step.outcome.scan_again = true;
     }
     // A user's write could leave the same times if it comes within the clock's resolution of ours. So the file is
     // scanned again after that time.
-    step.outcome.record.certain = false;
+    step.outcome.record.stamps_trusted = false;
 }
 
 }  // namespace detail

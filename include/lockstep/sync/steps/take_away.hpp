@@ -36,7 +36,7 @@ bool may_begin(disk_batch<FileSystem, Journal>& batch, const disk_action& action
 template <file_system FileSystem, class Journal>
 void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
-    const auto state = look_at_displaced(batch.fs, *batch.staging, step.staged.name, *action.expected);
+    const auto state = check_displaced(batch.fs, *batch.staging, step.staged.name, *action.expected);
     if (state == displaced_state::gone) return;
     if (state == displaced_state::expected && batch.fs.remove_file(*batch.staging, step.staged.name)) return;
     const bool keeps = state == displaced_state::maybe_open;

@@ -14,13 +14,13 @@
 
 namespace lockstep {
 
-class barrier_looks {
+class barrier_scans {
 public:
     /// Takes the result of a scan of `targets`. Adds watches for files that need one, and returns their paths. These
     /// must be scanned once more, since they may have changed before the watch began.
     template <class Watcher, class Directory>
-    std::vector<std::string> looked(Watcher& watcher, const std::vector<sync::scan_target>& targets,
-                                    const sync::scan_result<Directory>& result) {
+    std::vector<std::string> scanned(Watcher& watcher, const std::vector<sync::scan_target>& targets,
+                                     const sync::scan_result<Directory>& result) {
         if (!unreadable_.empty() || !unwatched_.empty()) forget(targets, result);
         for (const auto& found : result.findings) add_if_unreadable(found);
         std::vector<std::string> again;

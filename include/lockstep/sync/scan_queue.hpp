@@ -18,21 +18,21 @@
 
 namespace lockstep::sync {
 
-class look_queue {
+class scan_queue {
     struct item {
         scan_target target;
         std::uint64_t generation = 0;
     };
     struct delayed_item {
-        item what;  ///< its target is not marked as settled
+        item what;  ///< `grace_over` of its target is not set
         time_point when;
-        time_point settled;  ///< from this time on the scan counts as settled; never: no settled scan was requested
+        time_point grace_over;  ///< the end of the grace period; never: no request has one
     };
     using key = std::pair<std::string, bool>;
 
 public:
     /// The generation of background scans. No barrier waits for them.
-    static constexpr std::uint64_t in_passing = std::uint64_t{1} << 63;
+    static constexpr std::uint64_t background = std::uint64_t{1} << 63;
 
     /// Requests to scan the same place are merged into one scan that does everything they ask for.
     void add(scan_target target, std::uint64_t generation) {
@@ -42,9 +42,9 @@ public:
         if (fresh) {
             waiting = {std::move(target), generation};
             ++ready_generations_[generation];
-            (generation == in_passing ? passing_ : order_).push_back(std::move(k));
+            (generation == background ? background_ : order_).push_back(std::move(k));
         } else {
-            if (waiting.generation == in_passing && generation != in_passing) order_.push_back(std::move(k));
+            if (waiting.generation == background && generation != background) order_.push_back(std::move(k));
             merge(waiting.target, target);
             if (generation < waiting.generation) {
                 leave(waiting.generation);
@@ -60,30 +60,29 @@ public:
     void add_changed(scan_target target, std::uint64_t generation) {
         const key k{target.path, target.inside};
         if (auto waits = delayed_.find(k); waits != delayed_.end()) {
-            waits->second.settled = never;
+            waits->second.grace_over = never;
             if (waits->second.what.target.written == open_file::wait) {
                 target.deep |= waits->second.what.target.deep;
                 generation = std::min(generation, waits->second.what.generation);
                 forget_delayed(waits);
             }
         }
-        if (auto ready = ready_.find(k); ready != ready_.end()) ready->second.target.settled = false;
+        if (auto ready = ready_.find(k); ready != ready_.end()) ready->second.target.grace_over = false;
         add(std::move(target), generation);
     }
 
-    /// Requests a scan at `when`. If one is waiting for this place already, the earlier time counts. A scan is settled
-    /// only after its full wait. If another request causes an earlier scan, that scan is not settled, and the settled
-    /// one follows at its own time.
+    /// Requests a scan at `when`. If one is waiting for this place already, the earlier time counts. A grace period
+    /// is never shortened: if another request causes an earlier scan, a second scan follows when the period is over.
     void add_at(time_point when, scan_target target, std::uint64_t generation) {
         key k{target.path, target.inside};
-        const time_point settled = std::exchange(target.settled, false) ? when : never;
+        const time_point grace_over = std::exchange(target.grace_over, false) ? when : never;
         auto [at, fresh] = delayed_.try_emplace(k);
         if (fresh) {
-            at->second = {{std::move(target), generation}, when, settled};
+            at->second = {{std::move(target), generation}, when, grace_over};
         } else {
             item& waiting = at->second.what;
             merge(waiting.target, target);
-            at->second.settled = std::min(at->second.settled, settled);
+            at->second.grace_over = std::min(at->second.grace_over, grace_over);
             due_.erase({at->second.when, k});
             delayed_generations_.erase({waiting.generation, k});
             waiting.generation = std::min(waiting.generation, generation);
@@ -120,15 +119,15 @@ public:
         for (const auto& [when, k] : moving) {
             const auto waiting = delayed_.find(k);
             item what = std::move(waiting->second.what);
-            const time_point settled = waiting->second.settled;
+            const time_point grace_over = waiting->second.grace_over;
             forget_delayed(waiting, what.generation);
-            what.target.settled = settled <= now;
+            what.target.grace_over = grace_over <= now;
             if (up_to && what.generation <= *up_to) {
                 hurry(what.target);
-            } else if (!what.target.settled && settled != never) {
+            } else if (!what.target.grace_over && grace_over != never) {
                 scan_target then = what.target;
-                then.settled = true;
-                add_at(settled, std::move(then), what.generation);
+                then.grace_over = true;
+                add_at(grace_over, std::move(then), what.generation);
             }
             add(std::move(what.target), what.generation);
         }
@@ -144,18 +143,18 @@ public:
     /// Ensures that a scan of the whole directory follows `interval` after the end of the previous one. It compares
     /// names and status, and reads open files, since writes through a mapping cause no event. Only one such scan runs
     /// at a time, after all other scans.
-    void pass_by(time_point now, duration interval) {
-        while (!passing_.empty() && !is_in_passing(passing_.front())) passing_.pop_front();
-        if (interval <= duration{} || !passing_.empty() || delayed_.contains(key{"", true})) return;
+    void schedule_full_scan(time_point now, duration interval) {
+        while (!background_.empty() && !is_background(background_.front())) background_.pop_front();
+        if (interval <= duration{} || !background_.empty() || delayed_.contains(key{"", true})) return;
         add_at(now + interval, {.path = "", .inside = true, .deep = true, .written = open_file::between_writes},
-               in_passing);
+               background);
     }
 
     /// Whether a scan at or below a directory is coming because something changed there. Scans of open files and of the
     /// whole directory do not count.
-    bool has_news_in(const std::string& directory) const {
-        if (is_below_deep_look(directory)) return true;
-        const auto is_news = [&](const auto& waiting, auto counts) {
+    bool has_changes_in(const std::string& directory) const {
+        if (is_below_deep_scan(directory)) return true;
+        const auto is_change = [&](const auto& waiting, auto counts) {
             for (auto at = waiting.lower_bound(key{directory, false}); at != waiting.end(); ++at) {
                 if (lies_in(at->first.first, directory)) {
                     if (counts(at->second)) return true;
@@ -165,17 +164,17 @@ public:
             }
             return false;
         };
-        return is_news(
+        return is_change(
                    ready_,
-                   [](const item& i) { return i.generation != in_passing && i.target.written == open_file::wait; }) ||
-               is_news(delayed_, [](const delayed_item& i) { return i.settled != never; });
+                   [](const item& i) { return i.generation != background && i.target.written == open_file::wait; }) ||
+               is_change(delayed_, [](const delayed_item& i) { return i.grace_over != never; });
     }
 
     bool idle() const noexcept { return ready_.empty(); }
     /// Number of places to scan, without the next scan of the whole directory.
     std::size_t size() const {
         const auto pass = delayed_.find(key{"", true});
-        const bool to_come = pass != delayed_.end() && pass->second.what.generation == in_passing;
+        const bool to_come = pass != delayed_.end() && pass->second.what.generation == background;
         return ready_.size() + delayed_.size() - (to_come ? 1 : 0);
     }
     time_point next_due() const { return due_.empty() ? never : due_.begin()->first; }
@@ -198,11 +197,11 @@ public:
     };
     batch take(std::size_t targets_max) {
         batch out;
-        auto& order = order_.empty() ? passing_ : order_;
+        auto& order = order_.empty() ? background_ : order_;
         while (!order.empty() && out.targets.size() < targets_max) {
             const key next = std::move(order.front());
             order.pop_front();
-            if (&order == &passing_ && !is_in_passing(next)) continue;
+            if (&order == &background_ && !is_background(next)) continue;
             auto node = ready_.extract(next);
             const std::uint64_t generation = node.mapped().generation;
             leave(generation);
@@ -214,32 +213,32 @@ public:
 
 private:
     /// Whether a deep scan of a directory above this one is ready.
-    bool is_below_deep_look(const std::string& directory) const {
+    bool is_below_deep_scan(const std::string& directory) const {
         for (std::string above = directory; !above.empty();) {
             above = split_path(above).parent;
             const auto at = ready_.find(key{above, true});
-            if (at != ready_.end() && at->second.generation != in_passing && at->second.target.deep) return true;
+            if (at != ready_.end() && at->second.generation != background && at->second.target.deep) return true;
         }
         return false;
     }
 
-    bool is_in_passing(const key& k) const {
+    bool is_background(const key& k) const {
         const auto at = ready_.find(k);
-        return at != ready_.end() && at->second.generation == in_passing;
+        return at != ready_.end() && at->second.generation == background;
     }
     static void merge(scan_target& waiting, const scan_target& more) {
         waiting.deep |= more.deep;
-        waiting.settled |= more.settled;
+        waiting.grace_over |= more.grace_over;
         waiting.removal_seen |= more.removal_seen;
         waiting.moved_here |= more.moved_here;
         waiting.written = std::max(waiting.written, more.written);
         waiting.by_other_name |= more.by_other_name;
         waiting.names_only &= more.names_only;
-        if (more.unsettled == 0) return;
+        if (more.changing == 0) return;
         // The count that started later replaces the other. If both started with the same read, the larger one counts.
-        const bool same_read = more.unsettled_since == waiting.unsettled_since;
-        waiting.unsettled = same_read ? std::max(waiting.unsettled, more.unsettled) : more.unsettled;
-        waiting.unsettled_since = more.unsettled_since;
+        const bool same_read = more.changing_since == waiting.changing_since;
+        waiting.changing = same_read ? std::max(waiting.changing, more.changing) : more.changing;
+        waiting.changing_since = more.changing_since;
     }
     void leave(std::uint64_t generation) {
         const auto at = ready_generations_.find(generation);
@@ -256,14 +255,14 @@ private:
         return before == hurries_.end() || before->second < hurries_max;
     }
     static void hurry(scan_target& target) {
-        target.settled = true;
+        target.grace_over = true;
         target.written = open_file::take;
     }
 
     std::map<key, item> ready_;
     std::deque<key> order_;
     // Places to scan once order_ is empty. A place that is needed earlier is added to order_, and skipped here.
-    std::deque<key> passing_;
+    std::deque<key> background_;
     std::map<key, delayed_item> delayed_;
     std::set<std::pair<time_point, key>> due_;
     std::set<std::pair<std::uint64_t, key>> delayed_generations_;

@@ -15,9 +15,9 @@
 
 namespace lockstep::sync {
 
-struct kept_looks {
+struct kept_checks {
     error_code root_error;
-    std::vector<kept_look> looks;                  ///< one for each request
+    std::vector<kept_check> checks;                ///< one for each request
     std::optional<std::uint64_t> available_bytes;  ///< free space on the root's disk
 };
 
@@ -29,8 +29,8 @@ class kept_examiner {
 public:
     kept_examiner(FileSystem& fs, Journal& journal) : fs_(fs), journal_(journal) {}
 
-    kept_looks run(const root_location& where, std::vector<kept_request> requests) {
-        kept_looks out;
+    kept_checks run(const root_location& where, std::vector<kept_request> requests) {
+        kept_checks out;
         auto root = open_root(fs_, where);
         if (!root) return out.root_error = root.error(), out;
         auto main = open_staging(fs_, *root, {});
@@ -43,8 +43,8 @@ public:
                                             ? make_error_code(errc::not_found)
                                             : open_staging(fs_, *root, volume.first));
             auto* const staging = volume.first.empty() ? &main : &volumes.at(volume);
-            if (*staging) out.looks.push_back(look(**staging, std::move(request)));
-            else out.looks.push_back({kept_look::state::away, std::move(request.item)});
+            if (*staging) out.checks.push_back(check(**staging, std::move(request)));
+            else out.checks.push_back({kept_check::state::away, std::move(request.item)});
         }
         if (!records_.empty()) (void)journal_.append(records_, /*sync=*/false);
         if (const auto available = fs_.available_bytes(*main)) out.available_bytes = *available;
@@ -54,14 +54,14 @@ public:
 private:
     static constexpr std::uint64_t read_bytes_max = 64 << 20;
 
-    kept_look look(directory& staging, kept_request request) {
-        kept_look out;
+    kept_check check(directory& staging, kept_request request) {
+        kept_check out;
         out.item = std::move(request.item);
         local_record& known = out.item.expected;
         const auto now = fs_.status_at(staging, out.item.staged);
         if (!now) {
-            out.what = now.error() == errc::not_found ? kept_look::state::gone : kept_look::state::changed;
-            if (out.what == kept_look::state::gone)
+            out.what = now.error() == errc::not_found ? kept_check::state::gone : kept_check::state::changed;
+            if (out.what == kept_check::state::gone)
                 records_.push_back(encode_record(intent_done_record{out.item.staged}));
             return out;
         }
@@ -70,28 +70,29 @@ private:
         const bool same = same_state(*now, known.disk);
         // A file that was written after `kept_for` is still open. After a reboot, no program has it open.
         out.closed = request.closed && (same || known.doubted);
-        if (same && known.certain && !out.closed) return out;
+        if (same && known.stamps_trusted && !out.closed) return out;
         // The stamps are too fresh to be trusted. Once they are older, a later check reads the file once.
-        if (same && !request.thorough && !out.closed && !times_tell(*now, fs_.clock_ns(), kept_grain_ns)) return out;
-        if (read_ > read_bytes_max) return out.what = kept_look::state::later, out;
+        if (same && !request.thorough && !out.closed && !stamps_reveal_writes(*now, fs_.clock_ns(), kept_grain_ns))
+            return out;
+        if (read_ > read_bytes_max) return out.what = kept_check::state::later, out;
         read_ += now->size;
         read(staging, out, *now);
         return out;
     }
 
-    void read(directory& staging, kept_look& out, const file_status& now) {
-        local_record unsure = out.item.expected;
-        unsure.certain = false;  // so that the content is read: writes through a mapping leave no stamps
-        const auto state = look_at_displaced(fs_, staging, out.item.staged, unsure, out.closed);
+    void read(directory& staging, kept_check& out, const file_status& now) {
+        local_record untrusted = out.item.expected;
+        untrusted.stamps_trusted = false;  // so that the content is read: writes through a mapping leave no stamps
+        const auto state = check_displaced(fs_, staging, out.item.staged, untrusted, out.closed);
         if (state == displaced_state::expected && fs_.remove_file(staging, out.item.staged)) {
             records_.push_back(encode_record(intent_done_record{out.item.staged}));
-            out.what = kept_look::state::gone;
+            out.what = kept_check::state::gone;
         } else if (state == displaced_state::maybe_open) {
-            out.item.expected.certain = times_tell(now, fs_.clock_ns(), kept_grain_ns);
+            out.item.expected.stamps_trusted = stamps_reveal_writes(now, fs_.clock_ns(), kept_grain_ns);
             out.item.expected.disk = now;  // the status from before the read
             records_.push_back(encode_record(displaced_intent(out.item)));
         } else {
-            out.what = kept_look::state::changed;
+            out.what = kept_check::state::changed;
         }
     }
 

@@ -19,11 +19,12 @@ namespace lockstep::sync {
 
 /// For one batch below one root. Blocking.
 template <file_system FileSystem, class Journal>
-class lent_rights {
+class temporary_permissions {
 public:
     using directory = typename FileSystem::directory;
 
-    lent_rights(FileSystem& fs, Journal& journal, std::uint64_t nonce) : fs_(fs), journal_(journal), nonce_(nonce) {}
+    temporary_permissions(FileSystem& fs, Journal& journal, std::uint64_t nonce)
+        : fs_(fs), journal_(journal), nonce_(nonce) {}
 
     void set_root(std::shared_ptr<directory> root) { root_ = std::move(root); }
 

@@ -9,7 +9,7 @@
 
 namespace lockstep::sync {
 
-class spoiled_ground {
+class failed_paths {
 public:
     /// The step failed.
     void add(const disk_action& action) {
@@ -19,7 +19,7 @@ public:
     }
 
     /// Whether a later step depends on one that failed.
-    bool carries(const disk_action& action) const {
+    bool affects(const disk_action& action) const {
         return entries_.contains(action.entry) || is_below(action.path) || is_below(action.to_path);
     }
 
