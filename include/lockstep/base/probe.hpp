@@ -186,10 +186,9 @@ inline void sometimes(probe p) noexcept {
     if (const auto handler = detail::current_probe_handler.load(std::memory_order_relaxed)) [[unlikely]]
         handler(p);
 }
-/// Reports the probe if `condition` is true. Returns `condition`.
-inline bool sometimes(probe p, bool condition) noexcept {
+/// Reports the probe if `condition` is true.
+inline void sometimes(probe p, bool condition) noexcept {
     if (condition) sometimes(p);
-    return condition;
 }
 
 }  // namespace lockstep

@@ -89,8 +89,9 @@ public:
     std::vector<outbox::piece> take(time_point now) {
         auto pieces = outbox_.take_leaving();
         // take_all() includes the new commands.
-        return sometimes(probe::commands_said_again, outbox_.resend_due(now)) ? outbox_.take_all(now)
-                                                                              : std::move(pieces);
+        if (!outbox_.resend_due(now)) return pieces;
+        sometimes(probe::commands_said_again);
+        return outbox_.take_all(now);
     }
 
 private:

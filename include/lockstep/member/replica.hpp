@@ -101,7 +101,8 @@ private:
             if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m->body)) commands = &forwarded->commands;
         if (!commands) return true;
         const auto left_out = std::erase_if(*commands, [&](const shared_bytes& c) { return undecided_.contains(c); });
-        return !sometimes(probe::repeated_command_not_taken, left_out != 0) || !commands->empty();
+        sometimes(probe::repeated_command_not_taken, left_out != 0);
+        return left_out == 0 || !commands->empty();
     }
 
     void kick() {

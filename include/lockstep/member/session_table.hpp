@@ -87,9 +87,18 @@ public:
             s = {at, 0};
             return outcome::opened;
         }
-        if (sometimes(probe::command_fenced, c.session != s.begin || s.begin == log_index{})) return outcome::fenced;
-        if (sometimes(probe::duplicate_command_dropped, c.number <= s.last)) return outcome::duplicate;
-        if (sometimes(probe::gap_in_session, c.number != s.last + 1)) return outcome::gap;
+        if (c.session != s.begin || s.begin == log_index{}) {
+            sometimes(probe::command_fenced);
+            return outcome::fenced;
+        }
+        if (c.number <= s.last) {
+            sometimes(probe::duplicate_command_dropped);
+            return outcome::duplicate;
+        }
+        if (c.number != s.last + 1) {
+            sometimes(probe::gap_in_session);
+            return outcome::gap;
+        }
         ++s.last;
         return outcome::next;
     }

@@ -41,7 +41,10 @@ public:
     std::uint64_t ask(node_id origin, std::uint64_t id, log_index index, time_point now) {
         const time_point expires = now + std::chrono::seconds(10);
         for (auto& [number, open] : open_)
-            if (open.origin == origin && open.id == id && open.index == index) return open.expires = expires, number;
+            if (open.origin == origin && open.id == id && open.index == index) {
+                open.expires = expires;
+                return number;
+            }
         if (open_.size() >= gatherings_max) open_.erase(open_.begin());
         open_.emplace(++last_, gathering{origin, id, index, {}, {}, expires});
         return last_;

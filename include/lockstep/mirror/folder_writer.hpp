@@ -313,7 +313,7 @@ private:
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
                 backlog_.add(actions[i].entry, host_.committed_index());
             const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
-            if (outcome.what == status::done) moved_at_ = rt_.now(), step_done(actions[i], outcome);
+            if (outcome.what == status::done) step_done(actions[i], outcome);
             else if (outcome.what == status::held) rest(actions[i]);
             else if (outcome.what == status::retry && confirm) wait_for_event(actions[i]);
             else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
@@ -328,6 +328,7 @@ private:
 
     void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
         using kind = sync::disk_action::kind;
+        moved_at_ = rt_.now();
         const std::string& path = action.to_path.empty() ? action.path : action.to_path;
         if (outcome.returned) {
             tracker_.placed(outcome.record);

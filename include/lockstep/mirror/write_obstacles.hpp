@@ -75,7 +75,10 @@ public:
     std::string paths_at(log_index index) const {
         named_paths named;
         if (!may_need_person()) return {};
-        (void)backlog_.any_up_to(index, [&](entry_id id) { return name(id, named), false; });
+        (void)backlog_.any_up_to(index, [&](entry_id id) {
+            name(id, named);
+            return false;
+        });
         return named.text();
     }
 

@@ -99,7 +99,10 @@ public:
 
     /// Sends all undecided commands again, if it is time.
     void turn(time_point now) {
-        if (sometimes(probe::commands_said_again, outbox_.resend_due(now))) propose(outbox_.take_all(now));
+        if (outbox_.resend_due(now)) {
+            sometimes(probe::commands_said_again);
+            propose(outbox_.take_all(now));
+        }
     }
 
 private:
@@ -110,8 +113,10 @@ private:
         std::uint64_t last = std::max(identity.session, seen ? seen->number : 0);
         // A replaced disk does not know the session numbers of earlier runs, and their commands may still arrive. The
         // current time is larger than all these numbers.
-        if (sometimes(probe::session_numbers_lost, identity.session == 0 && member_.members().follows_only()))
+        if (identity.session == 0 && member_.members().follows_only()) {
+            sometimes(probe::session_numbers_lost);
             last = std::max(last, static_cast<std::uint64_t>(fs_.clock_ns()));
+        }
         identity.session = last + 1;
         member_.write_identity(identity, [this, number = identity.session] { open(number); });
     }
@@ -131,8 +136,10 @@ private:
         const std::uint8_t newest = member_.members().log_format(options_.log_format);
         for (auto& piece : pieces) {
             for (auto& command : piece)
-                if (sometimes(probe::command_written_for_older_program, version_of_command(command.view()) > newest))
+                if (version_of_command(command.view()) > newest) {
+                    sometimes(probe::command_written_for_older_program);
                     command = encode_command_for(newest, *decode_command(command));
+                }
             member_.propose(std::move(piece));
         }
     }

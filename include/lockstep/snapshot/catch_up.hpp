@@ -62,7 +62,10 @@ public:
         if (!job_ || job_->asked_at == never || from != job_->wanted.from || a.at != job_->wanted.at) return;
         job_->asked_at = never;
         // The other member has replaced that snapshot since.
-        if (sometimes(probe::snapshot_gone_at_source, !content::decode_manifest(a.manifest.view()))) return fail();
+        if (!content::decode_manifest(a.manifest.view())) {
+            sometimes(probe::snapshot_gone_at_source);
+            return fail();
+        }
         job_->snapshot = {a.at, a.manifest, {}};
         wait_for([&](auto done) { return exchange_.ensure(a.manifest, from, std::move(done)); }, [this] { read(); });
     }

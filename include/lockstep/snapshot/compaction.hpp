@@ -109,7 +109,8 @@ private:
             state_.keep_snapshot(saving_, drop_to, [this, at = saving_.at, drop_to](bool kept) {
                 end();
                 // There is a newer snapshot, or the disk is full.
-                if (sometimes(probe::compaction_overtaken, !kept)) {
+                if (!kept) {
+                    sometimes(probe::compaction_overtaken);
                     doubtful_ |= doubted_;
                     not_before_ = std::max(not_before_, rt_.now() + options_.retry_after);
                     return;

@@ -103,7 +103,9 @@ public:
     /// A reader found item i damaged. Removes the chunk, unless it has been stored again since.
     void forget(const located_chunks& where, std::size_t i) {
         const auto& item = where.items.at(i);
-        if (item.pack) damaged_ += sometimes(probe::damaged_chunk_forgotten, catalog_.erase({item.hash, item.place}));
+        if (!item.pack || !catalog_.erase({item.hash, item.place})) return;
+        sometimes(probe::damaged_chunk_forgotten);
+        ++damaged_;
     }
 
     /// Starts to protect the chunks that are used, until the collection ends. Has no effect if repeated before
@@ -356,9 +358,8 @@ private:
             take(result.written);
             for (const placed_chunk& chunk : result.written.durable) moved(pack, chunk);
             for (const pack_entry& chunk : result.damaged) {
-                if (!sometimes(probe::damaged_chunk_forgotten,
-                               catalog_.erase({chunk.hash, {pack, chunk.offset, chunk.length}})))
-                    continue;
+                if (!catalog_.erase({chunk.hash, {pack, chunk.offset, chunk.length}})) continue;
+                sometimes(probe::damaged_chunk_forgotten);
                 ++damaged_;
                 if (collection_) ++collection_->report.chunks_damaged;
             }

@@ -32,9 +32,15 @@ public:
     kept_checks run(const root_location& where, std::vector<kept_request> requests) {
         kept_checks out;
         auto root = open_root(fs_, where);
-        if (!root) return out.root_error = root.error(), out;
+        if (!root) {
+            out.root_error = root.error();
+            return out;
+        }
         auto main = open_staging(fs_, *root, {});
-        if (!main) return out.root_error = main.error(), out;
+        if (!main) {
+            out.root_error = main.error();
+            return out;
+        }
         std::map<std::pair<std::string, std::uint64_t>, result<directory>> volumes;
         for (kept_request& request : requests) {
             const std::pair volume(request.item.volume, request.item.volume_number);
@@ -74,7 +80,10 @@ private:
         // The stamps are too fresh to be trusted. Once they are older, a later check reads the file once.
         if (same && !request.thorough && !out.closed && !stamps_reveal_writes(*now, fs_.clock_ns(), kept_grain_ns))
             return out;
-        if (read_ > read_bytes_max) return out.what = kept_check::state::later, out;
+        if (read_ > read_bytes_max) {
+            out.what = kept_check::state::later;
+            return out;
+        }
         read_ += now->size;
         read(staging, out, *now);
         return out;

@@ -23,9 +23,9 @@ struct displaced_result {
         returned,  ///< moved to the parked name of the entry that it became
     };
     state what = state::stuck;
-    error_code root_error;
-    finding found;  ///< `found.has_writer` is set if a program may still write to the file
-    displaced_item item;
+    error_code root_error{};
+    finding found{};  ///< `found.has_writer` is set if a program may still write to the file
+    displaced_item item{};
 };
 
 struct displaced_request {
@@ -45,32 +45,33 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     const displaced_item& item = request.item;
     displaced_result out;
     auto root = open_root(fs, where);
-    if (!root) return out.root_error = root.error(), out;
+    if (!root) return {.root_error = root.error()};
     auto staging = open_staging(fs, *root, item.volume);
     // If the disk is not mounted, or another one is mounted in its place, the file may still hold an edit.
     const bool is_away = !staging || is_other_volume(fs, root->root, item.volume, item.volume_number);
-    if (is_away && !item.volume.empty()) return out.what = displaced_result::state::open, out;
-    if (!staging) return out.root_error = staging.error(), out;
+    if (is_away && !item.volume.empty()) return {.what = displaced_result::state::open};
+    if (!staging) return {.root_error = staging.error()};
 
     const auto state = request.safe ? displaced_state::expected
                                     : check_displaced(fs, *staging, item.staged, item.expected, request.closed);
-    if (state == displaced_state::written) return out.what = displaced_result::state::open, out;
+    if (state == displaced_state::written) return {.what = displaced_result::state::open};
     if (state == displaced_state::unknown) return out;
     if (state == displaced_state::maybe_open) {
         out.item = keep_unchanged(fs, *staging, item);
         (void)journal.append({encode_record(displaced_intent(out.item))}, /*sync=*/false);
-        return out.what = displaced_result::state::kept, out;
+        out.what = displaced_result::state::kept;
+        return out;
     }
     const bool maybe_open = state == displaced_state::edited_maybe_open;
     if (state != displaced_state::edited && !maybe_open) {
         (void)fs.remove_file(*staging, item.staged);
         (void)journal.append({encode_record(intent_done_record{item.staged})}, /*sync=*/false);
-        return out.what = displaced_result::state::gone, out;
+        return {.what = displaced_result::state::gone};
     }
     auto status = fs.status_at(*staging, item.staged);
     if (!status) return out;
     if (maybe_open && !request.take && !is_past(status->ctime_ns, fs.clock_ns(), displaced_quiet_ns))
-        return out.what = displaced_result::state::changing, out;
+        return {.what = displaced_result::state::changing};
     out.found.path = item.path;
     out.found.entry = item.expected.id;
     out.found.disk = *status;
@@ -82,13 +83,14 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
         out.found.content = shared_bytes::copy_of(*target);
     } else if (status->size > bytes_max) {
         out.found.what = finding::kind::large;
-        return out.what = displaced_result::state::large, out;
+        out.what = displaced_result::state::large;
+        return out;
     } else {
         auto bytes = read_small_file(fs, *staging, item.staged, static_cast<std::size_t>(bytes_max));
         if (maybe_open) {
             const auto after = fs.status_at(*staging, item.staged);
             const bool one_moment = bytes && after && same_state(*status, *after) && bytes->size() == after->size;
-            if (!one_moment) return out.what = displaced_result::state::changing, out;
+            if (!one_moment) return {.what = displaced_result::state::changing};
         }
         if (!bytes) return out;
         out.found.content = shared_bytes(std::move(*bytes));
@@ -106,10 +108,10 @@ displaced_result return_displaced(FileSystem& fs, const root_location& where, co
                                   entry_id entry) {
     displaced_result out;
     auto root = open_root(fs, where);
-    if (!root) return out.root_error = root.error(), out;
+    if (!root) return {.root_error = root.error()};
     auto staging = open_staging(fs, *root, item.volume);
     if (!staging && !item.volume.empty()) return out;
-    if (!staging) return out.root_error = staging.error(), out;
+    if (!staging) return {.root_error = staging.error()};
     const auto parked = fs.rename(*staging, item.staged, *staging, parked_name(entry), rename_mode::no_replace);
     if (!parked) return out;
     // No record is written, since the user's edit is not durable yet. After a restart, recovery finds the file under

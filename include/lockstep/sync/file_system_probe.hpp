@@ -55,7 +55,10 @@ public:
         able.spares_others = !refused && refused.error() == errc::already_exists && inode(two) == *second;
         if (!able.spares_others) return able;
         const auto moved = fs_.rename(staging_, one, staging_, three, rename_mode::no_replace);
-        if (!moved) return able.spares_others = false, able;
+        if (!moved) {
+            able.spares_others = false;
+            return able;
+        }
         able.keeps_inodes = inode(three) == *first;
         const auto exchanged = fs_.rename(staging_, two, staging_, three, rename_mode::exchange);
         able.exchanges = exchanged && inode(two) == *first && inode(three) == *second;

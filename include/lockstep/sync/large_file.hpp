@@ -83,18 +83,34 @@ public:
 private:
     bool open(cut_progress& out) {
         auto root = open_root(fs_, root_);
-        if (!root) return out.root_gone = true, out.error = root.error(), false;
+        if (!root) {
+            out.root_gone = true;
+            out.error = root.error();
+            return false;
+        }
         const split_path at(found_.path);
         auto parent =
             staged_.empty() ? fs_.open_directory_at(root->root, at.parent) : open_staging(fs_, *root, found_.volume);
-        if (!parent) return out.changed = true, false;
+        if (!parent) {
+            out.changed = true;
+            return false;
+        }
         auto file = fs_.open_file(*parent, staged_.empty() ? at.name : staged_, open_mode::read, 0);
-        if (!file) return out.error = file.error(), out.changed = file.error() == errc::not_found, false;
+        if (!file) {
+            out.error = file.error();
+            out.changed = file.error() == errc::not_found;
+            return false;
+        }
         const auto now = fs_.status(*file);
-        if (!now || !same_inode(*now, found_.disk) || now->size < found_.disk.size) return out.changed = true, false;
+        if (!now || !same_inode(*now, found_.disk) || now->size < found_.disk.size) {
+            out.changed = true;
+            return false;
+        }
         // The scan found the file some time ago. A program that opened it since then may be in the middle of a save.
-        if (const auto writers = fs_.has_writers(*file); !found_.has_writer && writers && *writers)
-            return out.changed = true, false;
+        if (const auto writers = fs_.has_writers(*file); !found_.has_writer && writers && *writers) {
+            out.changed = true;
+            return false;
+        }
         found_.disk = last_ = *now;
         started_ns_ = fs_.clock_ns();
         file_.emplace(std::move(*file));
@@ -112,7 +128,10 @@ private:
         const std::uint64_t left = found_.disk.size - read_;
         const auto wanted = std::min<std::uint64_t>(piece_bytes_, left);
         if (const std::uint64_t hole = std::min(hole_bytes(), left); hole != 0 && hole >= wanted) {
-            if (!found_.has_writer && !is_unchanged()) return out.changed = true, std::nullopt;
+            if (!found_.has_writer && !is_unchanged()) {
+                out.changed = true;
+                return std::nullopt;
+            }
             const std::uint64_t skipped = std::min(hole == left ? hole : hole - hole % piece_bytes_, hole_at_once_max);
             read_ += skipped;
             found_holes_bytes_ += skipped;
@@ -121,9 +140,15 @@ private:
         if (buffer_.size() < wanted) buffer_.resize(static_cast<std::size_t>(wanted));
         const auto bytes = std::span<std::byte>(buffer_).first(static_cast<std::size_t>(wanted));
         const auto got = fs_.read_at(*file_, read_, bytes);
-        if (!got) return out.error = got.error(), std::nullopt;
-        if (*got != bytes.size()) return out.changed = true, std::nullopt;  // the file was truncated
-        if (found_.has_writer && is_written_over()) return out.changed = true, std::nullopt;
+        if (!got) {
+            out.error = got.error();
+            return std::nullopt;
+        }
+        const bool is_truncated = *got != bytes.size();
+        if (is_truncated || (found_.has_writer && is_written_over())) {
+            out.changed = true;
+            return std::nullopt;
+        }
         read_ += *got;
         return file_piece{bytes, 0};
     }
@@ -164,12 +189,16 @@ private:
     /// was appended.
     bool ended(cut_progress& out) {
         const auto now = fs_.status(*file_);
-        if (!now) return out.error = now.error(), false;
+        if (!now) {
+            out.error = now.error();
+            return false;
+        }
         const bool same = found_.has_writer ? now->size == found_.disk.size : same_state(*now, found_.disk);
-        if (sometimes(probe::open_file_grew_while_read, found_.has_writer && now->size > found_.disk.size))
-            found_.disk = *now;
-        else if (sometimes(probe::large_file_changed_while_read, !same)) out.changed = true;
-        else found_.disk = *now;
+        const bool grew = found_.has_writer && now->size > found_.disk.size;
+        sometimes(probe::open_file_grew_while_read, grew);
+        sometimes(probe::large_file_changed_while_read, !grew && !same);
+        if (grew || same) found_.disk = *now;
+        else out.changed = true;
         return same;
     }
 
@@ -193,7 +222,8 @@ private:
         as_expected_ = is_same && ended(out);
         if (as_expected_) {
             found_.hash = *expected_;
-            return finish(out), out;
+            finish(out);
+            return out;
         }
         expected_.reset();
         read_again();
@@ -202,7 +232,10 @@ private:
 
     cut_progress verify(cut_progress out) {
         if (read_ < found_.disk.size) return out;
-        if (sum_.finish() != checksum_) return out.changed = true, out;
+        if (sum_.finish() != checksum_) {
+            out.changed = true;
+            return out;
+        }
         done(out);
         return out;
     }

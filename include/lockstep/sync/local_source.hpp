@@ -42,7 +42,10 @@ private:
     bool open() {
         const source_file& wanted = files_[next_++];
         auto root = open_root(fs_, root_);
-        if (!root) return next_ = files_.size(), false;
+        if (!root) {
+            next_ = files_.size();
+            return false;
+        }
         const split_path at(wanted.path);
         auto parent = fs_.open_directory_at(root->root, at.parent);
         if (!parent) return false;

@@ -81,7 +81,10 @@ inline void mark_mounts(local_tree& tree) {
     }
     std::uint64_t top = 0;
     for (std::size_t most = 0; const auto& [device, weight] : devices_at_top)
-        if (weight > most) most = weight, top = device;
+        if (weight > most) {
+            most = weight;
+            top = device;
+        }
     std::vector<local_record> mounts;
     tree.for_each([&](const local_record& record) {
         if (record.type != folder::entry_type::directory || record.disk.mount != mount_point::unknown || record.parked)

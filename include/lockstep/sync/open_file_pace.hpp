@@ -21,7 +21,10 @@ public:
     /// The time from which on the file may be read. An open file that was never read may be read at once if nobody is
     /// writing to it. Otherwise it is probably being copied, and will be closed soon.
     time_point due(const finding& found, time_point now) {
-        if (!found.has_writer) return files_.erase(found.path), now;
+        if (!found.has_writer) {
+            files_.erase(found.path);
+            return now;
+        }
         if (const auto known = files_.find(found.path); known != files_.end()) return known->second;
         return found.still ? now : rest(found.path, found.disk.size, now);
     }

@@ -75,7 +75,11 @@ private:
             return inside && committed.find(other) && !waiting_.contains(other) && may_wait_for(other);
         };
         if (const auto since = behind.since(p.lacks); since && *since <= p.index && is_missing(p.lacks)) return true;
-        return behind.any_up_to(p.index, [&](entry_id other) { return is_missing(other) && (p.lacks = other, true); });
+        return behind.any_up_to(p.index, [&](entry_id other) {
+            if (!is_missing(other)) return false;
+            p.lacks = other;
+            return true;
+        });
     }
 
     /// Keeps the link as it is on this disk, or absent.

@@ -93,7 +93,8 @@ private:
         auto after = fs_.status(file);
         if (!got || !after) return read_outcome::unreadable;
         const bool one_moment = *got == bytes.size() && same_state(before, *after);
-        if (sometimes(probe::file_changed_while_read, !one_moment)) return read_outcome::changing;
+        sometimes(probe::file_changed_while_read, !one_moment);
+        if (!one_moment) return read_outcome::changing;
         // Writes through a mapping leave no stamps, and the clock has a limited resolution. If two reads agree, the
         // file held exactly this content between them.
         if (found.has_writer && !reads_again(file, bytes)) return read_outcome::changing;

@@ -43,9 +43,15 @@ public:
 
     recovered_disk run() {
         auto opened = open_root(fs_, where_);
-        if (!opened) return out_.root_error = opened.error(), std::move(out_);
+        if (!opened) {
+            out_.root_error = opened.error();
+            return std::move(out_);
+        }
         auto staging = open_staging(fs_, *opened, {});
-        if (!staging) return out_.root_error = staging.error(), std::move(out_);
+        if (!staging) {
+            out_.root_error = staging.error();
+            return std::move(out_);
+        }
         volumes_[{}] = std::make_shared<directory>(std::move(*staging));
         open_volumes(*opened);
         root_ = std::make_shared<directory>(std::move(opened->root));
@@ -84,7 +90,8 @@ private:
         if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
         auto in_staging = fs_.status_at(*staging_, intent.staged);
         const bool nothing_happened = in_staging && !intent.removal && same_inode(*in_staging, intent.built);
-        if (sometimes(probe::intent_never_began, nothing_happened)) return discard(intent.staged, in_staging->type);
+        sometimes(probe::intent_never_began, nothing_happened);
+        if (nothing_happened) return discard(intent.staged, in_staging->type);
         const auto at_path = status_of(intent.path);
         unsynced_.insert(split_path(intent.path).parent);
         const local_record* const known = out_.state.synced.find(intent.record.id);
@@ -95,7 +102,8 @@ private:
         if (known && is_later(*known, intent.record) && !replaced) {
             // Only the displaced file still needs a check.
         } else if (!intent.removal) {
-            if (sometimes(probe::intent_done_unrecorded, at_path && same_inode(*at_path, intent.built))) {
+            if (at_path && same_inode(*at_path, intent.built)) {
+                sometimes(probe::intent_done_unrecorded);
                 if (intent.record.type == folder::entry_type::directory) place_directory(intent, *at_path);
                 else place(intent, *at_path);
                 // The step was done, and then a user changed the path: the scan finds that.
@@ -233,7 +241,8 @@ private:
         const auto now = fs_.status(*opened);
         const bool still_lent =
             now && same_inode(*now, loosened.disk) && now->mode == (loosened.disk.mode | loosened_bits);
-        if (sometimes(probe::lent_rights_taken_back, still_lent)) (void)fs_.set_mode(*opened, loosened.disk.mode);
+        sometimes(probe::lent_rights_taken_back, still_lent);
+        if (still_lent) (void)fs_.set_mode(*opened, loosened.disk.mode);
     }
 
     /// Finds moves that were committed and done on this disk, but not recorded before the run ended. A user may have
@@ -355,8 +364,10 @@ private:
             const auto path = out_.state.synced.path_of(id);
             if (!record || !path || is_away(*path)) continue;
             const auto now = status_of(*path);
-            if (sometimes(probe::removed_elsewhere_while_down, !now || !same_inode(*now, record->disk)))
+            if (!now || !same_inode(*now, record->disk)) {
+                sometimes(probe::removed_elsewhere_while_down);
                 elsewhere.push_back(id);
+            }
         }
         for (entry_id id : elsewhere) out_.state.synced.erase(id);
     }
@@ -373,7 +384,8 @@ private:
             if (!path || is_away(*path)) continue;
             const auto now = status_of(*path);
             if (!now && out_.state.has_own_edits && !changes_.own_edits.contains(id)) continue;
-            if (!sometimes(probe::replaced_while_unrecorded, !now || !same_inode(*now, known->disk))) continue;
+            if (now && same_inode(*now, known->disk)) continue;
+            sometimes(probe::replaced_while_unrecorded);
             local_record record = *known;
             record.disk = {};
             record.stamps_trusted = false;

@@ -134,7 +134,7 @@ private:
         const std::string name = slash == std::string::npos ? target.path : target.path.substr(slash + 1);
         if (name.empty() || reserved(parent, name)) return;
         auto opened = handles_.open(parent);
-        if (opened) return parent_ = *opened, scan_name(**opened, parent, name, target);
+        if (opened) return scan_name_in(*opened, parent, name, target);
         if (!is_gone(opened.error()))
             return note_directory(parent);  // also if the path is a new name in it, since no further event reports that
         out_.unreachable.push_back(target);
@@ -181,7 +181,7 @@ private:
                                      .deep = target.deep,
                                      .grace_over = target.grace_over,
                                      .written = target.written});
-            else parent_ = here, scan_name(*here, target.path, item.name, target, true);
+            else scan_name_in(here, target.path, item.name, target, /*listed=*/true);
         }
     }
 
@@ -208,6 +208,12 @@ private:
         const bool is_known = id == root_entry || same_inode(known->disk, disk);
         if (is_known && before != disk.mtime_ns && is_past(disk.mtime_ns, fs_.clock_ns(), request_.racy_ns))
             out_.complete.push_back({path, disk});
+    }
+
+    void scan_name_in(const std::shared_ptr<directory>& parent, const std::string& parent_path, const std::string& name,
+                      const scan_target& how, bool listed = false) {
+        parent_ = parent;
+        scan_name(*parent, parent_path, name, how, listed);
     }
 
     /// Compares the file or directory with this name with the record of its path. `listed`: the directory lists that

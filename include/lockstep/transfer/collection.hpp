@@ -256,7 +256,10 @@ private:
         store_.collect(std::move(live), alive_.guard([this](auto report, const storage_error& error) {
             if (error.code && store_.works()) return give_up();
             now_ = stage::idle;
-            if (sometimes(probe::store_failed_in_collection, bool(error.code))) return callbacks_.failed(error);
+            if (error.code) {
+                sometimes(probe::store_failed_in_collection);
+                return callbacks_.failed(error);
+            }
             bytes_after_ = store_.status().bytes;
             callbacks_.collected(report);
         }));

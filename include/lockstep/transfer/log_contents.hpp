@@ -67,7 +67,8 @@ public:
             },
             alive_.guard([this, began = now, done = std::move(done)](place found) mutable {
                 search_again_at_ = rt_.now() + 9 * (rt_.now() - began);
-                if (!sometimes(probe::asked_for_what_only_the_log_has, !found.wanted.empty())) return done();
+                if (found.wanted.empty()) return done();
+                sometimes(probe::asked_for_what_only_the_log_has);
                 keep(std::move(found.wanted), found.from, found.to,
                      [done = std::move(done)](const std::set<content_hash>&) mutable { done(); });
             }));

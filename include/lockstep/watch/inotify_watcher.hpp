@@ -207,7 +207,10 @@ private:
             ++counters_.events;
             if (event.kind == event_kind::overflow || event.kind == event_kind::unmounted ||
                 event.kind == event_kind::broken) {
-                if (sometimes(probe::event_queue_overflowed, event.kind == event_kind::overflow)) ++counters_.overflows;
+                if (event.kind == event_kind::overflow) {
+                    sometimes(probe::event_queue_overflowed);
+                    ++counters_.overflows;
+                }
                 if (event.kind == event_kind::broken) give_up_watching();
                 for (const auto& file : files_.take_all())
                     add_hint(from_file_watch(file));  // their only event may be lost
@@ -244,7 +247,8 @@ private:
         if (path == paths_.end()) return;
         if (auto others = other_paths_.find(event.watch); others != other_paths_.end())
             for (const std::string& other : others->second) add_hint(to_hint(event, other));
-        if (sometimes(probe::watch_ended_with_its_directory, event.kind == event_kind::ignored)) {
+        if (event.kind == event_kind::ignored) {
+            sometimes(probe::watch_ended_with_its_directory);
             const std::string where = path->second;
             if (auto at = watches_.find(where); at != watches_.end() && at->second == event.watch) watches_.erase(at);
             paths_.erase(path);

@@ -126,10 +126,18 @@ private:
 
     outcome_kind apply_next() {
         const auto now = tree_.session(command_.session.node);
-        if (sometimes(probe::command_fenced, !now || now->number != command_.session.number))
+        if (!now || now->number != command_.session.number) {
+            sometimes(probe::command_fenced);
             return outcome_kind::fenced;
-        if (sometimes(probe::duplicate_command_dropped, command_.sequence <= now->last)) return outcome_kind::duplicate;
-        if (sometimes(probe::gap_in_session, command_.sequence > now->last + 1)) return outcome_kind::gap;
+        }
+        if (command_.sequence <= now->last) {
+            sometimes(probe::duplicate_command_dropped);
+            return outcome_kind::duplicate;
+        }
+        if (command_.sequence > now->last + 1) {
+            sometimes(probe::gap_in_session);
+            return outcome_kind::gap;
+        }
         tree_.set_session(command_.session.node, {now->number, command_.sequence});
         if (!well_formed(command_)) return outcome_kind::invalid;
         switch (command_.what) {
@@ -156,7 +164,8 @@ private:
     outcome_kind write() {
         if (tree_.find(own_id())) return outcome_kind::invalid;
         const entry* known = tree_.find(command_.entry);
-        if (sometimes(probe::edit_beat_removal, !known)) {
+        if (!known) {
+            sometimes(probe::edit_beat_removal);
             // An edit wins against a removal. The entry returns under its old id, so that the origin need
             // not learn a new one.
             const auto parent = parent_of_place();
@@ -187,8 +196,12 @@ private:
         if (!known) return outcome_kind::no_op;
         if (known->where == command_.where) return outcome_kind::no_op;
         const bool moved_on = known->placement_version != command_.placement_base;
-        if (sometimes(probe::move_refused_entry_moved_on, moved_on)) return outcome_kind::refused;
-        if (sometimes(probe::move_refused_below_itself, would_move_into_itself(*known))) return outcome_kind::refused;
+        sometimes(probe::move_refused_entry_moved_on, moved_on);
+        if (moved_on) return outcome_kind::refused;
+        if (would_move_into_itself(*known)) {
+            sometimes(probe::move_refused_below_itself);
+            return outcome_kind::refused;
+        }
         const auto parent = parent_of_place();
         if (!parent) return outcome_kind::invalid;
         entry e = *tree_.find(command_.entry);
@@ -201,7 +214,10 @@ private:
     outcome_kind remove() {
         const entry* known = tree_.find(command_.entry);
         if (!known) return outcome_kind::no_op;
-        if (sometimes(probe::removal_refused, !may_be_removed(*known))) return outcome_kind::refused;
+        if (!may_be_removed(*known)) {
+            sometimes(probe::removal_refused);
+            return outcome_kind::refused;
+        }
         erase(command_.entry);
         return outcome_kind::applied;
     }
@@ -325,7 +341,8 @@ private:
             return outcome_kind::applied;
         }
         entry occupant = *tree_.find(*there);
-        if (sometimes(probe::same_thing_merged, same_content(occupant, e))) {
+        if (same_content(occupant, e)) {
+            sometimes(probe::same_thing_merged);
             out_.entry = occupant.id;
             // A new version, so that a node that does not know of this edit cannot remove the file.
             occupant.content_version = index_;

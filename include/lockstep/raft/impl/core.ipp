@@ -21,7 +21,10 @@ LOCKSTEP_DECL core::core(const options& o, const initial_state& initial, time_po
         if (id != self_) peers_.emplace_back(id);
     LOCKSTEP_ASSERT(o.lease_drift_ppm < 1'000'000);
     LOCKSTEP_ASSERT(snapshot_.index >= log_.base().index);
-    if (sometimes(probe::start_with_snapshot_ahead_of_log, !log_.has(snapshot_))) restart_log();
+    if (!log_.has(snapshot_)) {
+        sometimes(probe::start_with_snapshot_ahead_of_log);
+        restart_log();
+    }
     check_order();
     leader_heard_ = now_;  // with leases, a promise from before the restart may still hold
     rearm_election();
@@ -60,7 +63,8 @@ LOCKSTEP_DECL bool core::check_term(const message& m) {
         if (!find_peer(m.from)->counts) return false;
         // A node that lost contact must not depose a leader that a quorum still hears (Ongaro 4.2.3).
         const bool deposes = !v->pre && m.term > hard_.term && leader_is_alive();
-        if (sometimes(probe::vote_request_ignored_leader_is_well, deposes)) return false;
+        sometimes(probe::vote_request_ignored_leader_is_well, deposes);
+        if (deposes) return false;
     }
     if (detail::is_pre_vote(m.body)) return true;
     if (m.term > hard_.term) {
@@ -179,7 +183,10 @@ LOCKSTEP_DECL void core::on(const input::wake&) {
     fail_reads();
     sometimes(probe::candidate_timed_out, role_ == role::candidate);
     // While a write is in progress, the node does not know its durable state. It waits for the disk.
-    if (sometimes(probe::election_waited_for_disk, writes_.outstanding())) return;
+    if (writes_.outstanding()) {
+        sometimes(probe::election_waited_for_disk);
+        return;
+    }
     if (votes_) become_pre_candidate();
 }
 

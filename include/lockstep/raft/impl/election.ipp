@@ -83,7 +83,8 @@ LOCKSTEP_DECL void core::count_ballots() {
         return p->counts ? p->ballot : std::nullopt;
     });
     if (result == vote_result::pending) return;
-    if (sometimes(probe::election_lost, result == vote_result::lost)) become_follower(hard_.term, no_node);
+    sometimes(probe::election_lost, result == vote_result::lost);
+    if (result == vote_result::lost) become_follower(hard_.term, no_node);
     else if (role_ == role::pre_candidate) become_candidate();
     else become_leader();
 }
@@ -128,7 +129,8 @@ LOCKSTEP_DECL void core::handle(const message& m, const vote_request& v) {
     const bool free_to_vote = hard_.voted_for == no_node ? leader_ == no_node : hard_.voted_for == m.from;
     if (v.pre) {
         const bool term_is_open = m.term > hard_.term || (m.term == hard_.term && free_to_vote);
-        const bool well = sometimes(probe::pre_vote_refused_leader_is_well, leader_is_alive());
+        const bool well = leader_is_alive();
+        sometimes(probe::pre_vote_refused_leader_is_well, well);
         const bool granted = votes_ && term_is_open && log_is_current && !well;
         if (granted) out_.send.push_back({self_, m.from, m.term, vote_reply{.pre = true, .granted = true}});
         else reply(m, vote_reply{.pre = true, .granted = false});
@@ -136,7 +138,8 @@ LOCKSTEP_DECL void core::handle(const message& m, const vote_request& v) {
     }
     sometimes(probe::vote_refused_given_to_another, !free_to_vote);
     sometimes(probe::vote_refused_log_is_behind, !log_is_current);
-    const bool promised = sometimes(probe::vote_refused_promised, has_promised());
+    const bool promised = has_promised();
+    sometimes(probe::vote_refused_promised, promised);
     if (!votes_ || !free_to_vote || !log_is_current || promised || role_ == role::leader) {
         reply(m, vote_reply{.pre = false, .granted = false});
         return;

@@ -44,7 +44,8 @@ LOCKSTEP_DECL void core::register_read(node_id origin, std::uint64_t id) {
         answer(read, true, commit_);
         return;
     }
-    if (!sometimes(probe::read_waited_for_own_term, commit_ < term_begin_)) read.index = commit_;
+    if (commit_ >= term_begin_) read.index = commit_;
+    else sometimes(probe::read_waited_for_own_term);
     leader_reads_.add(read);
 }
 

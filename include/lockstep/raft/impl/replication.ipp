@@ -14,11 +14,13 @@ namespace lockstep::raft {
 LOCKSTEP_DECL void core::handle(const message& m, const append_request& a) {
     // Committed entries cannot conflict with a correct leader's log. Positions before the base are committed, so they
     // match every leader.
-    const bool known = sometimes(probe::append_below_base, a.prev_index < log_.base().index);
+    const bool known = a.prev_index < log_.base().index;
+    sometimes(probe::append_below_base, known);
     const bool agrees = known || log_.has({a.prev_index, a.prev_term});
     if (a.prev_index <= commit_ && !agrees) return;
     if (!follow_sender(m)) return;
-    if (sometimes(probe::append_refused_logs_differ, !agrees)) {
+    if (!agrees) {
+        sometimes(probe::append_refused_logs_differ);
         const auto bound = std::min(a.prev_index, log_.last_index());
         const log_index hint = log_.last_at_most(bound, a.prev_term).value_or(log_.base().index);
         reply(m, append_reply{
@@ -52,7 +54,8 @@ LOCKSTEP_DECL bool core::accept_entries(const append_request& a) {
     if (next->index <= std::max(commit_, verified_)) return false;
     log_.trim(options_.window_bytes_max, writes_.durable());
     if (log_.window_bytes() > options_.window_bytes_max) return false;  // the disk is too far behind
-    if (sometimes(probe::tail_truncated, next->index <= log_.last_index())) {
+    if (next->index <= log_.last_index()) {
+        sometimes(probe::tail_truncated);
         sometimes(probe::tail_truncated_while_written, writes_.outstanding());
         log_.truncate(next->index);
         writes_.truncate(next->index);
@@ -83,14 +86,16 @@ LOCKSTEP_DECL void core::advance_commit(log_index to) {
 
 LOCKSTEP_DECL void core::on(const input::propose& p) {
     if (p.commands.empty()) return;
-    if (role_ == role::leader) take_proposals(p.commands);
-    else if (sometimes(probe::proposal_forwarded, leader_ != no_node)) send(leader_, forwarded_proposal{p.commands});
-    else drop_proposals(p.commands.size(), "no leader is known");
+    if (role_ == role::leader) return take_proposals(p.commands);
+    if (leader_ == no_node) return drop_proposals(p.commands.size(), "no leader is known");
+    sometimes(probe::proposal_forwarded);
+    send(leader_, forwarded_proposal{p.commands});
 }
 
 LOCKSTEP_DECL void core::handle(const message&, const forwarded_proposal& p) {
-    if (!sometimes(probe::proposal_reached_former_leader, role_ != role::leader)) take_proposals(p.commands);
-    else if (!p.commands.empty()) drop_proposals(p.commands.size(), "forwarded to a node that is not the leader");
+    if (role_ == role::leader) return take_proposals(p.commands);
+    sometimes(probe::proposal_reached_former_leader);
+    if (!p.commands.empty()) drop_proposals(p.commands.size(), "forwarded to a node that is not the leader");
 }
 
 LOCKSTEP_DECL void core::take_proposals(const std::vector<shared_bytes>& commands) {
@@ -150,7 +155,10 @@ LOCKSTEP_DECL void core::count_replicas() {
     });
     const log_index index(reached);
     if (index <= commit_) return;
-    if (sometimes(probe::entry_of_old_term_not_counted, log_.term_at(index) != hard_.term)) return;
+    if (log_.term_at(index) != hard_.term) {
+        sometimes(probe::entry_of_old_term_not_counted);
+        return;
+    }
     sometimes(probe::committed_before_own_disk_had_it, writes_.durable() < index);
     advance_commit(index);
     release_reads();

@@ -80,7 +80,8 @@ LOCKSTEP_DECL void core::handle(const message& m, const snapshot_offer& s) {
     if (!follow_sender(m)) return;
     // A snapshot contains only committed entries, so the commit index can advance.
     if (held) advance_commit(s.at.index);
-    if (sometimes(probe::snapshot_offered_already_held, s.at.index <= commit_)) {
+    if (s.at.index <= commit_) {
+        sometimes(probe::snapshot_offered_already_held);
         acknowledge_position(s.at.index);
         return;
     }

@@ -192,7 +192,10 @@ LOCKSTEP_DECL void edit_tracker::found_as_known(const std::string& path) {
     unseen_.erase(*there);
     if (!is_contested(*there)) return;
     const entry_id rival = local_.rival(*local_.find(*there))->id;
-    if (sometimes(probe::claim_in_parked_directory_given_up, !local_.path_of(rival) && !has_edit(rival))) forget(rival);
+    if (!local_.path_of(rival) && !has_edit(rival)) {
+        sometimes(probe::claim_in_parked_directory_given_up);
+        forget(rival);
+    }
 }
 
 LOCKSTEP_DECL std::optional<std::uint64_t> edit_tracker::oldest_generation() const {

@@ -29,7 +29,8 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
             return scan_again({.path = found.path, .grace_over = found.grace_over}, {}, generation);
         if (found.what != kind::vanished) end_hold(found.entry);
         take_mount(found);
-        if (sometimes(probe::edit_waited_for_decision, by_entry_.contains(found.entry))) {
+        if (by_entry_.contains(found.entry)) {
+            sometimes(probe::edit_waited_for_decision);
             if (found.what == kind::moved && found.disk.type == file_type::directory)
                 return wait_for_directory(found.entry, found.path, generation);
             return scan_when_decided(found.entry, found.path, generation);
@@ -99,8 +100,10 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
                        .changing_since = known ? known->hash : content_hash{}};
     // If the file was read since, it is only saved often, and the count starts again.
     if (target.changing_since == found.changing_since) target.changing += found.changing;
-    if (sometimes(probe::open_file_taken_as_it_is, target.changing >= options_.unsettled_looks_max))
+    if (target.changing >= options_.unsettled_looks_max) {
+        sometimes(probe::open_file_taken_as_it_is);
         target.written = open_file::take;
+    }
     name_if_written_without_end(found.path, target.changing);
     scan_again(std::move(target), options_.open_file_interval, generation);
 }
@@ -295,7 +298,8 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     put(record);
     // Nobody has scanned a new directory that was renamed to its place: see find_new().
     const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
-    if (is_directory) delayed_.add(old.id, old.where, generation, sometimes(probe::directory_move_delayed, incomplete));
+    sometimes(probe::directory_move_delayed, is_directory && incomplete);
+    if (is_directory) delayed_.add(old.id, old.where, generation, incomplete);
     else propose(std::move(command), generation);
 }
 

@@ -324,7 +324,10 @@ LOCKSTEP_DECL void doubt_contents(journal_state& state) {
     state.synced.for_each([&](const local_record& r) {
         if (r.type == folder::entry_type::file && !r.doubted) doubted.push_back(r);
     });
-    const auto doubt = [](local_record& r) { r.stamps_trusted = false, r.doubted = true; };
+    const auto doubt = [](local_record& r) {
+        r.stamps_trusted = false;
+        r.doubted = true;
+    };
     for (local_record& record : doubted) {
         doubt(record);
         state.synced.put(record);

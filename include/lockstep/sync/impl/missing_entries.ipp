@@ -29,7 +29,8 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     const bool elsewhere = gone.elsewhere;
     if (found.grace_over) gone.elsewhere = false;  // the other path counts until the grace period is over
     // If a scan found the entry at another path, the move must be reported first.
-    if (sometimes(probe::moved_file_seen_before_gone, elsewhere) || !believed(found, gone))
+    sometimes(probe::moved_file_seen_before_gone, elsewhere);
+    if (elsewhere || !believed(found, gone))
         return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
     // The content may have been moved or copied over another file, whose edit waits for a decision. That edit is
     // proposed first. Otherwise the content would be missing in the cluster in between.

@@ -73,7 +73,8 @@ void put_content(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     auto parent = batch.rights.open(at.parent);
     if (!parent) return batch.drop_and_fail(step, parent.error());
     if (!give_attributes_to_staged(batch, step, **parent, at.name)) return;
-    if (sometimes(probe::edit_before_exchange, !is_as_expected(batch.fs, **parent, at.name, action))) {
+    if (!is_as_expected(batch.fs, **parent, at.name, action)) {
+        sometimes(probe::edit_before_exchange);
         batch.drop(step);
         if (action.expected) return step.retry();
         return batch.fail_at(step, make_error_code(errc::already_exists), **parent, at.name);

@@ -125,7 +125,8 @@ LOCKSTEP_DECL result<std::optional<frame>> frame_reader::next() {
 LOCKSTEP_DECL result<std::optional<frame>> frame_reader::finish(byte_buffer payload) {
     in_frame_ = false;
     const bool intact = load_le<std::uint64_t>(header_.data() + 8) == detail::frame_checksum(header_, payload);
-    if (sometimes(probe::damaged_frame_refused, !intact)) return error_code(errc::corrupt);
+    sometimes(probe::damaged_frame_refused, !intact);
+    if (!intact) return error_code(errc::corrupt);
     const auto type = static_cast<frame_type>(std::to_integer<std::uint8_t>(header_[5]));
     return std::optional<frame>(frame{type, shared_bytes(std::move(payload))});
 }
