@@ -275,10 +275,7 @@ private:
         }
 
         void fail(http_status status, const std::string& why, const char* allow = nullptr) {
-            barrier_result text{false, why};
-            std::string body = to_json(text);
-            body = "{\"error\":" + body.substr(body.find("\"missing\":") + 10);
-            respond(status, std::move(body), allow);
+            respond(status, error_json(why), allow);
         }
 
         void respond(http_status status, std::string body, const char* allow = nullptr) {

@@ -10,6 +10,8 @@ namespace lockstep {
 
 LOCKSTEP_DECL std::string to_json(const node_status& status);
 LOCKSTEP_DECL std::string to_json(const barrier_result& result);
+/// The answer to a request that failed.
+LOCKSTEP_DECL std::string error_json(const std::string& why);
 
 }  // namespace lockstep
 

@@ -260,7 +260,7 @@ public:
             status.held_files += held.files;
         }
         for (const auto& [path, why] : tracker_.skipped())
-            if (!status.skipped.add(path, why)) break;
+            if (!status.skipped.add(path, sync::explain(why))) break;
         status.skipped.count = tracker_.held().size() + tracker_.skipped().size();
         status.unreadable = barrier_scans_.unreadable_count();
     }

@@ -168,9 +168,9 @@ private:
         const auto& skipped = tracker_.skipped();
         const auto why = skipped.find(path), inside = skipped.lower_bound(path + "/");
         std::string text = "the file or directory at this path cannot be replicated";
-        if (why != skipped.end()) return text + ": " + why->second;
+        if (why != skipped.end()) return text + ": " + sync::explain(why->second);
         if (inside == skipped.end() || !sync::lies_in(inside->first, path)) return text;
-        return text + ": it holds " + inside->first + ", " + inside->second;
+        return text + ": it holds " + inside->first + ", " + sync::explain(inside->second);
     }
 
     const folder::tree& committed_;

@@ -9,6 +9,7 @@
 #include <lockstep/sync/delayed_moves.hpp>
 #include <lockstep/sync/disk_types.hpp>
 #include <lockstep/sync/scan_types.hpp>
+#include <lockstep/sync/skip_reason.hpp>
 #include <lockstep/sync/staging.hpp>
 
 #include <algorithm>
@@ -176,7 +177,7 @@ public:
     std::uint64_t last_proposed() const noexcept { return next_sequence_ - 1; }
     /// Total size of the contents of undecided commands.
     std::uint64_t proposal_bytes() const noexcept { return proposal_bytes_; }
-    const std::map<std::string, std::string>& skipped() const noexcept { return skipped_; }
+    const std::map<std::string, skip_reason>& skipped() const noexcept { return skipped_; }
     /// Lists a file as skipped if a program keeps overwriting it, so that no scan could read it without a change.
     LOCKSTEP_DECL void name_if_written_without_end(const std::string& path, unsigned changing);
     /// Text that names the first such file, for a barrier that waits for it. Empty if there is none.
@@ -344,7 +345,7 @@ private:
     std::set<entry_id> drifted_;                  // entries whose state on the disk was not recorded
     std::map<entry_id, folder::version> unseen_;  // after adopted(): the version that the last scan saw
     std::set<entry_id> freed_;                    // entries that were blocked before the current scan
-    std::map<std::string, std::string> skipped_;  // by path, with the reason
+    std::map<std::string, skip_reason> skipped_;  // by path
 
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;

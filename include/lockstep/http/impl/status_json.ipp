@@ -156,4 +156,8 @@ LOCKSTEP_DECL std::string to_json(const barrier_result& result) {
         boost::json::object{{"ok", result.ok}, {"reason", reason}, {"missing", detail::json_text(result.missing)}});
 }
 
+LOCKSTEP_DECL std::string error_json(const std::string& why) {
+    return boost::json::serialize(boost::json::object{{"error", detail::json_text(why)}});
+}
+
 }  // namespace lockstep

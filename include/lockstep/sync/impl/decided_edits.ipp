@@ -107,7 +107,7 @@ LOCKSTEP_DECL void edit_tracker::decided_create(log_index, const folder::command
     const local_record* record = local_.find(fresh);
     if (!record) return;
     if (outcome.kind == kind::invalid || outcome.kind == kind::refused) {
-        if (auto path = local_.path_of(fresh)) skipped_[*path] = "its path in the cluster is too long or too deep";
+        if (auto path = local_.path_of(fresh)) skipped_[*path] = skip_reason::beyond_limits_in_cluster;
         forget(fresh);
         return;
     }

@@ -45,21 +45,21 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::changing: return scan_between_writes(found, generation);
         case kind::large: return;  // the file is read first, and reported again with its content
         case kind::unreadable:
-            skipped_[found.path] = "cannot be read";
+            skipped_[found.path] = skip_reason::unreadable;
             // Some causes end without an event: too many open files, a failing disk, or permissions that are granted in
             // another way.
             scan_again(
                 {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
                 options_.unreadable, generation + 1);
             break;
-        case kind::special: skipped_[found.path] = "not a file, directory or symbolic link"; break;
+        case kind::special: skipped_[found.path] = skip_reason::special; break;
         case kind::invalid_name:
-            skipped_[found.path] = folder::is_within_limits(found.path) ? "its name cannot be replicated"
-                                                                        : "its path is too long or too deep";
+            skipped_[found.path] =
+                folder::is_within_limits(found.path) ? skip_reason::invalid_name : skip_reason::beyond_limits;
             break;
-        case kind::of_file_system: skipped_[found.path] = "reserved by the file system"; break;
-        case kind::of_node: skipped_[found.path] = "the state directory of a node"; break;
-        case kind::in_use_by_node: skipped_[found.path] = "another running node replicates this directory"; break;
+        case kind::of_file_system: skipped_[found.path] = skip_reason::of_file_system; break;
+        case kind::of_node: skipped_[found.path] = skip_reason::of_node; break;
+        case kind::in_use_by_node: skipped_[found.path] = skip_reason::in_use_by_node; break;
     }
     // This is a user's edit that is not safe anywhere, so the committed state must not overwrite it.
     if (found.entry != root_entry) blocked_[found.entry] = found.path;
@@ -108,19 +108,15 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
     scan_again(std::move(target), options_.open_file_interval, generation);
 }
 
-namespace detail {
-inline constexpr std::string_view written_without_end = "a program writes to it without a pause";
-}
-
 /// Even reading the file as it is has failed.
 LOCKSTEP_DECL void edit_tracker::name_if_written_without_end(const std::string& path, unsigned changing) {
-    if (changing > options_.unsettled_looks_max) skipped_[path] = detail::written_without_end;
+    if (changing > options_.unsettled_looks_max) skipped_[path] = skip_reason::always_changing;
 }
 
 LOCKSTEP_DECL std::string edit_tracker::written_without_end() const {
     const auto at =
-        std::ranges::find_if(skipped_, [](const auto& s) { return s.second == detail::written_without_end; });
-    return at == skipped_.end() ? std::string{} : at->first + ": " + at->second;
+        std::ranges::find_if(skipped_, [](const auto& s) { return s.second == skip_reason::always_changing; });
+    return at == skipped_.end() ? std::string{} : at->first + ": " + explain(at->second);
 }
 
 LOCKSTEP_DECL void edit_tracker::scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation) {

@@ -1,0 +1,36 @@
+// Why a path on this disk is not replicated.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace lockstep::sync {
+
+enum class skip_reason : std::uint8_t {
+    unreadable,
+    always_changing,
+    special,
+    invalid_name,
+    beyond_limits,
+    beyond_limits_in_cluster,  ///< another node has moved a directory above it
+    of_file_system,
+    of_node,
+    in_use_by_node,
+};
+
+inline std::string explain(skip_reason why) {
+    switch (why) {
+        case skip_reason::unreadable: return "cannot be read";
+        case skip_reason::always_changing: return "a program writes to it without a pause";
+        case skip_reason::special: return "not a file, directory or symbolic link";
+        case skip_reason::invalid_name: return "its name cannot be replicated";
+        case skip_reason::beyond_limits: return "its path is too long or too deep";
+        case skip_reason::beyond_limits_in_cluster: return "its path in the cluster is too long or too deep";
+        case skip_reason::of_file_system: return "reserved by the file system";
+        case skip_reason::of_node: return "the state directory of a node";
+        case skip_reason::in_use_by_node: return "another running node replicates this directory";
+    }
+    return {};
+}
+
+}  // namespace lockstep::sync
