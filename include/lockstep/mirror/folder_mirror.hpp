@@ -13,6 +13,7 @@
 #include <lockstep/mirror/edit_flushes.hpp>
 #include <lockstep/mirror/folder_reader.hpp>
 #include <lockstep/mirror/folder_writer.hpp>
+#include <lockstep/mirror/hooks.hpp>
 #include <lockstep/mirror/large_files.hpp>
 #include <lockstep/mirror/mirror_reports.hpp>
 #include <lockstep/mirror/options.hpp>
@@ -32,16 +33,6 @@
 #include <vector>
 
 namespace lockstep {
-
-struct folder_mirror_hooks {
-    unique_function<void(const folder::command&)> submit;
-    /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
-    unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
-        read_content;
-    unique_function<void(report)> observe;
-    unique_function<void(std::string)> fatal;
-    unique_function<void()> progress;  ///< something happened that a barrier may wait for
-};
 
 /// Runs on the event loop of `rt`. `committed` is the applied tree. Call stale() or installed() after each change of
 /// it. Lifetime: `options` and `committed` must outlive the mirror.

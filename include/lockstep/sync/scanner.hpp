@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/sync/listings.hpp>
 #include <lockstep/sync/new_mounts.hpp>
 #include <lockstep/sync/read_content.hpp>
 #include <lockstep/sync/removal_evidence.hpp>
@@ -169,9 +170,10 @@ private:
                 const bool there = std::binary_search(items->begin(), items->end(), directory_item{name, {}, 0},
                                                       [](const auto& a, const auto& b) { return a.name < b.name; });
                 if (!there) vanished(*here, join(target.path, name), child, target);
-                complete = complete && there && !was_replaced(*here, *items, child);
+                complete = complete && there && !was_replaced(fs_, *here, *items, *request_.local.find(child));
             }
-            if (complete && before) note_complete(target.path, *id, *before);
+            if (complete && before && is_new_listing(fs_, request_, *id, *before))
+                out_.complete.push_back({target.path, *before});
         }
         if (target.names_only) return;
         for (const auto& item : *items) {
@@ -183,31 +185,6 @@ private:
                                      .written = target.written});
             else scan_name_in(here, target.path, item.name, target, /*listed=*/true);
         }
-    }
-
-    /// Whether something else has the name of a recorded directory. The files of that directory are then gone, although
-    /// all names in `parent` are there.
-    bool was_replaced(directory& parent, const std::vector<directory_item>& items, entry_id id) {
-        const local_record& known = *request_.local.find(id);
-        if (known.type != folder::entry_type::directory) return false;
-        const auto at =
-            std::lower_bound(items.begin(), items.end(), known.where.name,
-                             [](const directory_item& a, const std::string& name) { return a.name < name; });
-        if (at == items.end() || at->name != known.where.name) return false;
-        if (at->type != file_type::directory) return true;
-        if (at->inode == known.disk.inode || known.disk.mount == mount_point::yes) return false;
-        const auto now = fs_.status_at(parent, at->name);  // some file systems list other inode numbers
-        return now && !same_inode(*now, known.disk);
-    }
-
-    /// Records that all known names were found in a directory. If one is missing later, a changed mtime proves that it
-    /// was removed. An mtime that is too fresh cannot prove this yet.
-    void note_complete(const std::string& path, entry_id id, const file_status& disk) {
-        const local_record* const known = request_.local.find(id);
-        const std::int64_t before = id == root_entry ? request_.local.root().listed_ns : known->listed_ns;
-        const bool is_known = id == root_entry || same_inode(known->disk, disk);
-        if (is_known && before != disk.mtime_ns && is_past(disk.mtime_ns, fs_.clock_ns(), request_.racy_ns))
-            out_.complete.push_back({path, disk});
     }
 
     void scan_name_in(const std::shared_ptr<directory>& parent, const std::string& parent_path, const std::string& name,

@@ -1,0 +1,24 @@
+// What the mirror asks of the node that it is a part of. All calls come on the event loop.
+#pragma once
+
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/content/chunk.hpp>
+#include <lockstep/folder/command.hpp>
+
+#include <optional>
+#include <string>
+
+namespace lockstep {
+
+struct folder_mirror_hooks {
+    unique_function<void(const folder::command&)> submit;
+    /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
+    unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
+        read_content;
+    unique_function<void(report)> observe;
+    unique_function<void(std::string)> fatal;
+    unique_function<void()> progress;  ///< something happened that a barrier may wait for
+};
+
+}  // namespace lockstep
