@@ -1323,3 +1323,22 @@ TEST_CASE("a user's large file waits while the chunk store is full") {
     CHECK(w.same());
     CHECK(w.log().size() <= before + 1);
 }
+
+TEST_CASE("a file that is moved over one that is being sent is not removed before its new name has its content") {
+    sync_test::world w(2);
+    const std::string moved(100'000, 'm');
+    w.write(1, "moved", moved);
+    w.write(1, "target", "old");
+    w.settle();
+    w.leaderless(true);
+    w.write(1, "target", std::string(100'000, 't'));
+    w.look(1);
+    std::filesystem::rename(w.path(1, "moved"), w.path(1, "target"));
+    for (int scans = 0; scans < 10; ++scans) w.look(1);
+    w.deliver(2);
+    CHECK(std::filesystem::exists(w.path(2, "moved")));
+    w.leaderless(false);
+    w.settle();
+    CHECK(w.same());
+    CHECK((w.read(2, "target") == moved));
+}

@@ -64,6 +64,7 @@ public:
         if (const auto at = readings_.find(k); at != readings_.end()) {
             at->second.again = std::min(at->second.again.value_or(generation), generation);
             at->second.again_grace_over |= found.grace_over;
+            at->second.again_disk = found.disk;
             return;
         }
         reading& r = readings_[k];
@@ -110,10 +111,11 @@ public:
 
     /// Whether an edit of this entry is being read. No other node has the edit yet, so its file must not be replaced.
     bool is_read(entry_id entry) const { return entry != root_entry && read_entries_.contains(entry); }
-    /// Whether f holds for the status of any file that is being read.
+    /// Whether f holds for the status of any file that is being read, or is the next one at such a path.
     template <class F>
     bool any_read(F f) const {
-        return std::any_of(readings_.begin(), readings_.end(), [&](const auto& r) { return f(r.second.disk); });
+        return std::ranges::any_of(
+            readings_, [&](const auto& r) { return f(r.second.disk) || (r.second.again && f(r.second.again_disk)); });
     }
     /// Whether a file at or below a directory is being read.
     bool any_read_in(const std::string& directory) const {
@@ -151,6 +153,7 @@ private:
         std::uint64_t generation = 0;
         std::optional<std::uint64_t> again;  ///< the generation of a request that came while the file was being read
         bool again_grace_over = false;
+        file_status again_disk;  ///< the file that this request found; it may have replaced the one being read
         std::optional<sync::local_record> known;
         std::shared_ptr<sync::file_cutter<FileSystem>> cutter;
         std::vector<content::chunk_ref> chunks;
