@@ -121,6 +121,20 @@ TEST_CASE("a node put back from a backup does not make the cluster forget what i
     CHECK(text_of(nodes.dir[3] / "agreed") == "by nodes 1 and 2");
 }
 
+TEST_CASE("each start gives the identity another mtime in seconds, so that rsync does not skip it in a restore") {
+    scratch s;
+    const auto dir = s.make("d");
+    constexpr std::size_t starts = 8;
+    std::set<std::int64_t> times;
+    for (std::size_t i = 0; i < starts; ++i) {
+        single one(s, dir);
+        REQUIRE(one.barrier().code == 0);
+        const auto time = fs::last_write_time(fs::path(dir) / ".lockstep/identity");
+        times.insert(std::chrono::floor<seconds>(time.time_since_epoch()).count());
+    }
+    CHECK(times.size() == starts);
+}
+
 TEST_CASE("a backup that was made after a node had been restored can be put back, too") {
     cluster nodes;
     nodes.start();

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -69,10 +70,20 @@ inline byte_buffer framed(byte_view content) {
     return bytes;
 }
 
-/// `framed_content(file)` returns the bytes to write, or an error.
-template <file_system FileSystem, class Content>
-result<> replace_durably(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name,
-                         Content framed_content) {
+/// The mtime for a file that replaces `name`, if it could otherwise be in the same second as that of an earlier version.
+template <file_system FileSystem>
+std::optional<std::int64_t> distinct_mtime(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name,
+                                           std::int64_t now_ns) {
+    constexpr std::int64_t second_ns = 1'000'000'000;
+    constexpr std::int64_t ahead_ns_max = 600 * second_ns;  // beyond this, the clock was set back
+    const auto old = fs.status_at(dir, name);
+    if (!old || old->mtime_ns <= now_ns - second_ns || old->mtime_ns > now_ns + ahead_ns_max) return std::nullopt;
+    return old->mtime_ns + second_ns;
+}
+
+/// `write(file)` fills the new file.
+template <file_system FileSystem, class Write>
+result<> replace_durably(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name, Write write) {
     const std::string unfinished = std::string(name) + ".new";
     if (auto removed = fs.remove_file(dir, unfinished); !removed && removed.error() != errc::not_found) {
         return removed.error();
@@ -80,9 +91,7 @@ result<> replace_durably(FileSystem& fs, typename FileSystem::directory& dir, st
     {
         auto file = fs.open_file(dir, unfinished, open_mode::create_new, 0600);
         if (!file) return file.error();
-        const result<byte_buffer> bytes = framed_content(*file);
-        if (!bytes) return bytes.error();
-        LOCKSTEP_TRY(fs.write_at(*file, 0, *bytes));
+        LOCKSTEP_TRY(write(*file));
         LOCKSTEP_TRY(fs.sync_file(*file));
     }
     LOCKSTEP_TRY(fs.rename(dir, unfinished, dir, name, rename_mode::replace));
@@ -100,19 +109,25 @@ result<> replace_file_durably(FileSystem& fs, typename FileSystem::directory& di
                               byte_view content) {
     if (content.size() > durable_file_format::content_max) return make_error_code(errc::too_large);
     return detail::replace_durably(
-        fs, dir, name, [&](typename FileSystem::file&) -> result<byte_buffer> { return detail::framed(content); });
+        fs, dir, name, [&](typename FileSystem::file& file) { return fs.write_at(file, 0, detail::framed(content)); });
 }
 
 /// As above, for content that depends on the new file itself: `content_of(const file_status&)` returns the bytes.
+///
+/// Such content reveals a restored backup only if the restore includes the file. rsync skips a file with the same size
+/// and the same mtime in seconds, so each version gets another second.
 template <file_system FileSystem, class ContentOf>
 result<> replace_file_durably_with(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name,
                                    ContentOf content_of) {
-    return detail::replace_durably(fs, dir, name, [&](typename FileSystem::file& file) -> result<byte_buffer> {
+    return detail::replace_durably(fs, dir, name, [&](typename FileSystem::file& file) -> result<> {
         const auto status = fs.status(file);
         if (!status) return status.error();
         const auto content = content_of(*status);
         if (content.size() > durable_file_format::content_max) return make_error_code(errc::too_large);
-        return detail::framed(content.view());
+        LOCKSTEP_TRY(fs.write_at(file, 0, detail::framed(content.view())));
+        if (const auto mtime_ns = detail::distinct_mtime(fs, dir, name, status->mtime_ns))
+            (void)fs.set_mtime(file, *mtime_ns);
+        return {};
     });
 }
 
