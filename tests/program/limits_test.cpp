@@ -80,7 +80,7 @@ TEST_CASE("a file larger than a node may write is named, and all others arrive")
 
 TEST_CASE("a node that may open few files gets many directories, and its own are replicated") {
     cluster n;
-    n.wrapper[3] = limited_by("ulimit -n 128");
+    n.wrapper[3] = limited_by("ulimit -n " + std::to_string(GENERATE(128, 40)));
     n.start();
     for (const std::size_t id : {1u, 3u})
         for (int i = 0; i < 200; ++i) {

@@ -199,8 +199,12 @@ public:
     }
     /// Call if the node lost its records or never had any. Files are then first compared with the committed tree.
     void start_without_records() { lacks_records_ = true; }
-    /// Call when the process has run out of open files.
-    void open_fewer() { open_max_ = std::max<std::size_t>(1, open_max_ / 2); }
+    /// Call when the process has run out of open files. Each such failure restarts the scan of the whole directory, so
+    /// the lower limit stays until that scan has had time to end.
+    void open_fewer() {
+        open_max_ = std::max<std::size_t>(1, open_max_ / 4);
+        open_more_at_ = rt_.now() + std::chrono::hours(1);
+    }
 
     // --- large files: see large_file_reader_hooks -------------------------------------------------------------------
 
@@ -289,7 +293,7 @@ private:
             return host_.root_trouble(result.root_error);
         }
         drop_outdated_listings(result.complete);
-        open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
+        if (rt_.now() >= open_more_at_) open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
         reports_.root_read();
         moves_.scanned(result, targets, rt_.now());
         moves_.mark_incomplete(result.findings, tracker_.local(),
@@ -445,6 +449,7 @@ private:
     bool scanned_once_ = false;
     /// Directories that a scan may open; fewer after the process has run out of open files.
     std::size_t open_max_ = sync::open_directories_max;
+    time_point open_more_at_{};
     std::uint64_t rescans_ = 0;
     std::uint64_t files_read_ = 0;
     lifetime alive_;
