@@ -34,6 +34,7 @@ struct fake_host {
     log_index synced_index() const { return synced; }
     std::string unwritable_at(log_index) const { return unwritable; }
     std::string left_at(log_index) const { return unwritable; }
+    void retry_writes() { ++retries; }
     std::string waiting_for() const { return waits; }
     std::string undecided() const { return "undecided"; }
     std::set<node_id> reachable() const { return {node_id(1), node_id(2), node_id(3)}; }
@@ -47,6 +48,7 @@ struct fake_host {
 
     node_id leads{1};
     std::uint64_t confirmed = 0;
+    int retries = 0;
     log_index synced{100};
     std::string unwritable;
     std::string waits;
@@ -253,4 +255,18 @@ TEST_CASE("a node that is asked for its progress answers at once, with what it w
     answers.handle(node_id(2), synced_query{7, {}});
     REQUIRE(host.sent.size() == 1);
     CHECK(host.sent[0] == std::pair(node_id(2), message(synced_report{7, log_index(3), host.waits})));
+}
+
+TEST_CASE("a node tries an unwritable path once more before it names the path to a barrier") {
+    fake_host host;
+    host.synced = log_index(1);
+    host.unwritable = "f: permission denied";
+    barriers<fake_host> answers(host, 200ms);
+    answers.handle(node_id(2), synced_query{7, all});
+    CHECK(host.sent.empty());
+    host.at += 200ms;
+    answers.handle(node_id(2), synced_query{7, all});
+    CHECK(host.retries == 1);
+    REQUIRE(host.sent.size() == 1);
+    CHECK(std::get<synced_report>(host.sent[0].second).unwritable == host.unwritable);
 }

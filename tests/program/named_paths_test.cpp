@@ -22,6 +22,7 @@ TEST_CASE("a barrier names ten of the paths that a node cannot write, and how ma
     const outcome refused = n.barrier(1);
     const std::string status = n.status(2);
     CHECK(std::system(("chattr -i " + all).c_str()) == 0);
+    CHECK(n.barrier(1).code == 0);  // at once after the repair
     CHECK(refused.code == 3);
     INFO(refused.err);
     for (int i = 0; i < 10; ++i) CHECK(refused.err.find(page(i) + ": ") != std::string::npos);

@@ -43,6 +43,8 @@ namespace lockstep {
 ///         the paths of edits up to the index that this node cannot write until a user acts
 ///     std::string left_at(log_index)
 ///         the same, but empty while other edits up to the index are still being written
+///     void retry_writes()
+///         tries at once to write these paths, since a user may have acted
 ///     left_out edits_left_out()
 ///         the edits of this node that a flush skips because they cannot be replicated
 template <class Host>
@@ -102,8 +104,8 @@ public:
     /// Call this when time has passed, or when something changed that a barrier may wait for.
     void turn() {
         const time_point now = host_.now();
-        for (auto& [key, index] : std::map(waiting_reports_))
-            if (host_.synced_index() >= index) report(key.first, key.second, index);
+        for (auto& [key, waiting] : std::map(waiting_reports_))
+            if (host_.synced_index() >= waiting.index) report(key.first, key.second, waiting.index);
         for (auto at = open_.begin(); at != open_.end();) {
             auto next = std::next(at);
             turn(at, now);
@@ -148,6 +150,12 @@ private:
         time_point ask_at{};
     };
     using open_map = std::map<std::uint64_t, open_barrier>;
+    /// A leader's question that this disk is not far enough to answer.
+    struct waiting_report {
+        log_index index;
+        std::optional<time_point> retried_at;
+    };
+    using report_key = std::pair<node_id, std::uint64_t>;  ///< the leader, and its number of the barrier
 
     void begin(std::uint64_t id) {
         auto& open = open_.at(id);
@@ -262,19 +270,31 @@ private:
     /// Reports up to which index this disk holds everything. Reports again later if that is less than `index`.
     void report(node_id to, std::uint64_t number, log_index index) {
         const log_index synced = host_.synced_index();
-        const std::string unwritable = synced < index ? host_.left_at(index) : std::string{};
-        if (synced < index) waiting_reports_[{to, number}] = index;
-        else waiting_reports_.erase({to, number});
+        const std::string unwritable = synced < index ? still_unwritable({to, number}, index) : std::string{};
+        if (synced >= index) waiting_reports_.erase({to, number});
         if (synced < index && unwritable.empty()) return;
         if (to == host_.self()) desk_.report(to, number, synced, unwritable);
         else host_.send(to, synced_report{number, synced, unwritable});
+    }
+
+    /// The paths that this node cannot write, once it has tried them again for this barrier. A user may have removed the
+    /// cause just before.
+    std::string still_unwritable(const report_key& key, log_index index) {
+        waiting_report& waiting = waiting_reports_[key];
+        waiting.index = index;
+        if (!waiting.retried_at && !host_.unwritable_at(index).empty()) {
+            waiting.retried_at = host_.now();
+            host_.retry_writes();
+        }
+        const bool was_retried = waiting.retried_at && host_.now() - *waiting.retried_at >= retry_ / 2;
+        return was_retried ? host_.left_at(index) : std::string{};
     }
 
     Host& host_;
     duration retry_;
     barrier_desk desk_;
     open_map open_;
-    std::map<std::pair<node_id, std::uint64_t>, log_index> waiting_reports_;
+    std::map<report_key, waiting_report> waiting_reports_;
     std::uint64_t last_ = 0;
 };
 

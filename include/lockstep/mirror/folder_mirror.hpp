@@ -164,6 +164,12 @@ public:
     std::string unwritable_at(log_index index) const { return writer_.unwritable_at(index); }
     /// The same, but empty while other edits up to `index` are still being written.
     std::string left_at(log_index index) const { return writer_.left_at(index); }
+    /// Tries these paths again at once.
+    void retry_writes() {
+        reader_.scan_for_barrier();
+        writer_.retry_now();
+        turns_.turn_soon();
+    }
 
     /// Edits on this disk that flush() does not wait for, because a user must act first.
     left_out edits_left_out() const { return reader_.edits_left_out(); }

@@ -103,6 +103,14 @@ public:
         else backlog_.add(entry, host_.committed_index());
     }
 
+    /// Ends the pause before unwritable entries are tried again.
+    void retry_now() {
+        // Barriers in quick succession must not keep each other waiting.
+        if (!is_retrying()) retry_ends_at_ = rt_.now() + 3 * options_.retry_after;
+        write_again_at_ = rt_.now();
+        wake(write_again_at_);
+    }
+
     time_point next_due() const { return std::min(retry_at_, write_again_at_); }
     void wake(time_point now) {
         if (retry_at_ <= now) {
@@ -123,7 +131,7 @@ public:
     /// The same, but empty while other edits up to `index` are still being written. Does not wait for them if the disk
     /// is full or failing, since it accepts no other edits either.
     std::string left_at(log_index index) const {
-        std::string left = unwritable_at(index);
+        std::string left = is_retrying() ? std::string{} : unwritable_at(index);
         if (left.empty() || unwritable_.disk()) return left;
         const bool waits = backlog_.any_up_to(index, [this](entry_id id) { return !obstacles_.needs_person(id); });
         return waits && (is_writing_ || large_.is_building() || rt_.now() - moved_at_ < 3 * options_.retry_after)
@@ -143,6 +151,10 @@ public:
     std::string explain() const { return obstacles_.explain(); }
 
 private:
+    bool is_retrying() const {
+        return rt_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || large_.is_building());
+    }
+
     bool write_some(std::size_t planned_max) {
         const std::vector<entry_id> entries = backlog_.take(planned_max);
         bool anew = false;
@@ -482,8 +494,9 @@ private:
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
     cross_volume_steps volumes_{tracker_, options_.batch_actions_max, volume_hooks()};
     batch_contents<Large> contents_{committed_, large_, contents_hooks()};
-    bool is_writing_ = false;  // a batch is in progress; on a busy disk, it takes seconds
-    time_point moved_at_{};    // when a step last succeeded, or the backlog was last empty
+    bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
+    time_point moved_at_{};       // when a step last succeeded, or the backlog was last empty
+    time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()
     time_point retry_at_ = never;
     time_point write_again_at_ = never;
     std::uint64_t nonce_;

@@ -384,6 +384,9 @@ private:
         }
         std::string unwritable_at(log_index index) const { return node.condition().unwritable_at(index); }
         std::string left_at(log_index index) const { return node.condition().left_at(index); }
+        void retry_writes() {
+            if (node.mirror_running_) node.mirror_->retry_writes();
+        }
         left_out edits_left_out() const { return node.mirror_->edits_left_out(); }
     };
 
