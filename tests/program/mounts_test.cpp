@@ -346,3 +346,32 @@ TEST_CASE("a lost+found that the cluster has stays everywhere") {
     REQUIRE(within(seconds(20), [&] { return text_of(n.dir[3] / "lost+found/more") == "more\n"; }));
     CHECK(text_of(n.dir[3] / "lost+found/found") == "found\n");
 }
+
+TEST_CASE("an edit of a replaced file is kept and named after the node has lost its state") {
+    nodes n;
+    n.state[1] = n.host.path / "state";
+    disk media(n.host.path / "media.image");
+    if (!n.start_with_photo(media)) return;
+    const fs::path volume = GENERATE(as<std::string>{}, "", "media");
+    const std::string name = (volume / "notes").string();
+    n.write(1, name, "first\n");
+    n.settle();
+    {
+        std::ofstream open(n.dir[1] / name, std::ios::app);
+        n.write(2, name, "from node 2\n");
+        REQUIRE(within(seconds(20), [&] { return text_of(n.dir[1] / name) == "from node 2\n"; }));
+        n.node[1]->end(SIGTERM);
+        open << "the only copy\n";
+    }
+    fs::remove_all(n.state[1]);
+    std::string log;
+    for (int starts = 0; starts < 2; ++starts) {
+        n.start(1);
+        n.settle();
+        log += n.node[1]->end(SIGTERM).out;
+    }
+    std::string kept;
+    for (const auto& file : fs::directory_iterator(n.dir[1] / volume / ".lockstep/staging")) kept += text_of(file);
+    CHECK(kept == "first\nthe only copy\n");
+    CHECK(log.find((volume / ".lockstep/staging/kept-*").string()) != std::string::npos);
+}

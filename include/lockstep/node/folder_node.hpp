@@ -208,7 +208,7 @@ private:
         if (opened.failure.code) return member_.refuse_start(std::move(opened.failure));
         directory_ = std::make_shared<state_type>(std::move(*opened.state));
         recovery_.open(directory_, std::move(opened.disk), std::move(opened.proposed));
-        for (const std::string* text : {&opened.warning, &opened.file_system, &opened.copied})
+        for (const std::string* text : {&opened.warning, &opened.file_system, &opened.copied, &opened.strays})
             if (!text->empty()) observe(report::level::warning, *text);
         member_start with;
         with.identity = directory_->identity();

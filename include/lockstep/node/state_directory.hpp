@@ -17,6 +17,7 @@
 #include <lockstep/sync/recovery.hpp>
 #include <lockstep/sync/relocated_records.hpp>
 #include <lockstep/sync/root.hpp>
+#include <lockstep/sync/stray_files.hpp>
 
 #include <memory>
 #include <optional>
@@ -40,6 +41,7 @@ public:
         std::string warning;
         std::string copied;                       ///< set if the state is a copy; for the log
         std::string file_system;                  ///< set if the file system lacks a feature; for the log
+        std::string strays;                       ///< set if files of unknown origin were found; for the log
         std::optional<snapshot_record> snapshot;  ///< the snapshot that the log continues from, if any
     };
 
@@ -90,6 +92,7 @@ public:
                     options.directory +
                     " was restored from a backup: files that differ from the cluster's are kept as conflict copies";
         }
+        if (s.fresh_ || s.is_copy_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
         out.state.emplace(std::move(s));
@@ -313,6 +316,16 @@ private:
         auto staging =
             control ? fs_.open_directory_at(*control, sync::staging_name) : result<directory>(control.error());
         if (staging) disk = sync::relocated_records<FileSystem>(fs_, root, *staging).run(std::move(disk));
+    }
+
+    /// For a journal that is new, older than the directory, or damaged. Returns a warning if there are such files.
+    std::string keep_strays(directory& root, const sync::journal_state& disk) {
+        std::string places;
+        for (const std::string& path : sync::keep_stray_files(fs_, root, disk))
+            places +=
+                (places.empty() ? "" : ", ") + root_path_ + "/" + path + "/" + std::string(sync::kept_prefix) + "*";
+        if (places.empty()) return {};
+        return places + ": these files may hold edits, but the records about them are lost. Check and remove them";
     }
 
     /// Whether the marker belongs to this node, from an earlier or later copy of its state.

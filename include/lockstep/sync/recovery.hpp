@@ -5,6 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/sync/recovery/intents.hpp>
 #include <lockstep/sync/recovery/unrecorded_changes.hpp>
+#include <lockstep/sync/stray_files.hpp>
 
 #include <functional>
 #include <map>
@@ -100,7 +101,7 @@ private:
         for (entry_id id : orphans) records_.erase(id);
     }
 
-    /// Removes unfinished files that no intent names.
+    /// Removes unfinished files that no intent names. A damaged journal may have lost the intent, so they stay then.
     void clear_staging() {
         auto items = fs_.list(*disk_.staging);
         if (!items) return;
@@ -108,26 +109,13 @@ private:
             const bool built = item.name.rfind(staged_prefix, 0) == 0;
             if (!built || disk_.out.state.intents.contains(item.name)) continue;
             if (disk_.out.state.damaged) {
-                keep(item.name);
+                (void)keep_for_administrator(fs_, *disk_.staging, item.name);
                 continue;
             }
             sometimes(probe::staging_cleared);
             disk_.discard(item.name, item.type);
         }
     }
-
-    /// Keeps an unfinished file under another name, because a damaged journal may have lost the intent that marks it as
-    /// a user's edit.
-    void keep(const std::string& staged) {
-        const std::string stem = std::string(kept_prefix) + staged.substr(staged_prefix.size());
-        std::string name = stem;
-        for (std::uint64_t counter = 1; counter < kept_names_max; ++counter) {
-            const auto moved = fs_.rename(*disk_.staging, staged, *disk_.staging, name, rename_mode::no_replace);
-            if (moved || moved.error() != errc::already_exists) return;
-            name = stem + "-" + std::to_string(counter);
-        }
-    }
-    static constexpr std::uint64_t kept_names_max = 1000;
 
     recovering_disk<FileSystem> disk_;
     FileSystem& fs_ = disk_.fs;
