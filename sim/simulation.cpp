@@ -271,7 +271,8 @@ private:
 
     void before_end() override {
         for (auto& m : machines())
-            if (faults_->atlas().is_damaged(m->id())) note_kept_for_person(m->disk(), m->options().state, history_);
+            if (const inode_ptr root = m->disk().find(root_path); root && faults_->atlas().is_damaged(m->id()))
+                note_kept_for_person(*root, history_);
     }
 
     /// What the tree took of a user's content is the cluster's to keep.

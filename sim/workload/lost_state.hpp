@@ -26,13 +26,13 @@ inline bool may_wipe_state(const sim_disk& disk, const std::string& state, edit_
     return true;
 }
 
-/// Called for a node that lost its journal. What it finds in staging and cannot name, it keeps for a person.
-inline void note_kept_for_person(const sim_disk& disk, const std::string& state, edit_history& history) {
-    const inode_ptr staging = disk.find(state + "/staging");
-    if (!staging) return;
-    for (const auto& [name, inode] : staging->entries)
-        if (name.starts_with(sync::kept_prefix) && inode->type == file_type::regular)
-            history.may_be_lost(inode->content);
+/// Called for a node that lost its journal. It keeps the files in its staging directories for an administrator, also
+/// those on disks that are mounted below `directory`.
+inline void note_kept_for_person(const disk_inode& directory, edit_history& history) {
+    for (const auto& [name, inode] : directory.entries) {
+        if (inode->type == file_type::directory) note_kept_for_person(*inode, history);
+        else if (name.starts_with(sync::kept_prefix)) history.may_be_lost(inode->content);
+    }
 }
 
 }  // namespace lockstep::sim
