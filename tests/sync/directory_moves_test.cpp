@@ -99,7 +99,7 @@ TEST_CASE("a new directory that was renamed is created under a temporary name, a
     CHECK(t.log.has("site"));
     const auto looks = t.tracker.take_scans();
     const auto is_wanted = [&](const std::string& path) {
-        return std::ranges::any_of(looks, [&](const sync::look& l) { return l.target.path == path; });
+        return std::ranges::any_of(looks, [&](const sync::requested_scan& l) { return l.target.path == path; });
     };
     CHECK(is_wanted("site"));
     t.tracker.forget_skipped({"site"});
@@ -158,7 +158,7 @@ TEST_CASE("nothing takes a name that a directory leaves with a delayed move") {
     t.proposes_moves();
     t.decide();
     const auto looks = t.tracker.take_scans();
-    CHECK(std::ranges::any_of(looks, [](const sync::look& l) { return l.target.path == "job"; }));
+    CHECK(std::ranges::any_of(looks, [](const sync::requested_scan& l) { return l.target.path == "job"; }));
     t.makes("job", 13);
     t.decide();
     CHECK(t.log.has("job"));

@@ -545,7 +545,7 @@ TEST_CASE("what is held open and not certain is not looked at again by itself") 
     tracked t;
     auto f = tracked::about(kind::appeared, "log", on_disk(7), "text");
     f.stamps_trusted = false;
-    f.held = true;
+    f.has_writer = true;
     t.tracker.find(f, 3);
     CHECK(t.tracker.take_scans().empty());
     CHECK(t.proposed().size() == 1);

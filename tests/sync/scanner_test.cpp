@@ -392,7 +392,7 @@ TEST_CASE("what a file that is held open holds is never certain: read again in p
     CHECK(w.look("f").empty());
     const auto found = w.look("f", false, open_file::between_writes);
     CHECK(only(found).what == kind::refreshed);
-    CHECK(only(found).held);
+    CHECK(only(found).has_writer);
     CHECK(!only(found).stamps_trusted);
     w.disk().close(writer);
     CHECK(only(w.look("f")).stamps_trusted);
