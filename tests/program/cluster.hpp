@@ -3,6 +3,7 @@
 
 #include <tests/program/process.hpp>
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <map>
@@ -69,6 +70,12 @@ struct cluster {
         file << text;
         file.close();
         REQUIRE(file);
+    }
+
+    /// Whether a file of any name on this node contains the text.
+    bool has_text(std::size_t id, const std::string& text) const {
+        return std::ranges::any_of(tree_of(dir[id]),
+                                   [&](const auto& file) { return file.second.find(text) != std::string::npos; });
     }
 
     /// Brings every edit everywhere, and compares the three directories.

@@ -331,3 +331,41 @@ TEST_CASE("a Btrfs subvolume below the directory takes files of other nodes") {
     CHECK(text_of(n.dir[1] / "part/inside") == "moved in\n");
     CHECK_FALSE(fs::exists(n.dir[1] / "outside"));
 }
+
+TEST_CASE("on FUSE, what a program writes to a file that another node has replaced is kept") {
+    nodes n;
+    const mounted fuse("bindfs " + n.host.make("below").string() + " " + n.dir[2].string(), n.dir[2]);
+    if (!fuse) return;
+    n.write(2, "notes", "first\n");
+    n.start();
+    n.settle();
+    std::ofstream open(n.dir[2] / "notes", std::ios::app);
+    SECTION("edited") { n.write(1, "notes", "from node 1\n"); }
+    SECTION("removed") { fs::remove(n.dir[1] / "notes"); }
+    SECTION("renamed, then edited") {
+        fs::rename(n.dir[1] / "notes", n.dir[1] / "renamed");
+        REQUIRE(n.barrier(1).code == 0);
+        n.write(1, "renamed", "from node 1\n");
+    }
+    REQUIRE(n.barrier(1).code == 0);
+    open << "the last line\n";
+    open.close();
+    REQUIRE(n.barrier(2).code == 0);
+    CHECK(n.has_text(1, "the last line"));
+    for (const auto& [path, line] : tree_of(n.dir[1])) CHECK_FALSE(path.starts_with(".fuse_hidden"));
+}
+
+TEST_CASE("a barrier covers an edit of another client that the attribute cache hides") {
+    nodes n;
+    const fs::path below = n.host.make("below");
+    const mounted fuse("bindfs -o attr_timeout=60,entry_timeout=60 " + below.string() + " " + n.dir[2].string(),
+                       n.dir[2]);
+    if (!fuse) return;
+    n.write(2, "page", "old");
+    n.start();
+    n.settle();
+    n.settle();
+    std::ofstream(below / "page") << "by another client";
+    REQUIRE(n.barrier(2).code == 0);
+    CHECK(text_of(n.dir[1] / "page") == "by another client");
+}

@@ -18,6 +18,10 @@ inline constexpr std::string_view loosened_prefix = "mode-";  ///< used only as 
 inline constexpr std::string_view kept_prefix = "kept-";      ///< files of unknown origin, for an administrator
 inline constexpr std::string_view parked_prefix = "parked-";  ///< an entry that was moved aside to free its path
 
+/// How a file is renamed to a staged name, which is unique. Without RENAME_NOREPLACE, no_replace takes a link and an
+/// unlink, and the unlink could remove a file that a user has saved in between.
+inline constexpr rename_mode to_staged_name = rename_mode::replace;
+
 /// The rights that the owner of a directory needs to change its entries.
 inline constexpr std::uint32_t loosened_bits = 0700;
 /// Files are hashed in pieces of their own size, within these limits.

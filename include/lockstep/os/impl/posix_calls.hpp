@@ -109,11 +109,30 @@ inline bool is_btrfs_subvolume(int dir, const struct statx& found) noexcept {
            static_cast<std::uint32_t>(place.f_type) == btrfs_type;
 }
 
+/// The kind of network or shared file system that holds an open file. Empty for a local one.
+inline std::string_view sharing_of(int fd) {
+    // Magic numbers from the kernel sources; linux/magic.h has only half of them.
+    static constexpr struct {
+        std::uint32_t type;
+        const char* name;
+    } kinds[] = {{0x6969, "NFS"},        {0x517b, "SMB"},       {0xff534d42, "SMB"},        {0xfe534d42, "SMB"},
+                 {0x01021997, "9p"},     {0x65735546, "FUSE"},  {0x00c36400, "Ceph"},       {0x0bd00bd0, "Lustre"},
+                 {0x01161970, "GFS2"},   {0x7461636f, "OCFS2"}, {0x786f4256, "VirtualBox"}, {0xbacbacbc, "VMware"},
+                 {0x5346414f, "AFS"},    {0x6b414653, "AFS"},   {0x73757245, "Coda"},       {0x47504653, "GPFS"},
+                 {0x19830326, "BeeGFS"}, {0xaad7aaea, "PanFS"}, {0x20030528, "OrangeFS"},   {0x013111a8, "IBRIX"}};
+    struct statfs found {};
+    if (retry_interrupted([&] { return ::fstatfs(fd, &found); }) != 0) return {};
+    for (const auto& kind : kinds)
+        if (static_cast<std::uint32_t>(found.f_type) == kind.type) return kind.name;
+    return {};
+}
+
 /// The status of `name` in `dir`, without following symlinks. If `name` is empty, the status of `dir` itself.
 /// `known`: an earlier status of the file. It has the same permissions if its ctime is the same.
 inline result<file_status> status_of(int dir, const char* name, const file_status* known = nullptr) {
     struct statx found {};
-    const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | (*name == '\0' ? AT_EMPTY_PATH : 0);
+    // Without AT_STATX_FORCE_SYNC, a network file system answers from its cache and hides edits of other clients.
+    const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_FORCE_SYNC | (*name == '\0' ? AT_EMPTY_PATH : 0);
     if (retry_interrupted([&] { return ::statx(dir, name, flags, STATX_BASIC_STATS | STATX_BTIME, &found); }) != 0) {
         return file_error(errno);
     }

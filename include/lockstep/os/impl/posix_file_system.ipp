@@ -254,23 +254,16 @@ LOCKSTEP_DECL result<std::uint64_t> posix_file_system::allocated_bytes_at(const 
 }
 
 LOCKSTEP_DECL std::string posix_file_system::sharing(const directory& dir) const {
-    // Magic numbers from the kernel sources; linux/magic.h has only half of them.
-    static constexpr struct {
-        std::uint32_t type;
-        const char* name;
-    } kinds[] = {{0x6969, "NFS"},        {0x517b, "SMB"},       {0xff534d42, "SMB"},        {0xfe534d42, "SMB"},
-                 {0x01021997, "9p"},     {0x65735546, "FUSE"},  {0x00c36400, "Ceph"},       {0x0bd00bd0, "Lustre"},
-                 {0x01161970, "GFS2"},   {0x7461636f, "OCFS2"}, {0x786f4256, "VirtualBox"}, {0xbacbacbc, "VMware"},
-                 {0x5346414f, "AFS"},    {0x6b414653, "AFS"},   {0x73757245, "Coda"},       {0x47504653, "GPFS"},
-                 {0x19830326, "BeeGFS"}, {0xaad7aaea, "PanFS"}, {0x20030528, "OrangeFS"},   {0x013111a8, "IBRIX"}};
-    struct statfs found {};
-    if (detail::retry_interrupted([&] { return ::fstatfs(dir.native_handle(), &found); }) != 0) return {};
-    for (const auto& kind : kinds)
-        if (static_cast<std::uint32_t>(found.f_type) == kind.type) return kind.name;
-    return {};
+    return std::string(detail::sharing_of(dir.native_handle()));
 }
 
 LOCKSTEP_DECL bool posix_file_system::is_own_name(const directory& dir, std::string_view name) const {
+    // FUSE and NFS keep a removed file under such a name while a program has it open.
+    const auto is_numbered = [&](std::string_view stem, std::size_t digits) {
+        return name.starts_with(stem) && name.size() == stem.size() + digits &&
+               name.find_first_not_of("0123456789abcdef", stem.size()) == name.npos;
+    };
+    if (is_numbered(".fuse_hidden", 16) || is_numbered(".nfs", 24)) return !sharing(dir).empty();
     if (name != "lost+found") return false;
     struct stat found {};
     if (::fstatat(dir.native_handle(), "lost+found", &found, AT_SYMLINK_NOFOLLOW) != 0) return false;

@@ -160,6 +160,8 @@ LOCKSTEP_DECL result<bool> posix_file_system::has_writers(const file& f) {
     if (::fcntl(fd, F_SETSIG, SIGURG) != 0) return failed(errc::unsupported);
     if (::fcntl(fd, F_SETLEASE, F_RDLCK) == 0) {
         ::fcntl(fd, F_SETLEASE, F_UNLCK);
+        // The kernel knows nothing of other clients. FUSE does not even count writers that opened another hard link.
+        if (!detail::sharing_of(fd).empty()) return failed(errc::unsupported);
         return false;
     }
     if (errno == EAGAIN) return true;

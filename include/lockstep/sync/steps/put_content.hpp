@@ -24,7 +24,7 @@ result<> exchange(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
         !exchanged && (exchanged.error() == errc::unsupported || exchanged.error() == errc::invalid_argument);
     if (!cannot) return exchanged;
     const std::string old = replaced_name(staged);
-    LOCKSTEP_TRY(fs.rename(parent, name, staging, old, rename_mode::no_replace));
+    LOCKSTEP_TRY(fs.rename(parent, name, staging, old, to_staged_name));
     batch.staging_touched = true;
     sometimes(probe::replaced_in_steps);
     const auto placed = fs.rename(staging, staged, parent, name, rename_mode::no_replace);
@@ -40,7 +40,7 @@ result<> exchange(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
         batch.drop(step);
     }
     step.staged.holds_old = true;
-    if (auto kept = fs.rename(staging, old, staging, staged, rename_mode::no_replace); !kept) {
+    if (auto kept = fs.rename(staging, old, staging, staged, to_staged_name); !kept) {
         batch.stop(kept.error(), "staging directory");
         return kept;
     }

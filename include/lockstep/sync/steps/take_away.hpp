@@ -64,7 +64,7 @@ void remove_parked_file(disk_batch<FileSystem, Journal>& batch, disk_step& step)
     if (!step.action.expected) return step.retry();
     if (!may_take_away(batch, *batch.staging, name, *step.action.expected))
         return step.fail(make_error_code(errc::kept_files_full));
-    auto taken = batch.fs.rename(*batch.staging, name, *batch.staging, step.staged.name, rename_mode::no_replace);
+    auto taken = batch.fs.rename(*batch.staging, name, *batch.staging, step.staged.name, to_staged_name);
     if (!taken && taken.error() != errc::not_found) return step.fail(taken.error());
     batch.staging_touched = true;
     if (taken) dispose_of_old(batch, step);
@@ -84,7 +84,7 @@ void remove_file(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if (!may_take_away(batch, **parent, at.name, *action.expected))
         return step.fail(make_error_code(errc::kept_files_full));
     auto taken = batch.rights.writable(at.parent, **parent, [&] {
-        return batch.fs.rename(**parent, at.name, *batch.staging, step.staged.name, rename_mode::no_replace);
+        return batch.fs.rename(**parent, at.name, *batch.staging, step.staged.name, to_staged_name);
     });
     if (!taken) return step.fail(taken.error());
     batch.touched.insert(at.parent);
