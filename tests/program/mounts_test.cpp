@@ -375,3 +375,29 @@ TEST_CASE("an edit of a replaced file is kept and named after the node has lost 
     CHECK(kept == "first\nthe only copy\n");
     CHECK(log.find((volume / ".lockstep/staging/kept-*").string()) != std::string::npos);
 }
+
+TEST_CASE("a replaced file that is still open is found after a directory above its disk was renamed") {
+    nodes n;
+    disk media(n.host.path / "media.image");
+    fs::create_directories(n.dir[1] / "above/disk");
+    if (!media.mount(n.dir[1] / "above/disk")) return;
+    n.write(1, "above/disk/notes", "first\n");
+    n.start();
+    n.settle();
+    std::FILE* const open = std::fopen((n.dir[1] / "above/disk/notes").c_str(), "ae");
+    REQUIRE(open);
+    n.write(2, "above/disk/notes", "from node 2\n");
+    REQUIRE(n.barrier(2).code == 0);
+    fs::rename(n.dir[1] / "above", n.dir[1] / "renamed");
+    CHECK(n.barrier(1).code == 0);
+    if (GENERATE(false, true)) {
+        n.node[1]->end(SIGKILL);
+        n.start(1);
+        CHECK(n.barrier(1).code == 0);
+    }
+    std::fputs("the last line\n", open);
+    std::fclose(open);
+    CHECK(n.barrier(1).code == 0);
+    CHECK(n.has_text(2, "the last line"));
+    fs::rename(n.dir[1] / "renamed", n.dir[1] / "above");  // where the disk is unmounted
+}

@@ -71,6 +71,7 @@ public:
         }
         auto requests = kept_.due(now, checks_max);
         if (requests.empty()) return false;
+        for (auto& request : requests) request.item = located(std::move(request.item));
         hooks_.begun();
         offload(
             rt_, lane::files,
@@ -162,6 +163,11 @@ private:
     /// Kept files take at most this fraction of the space that would be free without them.
     static constexpr std::uint64_t kept_part = 4;
 
+    sync::displaced_item located(sync::displaced_item item) const {
+        item.volume = sync::present_volume(tracker_.local(), item.volume, item.volume_number);
+        return item;
+    }
+
     bool is_parked(entry_id entry) const {
         const auto* record = tracker_.local().find(entry);
         return record && record->parked;
@@ -170,7 +176,7 @@ private:
     // --- files that may hold an edit --------------------------------------------------------------------------------
 
     void examine(const sync::displaced_file& due) {
-        const sync::displaced_request request{due.item, due.safe, due.closed,
+        const sync::displaced_request request{located(due.item), due.safe, due.closed,
                                               due.changing >= options_.unsettled_looks_max};
         offload(
             rt_, lane::files,
@@ -253,7 +259,7 @@ private:
     void put_back(const sync::displaced_file& due) {
         offload(
             rt_, lane::files,
-            [&fs = fs_, root = root_, item = due.item, entry = due.returning->id] {
+            [&fs = fs_, root = root_, item = located(due.item), entry = due.returning->id] {
                 return sync::return_displaced(fs, root, item, entry);
             },
             alive_.guard([this, staged = due.item.staged](sync::displaced_result result) {

@@ -23,6 +23,16 @@ inline std::string volume_of(const local_tree& tree, std::string_view path) {
     return volume;
 }
 
+/// The present path of the volume with this number, which was at `volume`. A directory above it may have been renamed.
+inline std::string present_volume(const local_tree& tree, const std::string& volume, std::uint64_t number) {
+    if (number == 0) return volume;
+    std::string found;
+    tree.for_each_marked([&](const local_record& record, const std::string& top) {
+        if (record.volume == number && (found.empty() || top == volume)) found = top;
+    });
+    return found.empty() ? volume : found;
+}
+
 namespace detail {
 
 template <file_system FileSystem>

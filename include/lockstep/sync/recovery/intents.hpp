@@ -21,8 +21,8 @@ public:
     /// neither.
     void complete(intent_record intent) {
         const std::string volume = volume_of(records_, intent.path);
+        if (is_displaced_intent(intent)) return find_displaced(std::move(intent), volume);
         if (!disk_.use_volume(volume)) return wait_for_disk(std::move(intent), volume);
-        if (is_displaced_intent(intent)) return keep_on(intent);
         if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
         auto in_staging = fs_.status_at(*disk_.staging, intent.staged);
         const bool nothing_happened = in_staging && !intent.removal && same_inode(*in_staging, intent.built);
@@ -51,13 +51,28 @@ public:
     }
 
 private:
+    /// Searches all disks for a displaced file. Its path suggests the volume `likely`, but the entry or a directory above
+    /// the disk may have moved since.
+    void find_displaced(intent_record intent, const std::string& likely) {
+        if (disk_.use_volume(likely) && keep_on(intent)) return;
+        for (const auto& [volume, staging] : disk_.volumes)
+            if (volume != likely && disk_.use_volume(volume) && keep_on(intent)) return;
+        if (disk_.away.contains(likely)) return wait_for_disk(std::move(intent), likely);
+        if (disk_.away.size() == 1) return wait_for_disk(std::move(intent), *disk_.away.begin());
+        if (!disk_.away.empty()) disk_.out.state.intents.emplace(intent.staged, intent);  // for the next start
+    }
+
+    std::uint64_t number_of(const std::string& volume) const {
+        const local_record* const top = records_.find(records_.resolve(volume).value_or(root_entry));
+        return top ? top->volume : 0;
+    }
+
     /// Keeps an intent whose disk is not mounted. A displaced file is checked as soon as the disk is mounted. All other
     /// intents are completed at the next start that finds the disk.
     void wait_for_disk(intent_record intent, const std::string& volume) {
         if (is_displaced_intent(intent)) {
             displaced_item item{intent.staged, intent.path, *intent.expected, false, volume};
-            const local_record* const top = records_.find(records_.resolve(volume).value_or(root_entry));
-            if (top) item.volume_number = top->volume;
+            item.volume_number = number_of(volume);
             disk_.out.displaced.push_back(std::move(item));
         }
         const std::string name = intent.staged;
@@ -146,17 +161,20 @@ private:
         remember(std::move(item));
     }
 
-    /// Keeps a file that an earlier run displaced. If its status is unchanged, its check can wait.
-    void keep_on(const intent_record& intent) {
+    /// Keeps a file that an earlier run displaced. If its status is unchanged, its check can wait. Returns false if
+    /// the file is not in the selected staging directory.
+    bool keep_on(const intent_record& intent) {
         const auto now = fs_.status_at(*disk_.staging, intent.staged);
-        if (!now && now.error() == errc::not_found) return;
+        if (!now && now.error() == errc::not_found) return false;
         displaced_item item{intent.staged, intent.path, *intent.expected};
         item.kept = item.expected.doubted || (now && same_state(*now, item.expected.disk));
         remember(std::move(item));
+        return true;
     }
 
     void remember(displaced_item item) {
         item.volume = disk_.staging_volume;
+        item.volume_number = number_of(item.volume);
         disk_.out.state.intents.emplace(item.staged, displaced_intent(item));
         disk_.out.displaced.push_back(std::move(item));
     }
