@@ -369,3 +369,26 @@ TEST_CASE("a barrier covers an edit of another client that the attribute cache h
     REQUIRE(n.barrier(2).code == 0);
     CHECK(text_of(n.dir[1] / "page") == "by another client");
 }
+
+TEST_CASE("a node that is restored on a file system without birth times does not vote") {
+    nodes n;
+    const fs::path disk = n.host.make("disk");
+    const std::string image = (n.host.path / "image").string(), backup = (n.host.path / "backup").string();
+    const mounted old("truncate -s 200M " + image + " && mkfs.ext4 -q -I 128 " + image + " && mount -o loop " + image +
+                          " " + disk.string(),
+                      disk);
+    if (!old) return;
+    n.dir[2] = disk / "node";
+    fs::create_directory(n.dir[2]);
+    n.start();
+    n.node[2]->end(SIGTERM);
+    REQUIRE(std::system(("cp -a " + n.dir[2].string() + " " + backup).c_str()) == 0);
+    n.start(2);
+    n.settle();
+    CHECK(n.is(2, "state", "ready"));
+    n.node[2]->end(SIGTERM);
+    fs::remove_all(n.dir[2]);
+    REQUIRE(std::system(("cp -a " + backup + " " + n.dir[2].string()).c_str()) == 0);
+    n.start(2);
+    CHECK(within(seconds(20), [&] { return n.is(2, "state", "following"); }));
+}

@@ -23,7 +23,7 @@ struct founding_record {
 /// Identifies the file that an identity was written to. A copied state directory has another file.
 struct identity_file {
     std::uint64_t inode = 0;
-    std::int64_t birth_ns = 0;    ///< 0 if the file system does not record it
+    std::int64_t birth_ns = 0;    ///< if the file system has none: the negated inode generation, or 0
     std::uint64_t subvolume = 0;  ///< the Btrfs subvolume that holds the file; 0: not on Btrfs, or not recorded
     friend bool operator==(const identity_file&, const identity_file&) = default;
 };

@@ -171,6 +171,13 @@ concept numbers_subvolumes = requires(F& fs, const typename F::directory& dir) {
     { fs.subvolume_number(dir) } -> std::same_as<std::uint64_t>;
 };
 
+/// Optional: a `file_system` may return the generation of a file, which tells apart files that had the same inode number.
+/// 0: unknown.
+template <class F>
+concept tells_generations = requires(F& fs, const typename F::file& file) {
+    { fs.generation(file) } -> std::same_as<std::uint32_t>;
+};
+
 /// Optional: a `file_system` may skip holes in sparse files. next_data returns `at` if there is data at that offset,
 /// else the offset where the hole around it ends. If no data follows, it returns the size of the file or more.
 template <class F>

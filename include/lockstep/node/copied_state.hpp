@@ -23,18 +23,34 @@ std::uint64_t subvolume_of(FileSystem& fs, typename FileSystem::directory& direc
     return 0;
 }
 
+/// What stands for the birth time of a file on a file system without birth times. Negative, or 0 if unknown.
+template <file_system FileSystem>
+std::int64_t birth_substitute(FileSystem& fs, const typename FileSystem::file& file) {
+    if constexpr (tells_generations<FileSystem>) return -std::int64_t{fs.generation(file)};
+    return 0;
+}
+
+/// The properties of a file that no copy preserves.
+template <file_system FileSystem>
+identity_file identify_file(FileSystem& fs, typename FileSystem::directory& directory,
+                            const typename FileSystem::file& file, const file_status& status) {
+    return {status.inode, status.birth_ns != 0 ? status.birth_ns : birth_substitute(fs, file),
+            subvolume_of(fs, directory)};
+}
+
 /// Makes an identity durable. Blocking.
 template <file_system FileSystem>
 result<> write_identity(FileSystem& fs, typename FileSystem::directory& state, const node_identity& identity) {
-    return storage::replace_file_durably_with(fs, state, identity_file_name, [&](const file_status& file) {
-        node_identity located = identity;
-        located.written_to = {file.inode, file.birth_ns, subvolume_of(fs, state)};
-        return encode_identity(located);
-    });
+    return storage::replace_file_durably_with(fs, state, identity_file_name,
+                                              [&](const auto& file, const file_status& status) {
+                                                  node_identity located = identity;
+                                                  located.written_to = identify_file(fs, state, file, status);
+                                                  return encode_identity(located);
+                                              });
 }
 
 /// Whether a file is a copy of the one that was written. `written_to` identifies the written file, and was read from
-/// the content. Blocking. Compares birth times, since some file systems change inode numbers. On network and FUSE file
+/// the content. Blocking. Prefers birth times, since some file systems change inode numbers. On network and FUSE file
 /// systems, birth times may change with each mount, so no copy is recognised there.
 template <file_system FileSystem>
 bool is_copied_file(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
@@ -45,7 +61,14 @@ bool is_copied_file(FileSystem& fs, typename FileSystem::directory& directory, s
     const std::uint64_t subvolume = subvolume_of(fs, directory);
     if (written_to.subvolume != 0 && subvolume != 0 && subvolume != written_to.subvolume) return true;
     const auto file = fs.status_at(directory, name);
-    return file && written_to.birth_ns != 0 && file->birth_ns != 0 && file->birth_ns != written_to.birth_ns;
+    if (!file) return false;
+    std::int64_t birth_ns = file->birth_ns;
+    if (written_to.birth_ns < 0) {
+        const auto opened = fs.open_file(directory, name, open_mode::read, 0);
+        birth_ns = opened ? birth_substitute(fs, *opened) : 0;
+    }
+    if (written_to.birth_ns != 0 && birth_ns != 0) return birth_ns != written_to.birth_ns;
+    return written_to.inode != 0 && written_to.inode != file->inode;
 }
 
 /// Whether `identity` was read from this directory but written to another one. Blocking.

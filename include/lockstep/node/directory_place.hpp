@@ -18,11 +18,12 @@ inline constexpr std::string_view place_file_name = "place";
 /// Replaces the file. From then on, earlier copies of the directory can be recognised.
 template <file_system FileSystem>
 result<> write_place(FileSystem& fs, typename FileSystem::directory& control) {
-    return storage::replace_file_durably_with(fs, control, place_file_name, [&](const file_status& file) {
-        const std::uint64_t subvolume = subvolume_of(fs, control);
-        return shared_bytes::copy_of(std::to_string(file.birth_ns) +
-                                     (subvolume == 0 ? "" : " " + std::to_string(subvolume)));
-    });
+    return storage::replace_file_durably_with(
+        fs, control, place_file_name, [&](const auto& file, const file_status& status) {
+            const auto [inode, birth_ns, subvolume] = identify_file(fs, control, file, status);
+            return shared_bytes::copy_of(std::to_string(birth_ns) +
+                                         (subvolume == 0 ? "" : " " + std::to_string(subvolume)));
+        });
 }
 
 /// Whether the directory was restored from a copy. Returns false if the file is missing, or if the file system has no

@@ -113,6 +113,7 @@ public:
     /// Checks by requesting a read lease. Needs a file that was opened with open_mode::read, and a process that owns
     /// the file or has CAP_LEASE. Otherwise fails with `unsupported`.
     LOCKSTEP_DECL result<bool> has_writers(const file& f);
+    LOCKSTEP_DECL std::uint32_t generation(const file& f) const;
 
 private:
     LOCKSTEP_DECL result<descriptor> open_beneath(int dir, const std::string& path);

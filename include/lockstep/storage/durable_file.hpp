@@ -112,7 +112,7 @@ result<> replace_file_durably(FileSystem& fs, typename FileSystem::directory& di
         fs, dir, name, [&](typename FileSystem::file& file) { return fs.write_at(file, 0, detail::framed(content)); });
 }
 
-/// As above, for content that depends on the new file itself: `content_of(const file_status&)` returns the bytes.
+/// As above, for content that depends on the new file itself: `content_of(file, status)` returns the bytes.
 ///
 /// Such content reveals a restored backup only if the restore includes the file. rsync skips a file with the same size
 /// and the same mtime in seconds, so each version gets another second.
@@ -122,7 +122,7 @@ result<> replace_file_durably_with(FileSystem& fs, typename FileSystem::director
     return detail::replace_durably(fs, dir, name, [&](typename FileSystem::file& file) -> result<> {
         const auto status = fs.status(file);
         if (!status) return status.error();
-        const auto content = content_of(*status);
+        const auto content = content_of(file, *status);
         if (content.size() > durable_file_format::content_max) return make_error_code(errc::too_large);
         LOCKSTEP_TRY(fs.write_at(file, 0, detail::framed(content.view())));
         if (const auto mtime_ns = detail::distinct_mtime(fs, dir, name, status->mtime_ns))

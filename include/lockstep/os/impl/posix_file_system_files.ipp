@@ -6,6 +6,7 @@
 
 #include <signal.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -166,6 +167,12 @@ LOCKSTEP_DECL result<bool> posix_file_system::has_writers(const file& f) {
     }
     if (errno == EAGAIN) return true;
     return failed(errno == EACCES || errno == EINVAL ? make_error_code(errc::unsupported) : file_error(errno));
+}
+
+LOCKSTEP_DECL std::uint32_t posix_file_system::generation(const file& f) const {
+    constexpr auto get_version = _IOR('v', 1, long);  // FS_IOC_GETVERSION; linux/fs.h conflicts with sys/mount.h
+    std::array<std::uint32_t, 2> number{};            // the request announces a long, but file systems write an int
+    return ::ioctl(f.native_handle(), get_version, number.data()) == 0 ? number[0] : 0;
 }
 
 LOCKSTEP_DECL result<posix_file_system::lock> posix_file_system::lock_file(const directory& dir,
