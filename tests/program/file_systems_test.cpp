@@ -392,3 +392,38 @@ TEST_CASE("a node that is restored on a file system without birth times does not
     n.start(2);
     CHECK(within(seconds(20), [&] { return n.is(2, "state", "following"); }));
 }
+
+TEST_CASE("a barrier names a file that belongs on a FUSE mount whose process has ended") {
+    nodes n;
+    const fs::path below = n.host.make("below"), at = n.dir[2] / "remote";
+    fs::create_directory(at);
+    std::ofstream(below / "old") << "old";
+    if (::geteuid() != 0 || !fs::exists("/usr/bin/bindfs")) {
+        WARN("not run: it needs root and bindfs");
+        return;
+    }
+    process daemon(n.host, {"-f", below.string(), at.string()}, {}, "/usr/bin/bindfs");
+    (void)within(seconds(10), [&] { return fs::exists(at / "old"); });
+    const mounted fuse("mountpoint " + at.string(), at);
+    if (!fuse) return;
+    n.start();
+    n.settle();
+    daemon.end(SIGKILL);
+    CHECK(n.barrier(2).code == 3);
+    n.write(1, "remote/new", "new");
+    const outcome refused = n.barrier(1);
+    CHECK(refused.code == 3);
+    check_refused(refused, {"remote"});
+    CHECK(fs::exists(n.dir[1] / "remote/old"));
+}
+
+TEST_CASE("an empty disk that the node may not write to fails no barrier") {
+    nodes n;
+    const fs::path at = n.dir[2] / "disk";
+    fs::create_directory(at);
+    const mounted foreign("mount -t tmpfs -o uid=1000,mode=755 none " + at.string(), at);
+    if (!foreign) return;
+    n.wrapper[2] = {"setpriv", "--bounding-set=-dac_override"};
+    n.start();
+    n.settle();
+}

@@ -122,8 +122,8 @@ private:
                !tracker_.held().empty() || !tracker_.skipped().empty();
     }
 
-    /// Adds the path of an entry that needs a user to act, and the reason. Skips an entry if only a directory above it
-    /// needs help.
+    /// Adds the path of an entry that needs a user to act, and the reason. Skips an entry if a directory above it
+    /// is named.
     void name(entry_id id, named_paths& named) const {
         const auto path = committed_.path_of(id);
         if (const auto at = unwritable_.items().find(id); at != unwritable_.items().end()) {
@@ -134,6 +134,8 @@ private:
             named.add(blocked->second, in_the_way(blocked->second));
         } else if (const sync::held_entry* const held = held_above(id)) {
             named.add(path.value_or(tracker_.local().path_of(id).value_or(held->path)), sync::explain(*held));
+        } else if (const std::string* const above = blocked_above(id); above && path) {
+            named.add(*path, "this node cannot use the directory " + *above);
         } else if (path && !tracker_.skipped().empty()) {
             // Something without a record is at the entry's path.
             if (tracker_.skipped().contains(*path) || is_taken_by_left_over(id, *path))
@@ -156,6 +158,14 @@ private:
         };
         const sync::held_entry* const here = in(tracker_.local());
         return here ? here : in(committed_);
+    }
+
+    /// The path of a directory above the entry that scans cannot enter, unless that directory is named itself.
+    const std::string* blocked_above(entry_id id) const {
+        for (const folder::entry* at = committed_.find(id); at; at = committed_.find(at->where.parent))
+            if (const auto found = tracker_.blocked().find(at->id); found != tracker_.blocked().end())
+                return backlog_.since(at->id) ? nullptr : &found->second;
+        return nullptr;
     }
 
     /// Whether a left-over directory is at the path of another entry.

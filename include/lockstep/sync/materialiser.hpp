@@ -80,7 +80,8 @@ private:
             return false;
         }
         auto staging = open_staging(fs_, *root, request_.volume, true);
-        const bool is_read_only = !staging && !request_.volume.empty() && staging.error() == errc::read_only;
+        const bool is_read_only = !staging && !request_.volume.empty() &&
+                                  (staging.error() == errc::read_only || staging.error() == errc::permission_denied);
         if (!staging && !is_read_only) {
             // If a mounted disk has no staging directory, only the steps fail. The disk was unmounted or is broken: a
             // scan finds out.
