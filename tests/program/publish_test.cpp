@@ -4,6 +4,8 @@
 #include <atomic>
 #include <thread>
 
+#include <sys/stat.h>
+
 using namespace program_test;
 namespace fs = std::filesystem;
 
@@ -108,4 +110,48 @@ TEST_CASE("a directory that is replaced by two renames arrives as it is") {
     }
     nodes.settle();
     CHECK(tree_of(nodes.dir[3]).size() == pages + 1);
+}
+
+TEST_CASE("a site with subdirectories and a large file stays whole when its old release is removed at once") {
+    const bool by_link = GENERATE(true, false);
+    const std::string circumstance = GENERATE("inotify", "polling", "the reader was down");
+    CAPTURE(by_link, circumstance);
+    const bool was_down = circumstance == "the reader was down";
+    cluster nodes;
+    if (!was_down) nodes.options[1] = {"--watcher", circumstance};
+    const fs::path top = nodes.dir[1];
+    const auto publish = [&](const std::string& name) {
+        fs::create_directories(top / name / "a");
+        write_release(nodes, name + "/a/b");
+        nodes.write(1, name + "/a/large", std::string(8 << 20, name.front()));
+        if (by_link) fs::create_symlink(name, top / "next");
+        else if (fs::exists(top / "site")) fs::rename(top / "site", top / "first");
+        fs::rename(top / (by_link ? "next" : name), top / "site");
+    };
+    nodes.start();
+    publish("first");
+    nodes.settle();
+    if (was_down) nodes.node[2]->end(SIGTERM);
+    std::atomic<int> incomplete = 0;
+    {
+        const std::jthread visitor([&](const std::stop_token& stop) {
+            const fs::path site = nodes.dir[2] / "site";
+            const auto inode = [&] {
+                struct stat status {};
+                return ::lstat(site.c_str(), &status) == 0 ? status.st_ino : 0;
+            };
+            while (!stop.stop_requested()) {
+                const auto before = inode();
+                std::error_code missing;
+                const bool whole = fs::exists(site / "a/large", missing) && fs::exists(site / "a/b/page7", missing);
+                if (!whole && before != 0 && before == inode()) ++incomplete;
+            }
+        });
+        publish("second");
+        fs::remove_all(top / "first");
+        REQUIRE(nodes.barrier(1).code == 0);
+        if (was_down) nodes.start(2);
+        nodes.settle();
+    }
+    CHECK(incomplete == 0);
 }

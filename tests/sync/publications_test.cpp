@@ -16,7 +16,8 @@ struct released {
     folder::tree committed;
     sync::local_tree local;
     sync::backlog behind;
-    sync::publications publications;
+    sync::link_targets targets{"/srv"};
+    sync::publications publications{committed, local, behind, targets};
 
     folder::entry put(std::uint64_t n, folder::entry_type type, const std::string& name, entry_id parent = root_entry,
                       std::uint64_t index = 1) {
@@ -40,8 +41,16 @@ struct released {
         r.placement_version = e.placement_version;
         local.put(r);
     }
-    folder::tree next(bool will_come = true) {
-        return publications.next_tree(committed, local, behind, [=](entry_id) { return will_come; });
+    /// Commits a new target of a link.
+    void point(entry_id link, log_index index, const std::string& target) {
+        folder::entry e = *committed.find(link);
+        e.hash = sha256(as_bytes(target));
+        committed.put(e);
+        targets.remember(target);
+        publications.add(link, index);
+    }
+    folder::tree next(sync::arrival missing = sync::arrival::expected) {
+        return publications.next_tree([=](entry_id) { return missing; });
     }
 };
 
@@ -65,20 +74,60 @@ TEST_CASE("a link leads to its new target once all that was committed before it 
     r.behind.add(id(3), log_index(11));
     r.put(5, file, "later", id(2), 12);
     r.behind.add(id(5), log_index(12));
-    r.publications.add_link(id(3), log_index(11), "two");
+    r.point(id(3), log_index(11), "two");
 
     CHECK(r.next().find(id(3))->hash == r.local.find(id(3))->hash);
     CHECK(r.publications.is_held(id(3)));
     CHECK(r.next().find(id(4)));  // nothing else waits
     SECTION("it came") { r.behind.done(id(4)); }
     SECTION("it cannot come") {
-        CHECK(r.next(false) == r.committed);
+        CHECK(r.next(sync::arrival::not_awaited) == r.committed);
         return;
+    }
+    SECTION("it comes after a repair") {
+        (void)r.next(sync::arrival::after_repair);
+        r.publications.give_up();
+        CHECK(r.next(sync::arrival::after_repair).find(id(3))->hash != current.hash);
+        r.behind.done(id(4));
     }
     SECTION("nobody waits any longer") { r.publications.give_up(); }
     CHECK(r.next() == r.committed);
     CHECK_FALSE(r.publications.is_held(id(3)));
+    r.have(current);
+    (void)r.next();
     CHECK(r.publications.empty());
+}
+
+TEST_CASE("removals from the old release wait until its link has switched, and no other removal does") {
+    released r;
+    r.have(r.put(1, directory, "one"));
+    r.have(r.put(2, directory, "below", id(1)));
+    r.have(r.put(3, file, "page", id(2)));
+    r.have(r.put(4, file, "unrelated"));
+    r.put(5, link_type, "current");
+    r.point(id(5), log_index(1), "one");
+    r.have(*r.committed.find(id(5)));
+    r.point(id(5), log_index(10), "two");
+    for (const std::uint64_t n : {4u, 3u, 2u, 1u}) {
+        r.committed.erase(id(n));
+        r.behind.add(id(n), log_index(20 - n));
+    }
+    CHECK(r.next().resolve("one/below/page") == id(3));
+    CHECK_FALSE(r.next().resolve("unrelated"));
+    r.have(*r.committed.find(id(5)));
+    CHECK(r.next() == r.committed);
+}
+
+TEST_CASE("the way of a link leads through other links, and ends in a loop") {
+    released r;
+    for (const std::uint64_t n : {1u, 2u}) r.put(n, link_type, "link" + std::to_string(n));
+    r.point(id(1), log_index(2), "link2/public");
+    const auto way = [&] { return r.targets.way(r.committed, "link1", r.committed.find(id(1))->hash); };
+    CHECK(way() == sync::link_way{""});
+    r.point(id(2), log_index(3), "/srv/releases/2");
+    CHECK(way() == sync::link_way{"link2", "releases/2/public"});
+    r.point(id(2), log_index(4), "link1");
+    CHECK(way().size() == 8);
 }
 
 TEST_CASE("a new link is not there before its target") {
@@ -87,7 +136,7 @@ TEST_CASE("a new link is not there before its target") {
     r.put(2, file, "page", id(1), 10);
     r.behind.add(id(2), log_index(10));
     r.put(3, link_type, "current", root_entry, 11);
-    r.publications.add_link(id(3), log_index(11), "one");
+    r.point(id(3), log_index(11), "one");
     CHECK_FALSE(r.next().find(id(3)));
     r.behind.done(id(2));
     CHECK(r.next().find(id(3)));
@@ -108,8 +157,8 @@ TEST_CASE("of two directories that change places the old one stays until the new
     fresh.where.name = "site";
     fresh.placement_version = log_index(12);
     r.committed.put(fresh);
-    r.publications.add_directory(id(1), log_index(11));
-    r.publications.add_directory(id(2), log_index(12));
+    r.publications.add(id(1), log_index(11));
+    r.publications.add(id(2), log_index(12));
 
     const folder::tree next = r.next();
     CHECK(next.resolve("site") == id(1));
@@ -137,7 +186,7 @@ TEST_CASE(
     r.committed.erase(id(3));
     r.committed.erase(id(1));
     r.committed.put(fresh);
-    r.publications.add_directory(id(2), log_index(12));
+    r.publications.add(id(2), log_index(12));
     r.behind.add(id(3), log_index(13));
     r.behind.add(id(1), log_index(14));
 
@@ -184,9 +233,9 @@ TEST_CASE("the tree without what waits is a tree, whatever else was changed in i
         r.behind.add(changed, log_index(index));
         const folder::entry* const now = r.committed.find(changed);
         if (index <= 20 || !now) continue;
-        if (now->type == directory) r.publications.add_directory(changed, log_index(index));
+        if (now->type == directory) r.publications.add(changed, log_index(index));
         if (now->type == link_type)
-            r.publications.add_link(changed, log_index(index), r.committed.path_of(id(1 + any(last))).value_or("a"));
+            r.point(changed, log_index(index), r.committed.path_of(id(1 + any(last))).value_or("a"));
         const auto fault = find_fault(r.next());
         INFO("seed " << seed << ", change " << index << ": " << fault.value_or(""));
         REQUIRE_FALSE(fault);

@@ -22,7 +22,6 @@
 #include <lockstep/mirror/status.hpp>
 #include <lockstep/mirror/temporary_names.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
-#include <lockstep/sync/link_goal.hpp>
 #include <lockstep/sync/recovery.hpp>
 
 #include <algorithm>
@@ -56,12 +55,10 @@ public:
           displaced_(rt, fs, journal, root_, options_, committed_, tracker_, displaced_hooks()),
           doubtful_(rt, exchange, tracker_),
           reports_(root_.native_path, [this](report what) { hooks_.observe(std::move(what)); }),
-          scan_records_(rt, journal,
-                        [this](error_code why) {
-                            hooks_.fatal("writing the journal failed, this node stops (" + why.message() + ")");
-                        }),
-          reader_(reader_host_, rt, fs, watch, root_, options_, committed_, tracker_, large_, reports_, scan_records_),
-          writer_(writer_host_, rt, fs, journal, root_, options_, committed_, tracker_, large_),
+          scan_records_(rt, journal, [this](std::string why) { hooks_.fatal(std::move(why)); }),
+          reader_(reader_host_, rt, fs, watch, root_, options_, committed_, tracker_, large_, reports_, scan_records_,
+                  link_targets_),
+          writer_(writer_host_, rt, fs, journal, root_, options_, committed_, tracker_, large_, link_targets_),
           large_(rt, fs, exchange, root_, {options.piece_bytes, options.large_files_at_once, options.cuts}, rt.random(),
                  large_hooks()) {}
     folder_mirror(const folder_mirror&) = delete;
@@ -74,7 +71,10 @@ public:
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         tracker_.start(session, std::move(recovered.state.synced));
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), 0, true);
-        committed_.for_each([&](const folder::entry& e) { changed(e.id, log_index{1}); });
+        committed_.for_each([&](const folder::entry& e) {
+            changed(e.id, log_index{1});
+            writer_.publications().add_unordered(e.id, log_index{1});
+        });
         tracker_.local().for_each([&](const sync::local_record& r) { writer_.add(r.id, log_index{1}); });
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         proposals_.start(std::move(proposals), std::move(recovered.unsynced));
@@ -94,17 +94,13 @@ public:
         committed_index_ = index;
         for (entry_id id : entries) {
             changed(id, index);
+            writer_.publications().add(id, index);
             reader_.scan_skipped(id);
         }
         turns_.turn_soon();
     }
-    /// Call when the entry at `index` of the log has created or changed a symbolic link. `target` is its new target.
-    void linked(entry_id link, log_index index, std::string_view target) {
-        const auto path = committed_.path_of(link);
-        if (!path) return;
-        if (auto goal = sync::link_goal(sync::split_path(*path).parent, target, root_.native_path))
-            writer_.add_link(link, index, std::move(*goal));
-    }
+    /// Call with the target of each symbolic link that is committed.
+    void linked(std::string_view target) { link_targets_.remember(target); }
 
     /// Call when a command of this session was decided.
     void decided(log_index index, const folder::command& command, const folder::outcome& outcome) {
@@ -125,6 +121,7 @@ public:
         tracker_.decided_unseen(index, decided_last, committed_);
         for (entry_id id : entries) {
             changed(id, index);
+            writer_.publications().add_unordered(id, index);
             reader_.scan_skipped(id);
         }
         collect();
@@ -479,6 +476,7 @@ private:
     std::uint64_t generation_ = 1;        ///< of new scans. Each barrier starts another one
     std::uint64_t write_generation_ = 1;  ///< the generation in which the last batch began
 
+    sync::link_targets link_targets_{root_.native_path};
     sync::edit_tracker tracker_;
     disk_turns<Runtime> turns_;
     proposal_log<Runtime, Journal> proposals_;

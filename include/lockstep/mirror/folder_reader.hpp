@@ -52,10 +52,11 @@ class folder_reader {
 public:
     folder_reader(Host& host, Runtime& rt, FileSystem& fs, Watcher& watch, sync::root_location root,
                   const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
-                  Large& large, mirror_reports& reports, scan_records<Runtime, Journal>& records)
+                  Large& large, mirror_reports& reports, scan_records<Runtime, Journal>& records,
+                  sync::link_targets& targets)
         : host_(host), rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options),
           committed_(committed), tracker_(tracker), large_(large), reports_(reports), records_(records),
-          open_files_(options.open_file_rate), links_(root_.native_path) {}
+          open_files_(options.open_file_rate), links_(targets, tracker.local()) {}
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
 
@@ -381,7 +382,8 @@ private:
     /// Whether the tracker must not get the finding yet. Then another scan follows. `all` are the findings of the same
     /// scan.
     bool has_to_wait(const sync::finding& found, const std::vector<sync::finding>& all, std::uint64_t generation) {
-        if (found.what == sync::finding::kind::vanished && goes_on_in_large(found.entry)) {
+        if (found.what == sync::finding::kind::vanished &&
+            (goes_on_in_large(found.entry) || links_.still_shows(found.path, rt_.now()))) {
             scan_after(options_.settle, {.path = found.path, .grace_over = true}, generation);
             return true;
         }

@@ -58,9 +58,10 @@ class folder_writer {
 public:
     folder_writer(Host& host, Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
                   const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
-                  Large& large)
+                  Large& large, const sync::link_targets& targets)
         : host_(host), rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
-          committed_(committed), tracker_(tracker), large_(large), nonce_(rt.random()) {}
+          committed_(committed), tracker_(tracker), large_(large),
+          publications_(committed, tracker.local(), backlog_, targets), nonce_(rt.random()) {}
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
 
@@ -68,15 +69,9 @@ public:
     void add(entry_id id, log_index index) {
         if (backlog_.empty()) moved_at_ = rt_.now();
         backlog_.add(id, index);
-        const folder::entry* const e = committed_.find(id);
-        const bool is_moved = e && e->type == folder::entry_type::directory && e->placement_version == index &&
-                              e->content_version != index;
-        if (is_moved) publications_.add_directory(id, index);
     }
-    /// A link was created or changed at `index`. It points to the path `goal`.
-    void add_link(entry_id id, log_index index, std::string goal) {
-        publications_.add_link(id, index, std::move(goal));
-    }
+    /// Links and renamed directories that wait for their content.
+    sync::publications& publications() noexcept { return publications_; }
     /// Like add(), for a change that comes from an edit on this disk. If the disk already holds the committed state,
     /// the next batch only syncs and records it.
     void confirm(entry_id id, log_index index) {
@@ -159,7 +154,8 @@ private:
         const std::vector<entry_id> entries = backlog_.take(planned_max);
         bool anew = false;
         for (entry_id id : entries) {
-            anew = tracker_.adopt_directory(id, committed_) || anew;
+            if (!publications_.contains(id) || obstacles_.must_reuse_directory(id))
+                anew = tracker_.adopt_directory(id, committed_) || anew;
             tracker_.adopt_mount_point(id, committed_);
         }
         if (anew) host_.collect();
@@ -168,11 +164,7 @@ private:
         if (!publications_.empty() && is_stuck) publications_.give_up();
         const bool publishes = !publications_.empty();
         const folder::tree published =
-            publishes ? publications_.next_tree(committed_, tracker_.local(), backlog_,
-                                                [this](entry_id id) {
-                                                    return !obstacles_.needs_person(id) && !obstacles_.is_left_over(id);
-                                                })
-                      : committed_;
+            publishes ? publications_.next_tree([this](entry_id id) { return obstacles_.arrival_of(id); }) : committed_;
         const folder::tree next = names_.next_tree(published, committed_);
         auto plan = folder::make_plan(
             next, tracker_.local(), entries,

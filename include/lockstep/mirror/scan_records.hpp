@@ -22,7 +22,7 @@ template <runtime Runtime, class Journal>
 class scan_records {
 public:
     /// `failed` is called if the journal cannot be written, and the node must stop.
-    scan_records(Runtime& rt, std::shared_ptr<Journal> journal, unique_function<void(error_code)> failed)
+    scan_records(Runtime& rt, std::shared_ptr<Journal> journal, unique_function<void(std::string)> failed)
         : rt_(rt), journal_(std::move(journal)), failed_(std::move(failed)) {}
     scan_records(const scan_records&) = delete;
     scan_records& operator=(const scan_records&) = delete;
@@ -56,14 +56,14 @@ public:
             [journal = journal_, records = std::move(records)] { return journal->append(records, /*sync=*/false); },
             alive_.guard([this](result<> written) {
                 if (written || written.error() == errc::no_space || written.error() == errc::halted) return;
-                failed_(written.error());
+                failed_("writing the journal failed, this node stops (" + written.error().message() + ")");
             }));
     }
 
 private:
     Runtime& rt_;
     std::shared_ptr<Journal> journal_;
-    unique_function<void(error_code)> failed_;
+    unique_function<void(std::string)> failed_;
     lifetime alive_;
 };
 

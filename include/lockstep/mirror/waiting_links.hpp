@@ -3,12 +3,13 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
-#include <lockstep/sync/link_goal.hpp>
+#include <lockstep/sync/link_targets.hpp>
 #include <lockstep/sync/scan_types.hpp>
 #include <lockstep/sync/staging.hpp>
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,41 +25,74 @@ public:
     /// The same if large files are being read. In some directories, a large file is always being written.
     static constexpr duration large_wait_max = std::chrono::seconds(60);
 
-    /// `root` is the native path of the replicated directory.
-    explicit waiting_links(std::string root) : root_(std::move(root)) {}
+    /// Lifetime: both arguments must outlive this object.
+    waiting_links(sync::link_targets& targets, const sync::local_tree& local) : targets_(targets), local_(local) {}
 
     /// Whether the link must wait. `all` are the findings of the same scan, in order. `reads(path)` returns whether
     /// large files below the path are being read, and `has_changes(path)` whether changes below it will be scanned.
-    template <class Reads, class News>
+    template <class Reads, class Changes>
     bool has_to_wait(const sync::finding& link, const std::vector<sync::finding>& all, time_point now, Reads reads,
-                     News has_changes) {
-        const bool is_change = link.what == sync::finding::kind::appeared || link.what == sync::finding::kind::changed;
-        const auto goal = is_change
-                              ? sync::link_goal(sync::split_path(link.path).parent, as_text(link.content.view()), root_)
-                              : std::nullopt;
+                     Changes has_changes) {
+        forget_old(now);
+        sync::link_way way = way_of(link);
         const auto is_later = [&](const sync::finding& other) {
-            return &other > &link && sync::lies_in(other.path, *goal);
+            const auto passes_it = [&](const std::string& goal) { return sync::lies_in(goal, other.path); };
+            const bool is_link = other.disk.type == file_type::symlink;
+            return &other > &link &&
+                   (sync::leads_to(way, other.path) || (is_link && std::ranges::any_of(way, passes_it)));
         };
-        const bool waits_for_large = goal && reads(*goal);
-        const bool waits = waits_for_large || (goal && (std::ranges::any_of(all, is_later) || has_changes(*goal)));
-        // A link that was not found for this long counts as a new one.
-        std::erase_if(waiting_, [now](const auto& known) { return now - known.second.seen > wait_max; });
-        if (waits) {
-            waiting_link& known = waiting_.try_emplace(link.path, waiting_link{now, now}).first->second;
+        const bool waits_for_large = std::ranges::any_of(way, reads);
+        if (waits_for_large || std::ranges::any_of(all, is_later) || std::ranges::any_of(way, has_changes)) {
+            waiting_link& known = waiting_.try_emplace(link.path, waiting_link{now}).first->second;
             known.seen = now;
+            known.way = std::move(way);
+            const sync::local_record* const old = local_.find(link.entry);
+            if (old && old->type == folder::entry_type::symlink)
+                known.old_way = targets_.way(local_, link.path, old->hash);
             if (now - known.since < (waits_for_large ? large_wait_max : wait_max)) return true;
         }
         waiting_.erase(link.path);
         return false;
     }
 
+    /// Whether the removal of a path must wait, because a waiting link still leads there on the other nodes.
+    bool still_shows(const std::string& path, time_point now) {
+        forget_old(now);
+        return std::ranges::any_of(waiting_, [&](const auto& link) {
+            return link.first != path && sync::leads_to(link.second.old_way, path) &&
+                   !sync::leads_to(link.second.way, path);
+        });
+    }
+
 private:
     struct waiting_link {
         time_point since;
-        time_point seen;
+        time_point seen{};
+        sync::link_way way{};
+        sync::link_way old_way{};
     };
 
-    std::string root_;
+    /// Empty if the finding has no new target.
+    sync::link_way way_of(const sync::finding& link) {
+        if (link.content.empty()) return {};
+        targets_.remember(as_text(link.content.view()));
+        sync::link_way way = targets_.way(local_, link.path, link.hash);
+        // The records do not have the targets of waiting links yet.
+        std::set<std::string> all(way.begin(), way.end());
+        for (std::string path : way)
+            for (; !path.empty(); path = sync::split_path(path).parent)
+                if (const auto other = waiting_.find(path); other != waiting_.end())
+                    all.insert(other->second.way.begin(), other->second.way.end());
+        return {all.begin(), all.end()};
+    }
+
+    /// A link that was not found for this long counts as a new one.
+    void forget_old(time_point now) {
+        std::erase_if(waiting_, [now](const auto& known) { return now - known.second.seen > wait_max; });
+    }
+
+    sync::link_targets& targets_;
+    const sync::local_tree& local_;
     std::map<std::string, waiting_link> waiting_;  ///< by path
 };
 

@@ -9,6 +9,7 @@
 #include <lockstep/mirror/unwritable.hpp>
 #include <lockstep/sync/backlog.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
+#include <lockstep/sync/publications.hpp>
 
 #include <algorithm>
 #include <limits>
@@ -56,6 +57,21 @@ public:
             return false;
         const auto inside = tracker_.skipped().lower_bound(*path + "/");
         return !children.empty() || (inside != tracker_.skipped().end() && sync::lies_in(inside->first, *path));
+    }
+
+    sync::arrival arrival_of(entry_id id) const {
+        if (unwritable_.items().contains(id)) return sync::arrival::after_repair;
+        return needs_person(id) || is_left_over(id) ? sync::arrival::not_awaited : sync::arrival::expected;
+    }
+
+    /// Whether the directory at the entry's path cannot be removed, because it holds a mount or a skipped path.
+    bool must_reuse_directory(entry_id id) const {
+        const std::string path = committed_path(id);
+        const auto inside = tracker_.skipped().lower_bound(path + "/");
+        bool must = inside != tracker_.skipped().end() && sync::lies_in(inside->first, path);
+        tracker_.local().for_each_marked(
+            [&](const sync::local_record&, const std::string& top) { must = must || sync::lies_in(top, path); });
+        return must;
     }
 
     /// The first committed index that is not on the disk yet, or nothing if the disk holds everything. Directories that

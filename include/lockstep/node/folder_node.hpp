@@ -286,7 +286,7 @@ private:
         if (mirror_running_ && !outcome.touched.empty()) {
             mirror_->stale(outcome.touched, index);
             if (command.type == folder::entry_type::symlink && !command.content.empty())
-                mirror_->linked(outcome.entry, index, as_text(command.content.view()));
+                mirror_->linked(as_text(command.content.view()));
         }
         switch (session_.applied(command, outcome.kind)) {
             case command_standing::superseded: return member_.fail("another process has started with this node's id");

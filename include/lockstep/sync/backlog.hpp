@@ -95,10 +95,10 @@ public:
         return false;
     }
 
-    /// Calls f(id) for each entry that is behind since a later index than this one.
+    /// Calls f(id) for each entry that is behind since this index or a later one.
     template <class F>
-    void for_each_after(log_index index, F f) const {
-        for (auto at = by_index_.lower_bound({index + 1, {}}); at != by_index_.end(); ++at) f(at->second);
+    void for_each_from(log_index index, F f) const {
+        for (auto at = by_index_.lower_bound({index, {}}); at != by_index_.end(); ++at) f(at->second);
     }
 
     /// Calls f(id, index) in order of the index.

@@ -6,10 +6,12 @@
 
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/sync/backlog.hpp>
+#include <lockstep/sync/link_targets.hpp>
 #include <lockstep/sync/staging.hpp>
 
+#include <algorithm>
+#include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -17,36 +19,48 @@
 
 namespace lockstep::sync {
 
+/// Whether a committed entry that this disk lacks will arrive.
+enum class arrival : std::uint8_t {
+    expected,
+    after_repair,  ///< it cannot be written now, and the status names it
+    not_awaited,
+};
+
 class publications {
 public:
-    /// A link was created or changed at `index`. It points to the path `goal`.
-    void add_link(entry_id link, log_index index, std::string goal) { waiting_[link] = {index, std::move(goal), {}}; }
-    /// A directory was moved at `index`.
-    void add_directory(entry_id directory, log_index index) { waiting_[directory] = {index, std::nullopt, {}}; }
+    /// Lifetime: all arguments must outlive this object.
+    publications(const folder::tree& committed, const local_tree& local, const backlog& behind,
+                 const link_targets& targets)
+        : committed_(committed), local_(local), behind_(behind), targets_(targets) {}
+
+    /// Call when the command at `index` has changed an entry.
+    void add(entry_id id, log_index index) {
+        const folder::entry* const e = committed_.find(id);
+        if (e && (is_link(*e) || (is_renamed_directory(*e) && e->placement_version == index))) waiting_[id] = {index};
+    }
+    /// The same for changes whose order is unknown, after a start or a snapshot.
+    void add_unordered(entry_id id, log_index index) {
+        const folder::entry* const e = committed_.find(id);
+        if (!e || !(is_link(*e) || is_renamed_directory(*e)) || !is_change(*e)) return;
+        const bool replaces = local_.child(e->where.parent, e->where.name).has_value();
+        if (replaces || waiting_.size() < new_names_max) waiting_[id] = {index};
+    }
     bool empty() const noexcept { return waiting_.empty(); }
-    /// Lets all changes take effect at once, even if content is missing.
+    bool contains(entry_id id) const { return waiting_.contains(id); }
+    /// Lets the changes take effect with incomplete content, unless the status names the missing files.
     void give_up() {
-        waiting_.clear();
+        std::erase_if(waiting_, [](const auto& p) { return p.second.awaits != arrival::after_repair; });
         held_.clear();
     }
 
-    /// The tree that the disk should hold next. `may_wait_for(entry_id)` returns whether the entry will arrive at some
-    /// time.
+    /// The tree that the disk should hold next. `arrival_of(entry_id)` returns an `arrival`.
     template <class F>
-    folder::tree next_tree(const folder::tree& committed, const local_tree& local, const backlog& behind,
-                           F may_wait_for) {
-        held_.clear();
-        folder::tree next = committed;
-        for (auto at = waiting_.begin(); at != waiting_.end();) {
-            const folder::entry* const wanted = committed.find(at->first);
-            const bool is_directory = wanted && wanted->type == folder::entry_type::directory;
-            const log_index since = at->second.index;
-            bool stays = wanted && is_change(*wanted, local.find(wanted->id));
-            if (stays && lacks_something(at->first, at->second, committed, behind, may_wait_for))
-                is_directory ? hold_directory(next, *wanted, local, behind, since) : hold_link(next, *wanted, local);
-            else stays = stays && is_directory && add_displaced(next, wanted->where, local, behind, since);
-            at = stays ? std::next(at) : waiting_.erase(at);
-        }
+    folder::tree next_tree(F arrival_of) {
+        held_before_ = std::exchange(held_, {});
+        folder::tree next = committed_;
+        for (auto at = waiting_.begin(); at != waiting_.end();)
+            at = delay(next, at->first, at->second, arrival_of) ? std::next(at) : waiting_.erase(at);
+        hold_removed(next);
         return next;
     }
     /// Whether the last next_tree() differs from the committed tree in this entry.
@@ -55,27 +69,73 @@ public:
 private:
     using placement = folder::placement;
 
+    /// Each waiting change costs time in each batch, and a new node may find many thousands of links.
+    static constexpr std::size_t new_names_max = 256;
+
     struct publication {
         log_index index;
-        std::optional<std::string> goal;  ///< set for a link
-        entry_id lacks;                   ///< an entry that is still missing, if known
+        entry_id lacks{};  ///< an entry that is still missing, if known
+        arrival awaits = arrival::expected;
     };
 
-    static bool is_change(const folder::entry& wanted, const local_record* here) {
+    static bool is_link(const folder::entry& e) { return e.type == folder::entry_type::symlink; }
+    static bool is_renamed_directory(const folder::entry& e) {
+        return e.type == folder::entry_type::directory && e.placement_version > e.content_version;
+    }
+    bool is_change(const folder::entry& wanted) const {
+        const local_record* const here = local_.find(wanted.id);
         return !here || here->where != wanted.where || here->hash != wanted.hash;
     }
 
+    /// The entries that a link or a directory shows.
+    template <class Tree, class Entry>
+    std::vector<entry_id> shown_by(const Tree& tree, const Entry& entry) const {
+        if (entry.type == folder::entry_type::directory) return {entry.id};
+        std::vector<entry_id> ids;
+        for (const std::string& path : targets_.way(tree, tree.path_of(entry.id).value_or(""), entry.hash))
+            if (const auto id = tree.resolve(path)) ids.push_back(*id);
+        return ids;
+    }
+
+    /// Takes a change out of `next` if it must wait. Returns false once it needs no more attention.
     template <class F>
-    bool lacks_something(entry_id id, publication& p, const folder::tree& committed, const backlog& behind,
-                         F may_wait_for) const {
-        const auto goal = p.goal ? committed.resolve(*p.goal) : std::optional(id);
-        if (!goal) return false;
-        const auto is_missing = [&](entry_id other) {
-            const bool inside = other == *goal || *goal == root_entry || committed.is_ancestor(*goal, other);
-            return inside && committed.find(other) && !waiting_.contains(other) && may_wait_for(other);
+    bool delay(folder::tree& next, entry_id id, publication& p, F arrival_of) {
+        const folder::entry* const wanted = committed_.find(id);
+        if (!wanted || !is_change(*wanted)) return false;
+        const std::vector<entry_id> goals = shown_by(committed_, *wanted);
+        const auto lacks = [&](arrival kind) {
+            return lacks_something(p, goals, [&](entry_id other) { return arrival_of(other) == kind; });
         };
-        if (const auto since = behind.since(p.lacks); since && *since <= p.index && is_missing(p.lacks)) return true;
-        return behind.any_up_to(p.index, [&](entry_id other) {
+        // Only a release that still works is worth a wait for a repair.
+        const auto there = local_.child(wanted->where.parent, wanted->where.name);
+        const bool replaces = there && committed_.find(*there) && std::ranges::count(goals, root_entry) == 0;
+        p.awaits = arrival::not_awaited;
+        if (lacks(arrival::expected)) p.awaits = arrival::expected;
+        else if (replaces && lacks(arrival::after_repair)) p.awaits = arrival::after_repair;
+
+        const bool waits = p.awaits != arrival::not_awaited;
+        if (!is_link(*wanted)) {
+            if (waits) hold_directory(next, *wanted, p);
+            return waits || add_displaced(next, wanted->where, p);
+        }
+        if (waits) hold_link(next, *wanted);
+        if (there != id || arrival_of(id) != arrival::expected) return waits;
+        for (entry_id shown : shown_by(local_, *local_.find(id))) keep_whole(shown, p);
+        return true;
+    }
+
+    template <class F>
+    bool lacks_something(publication& p, const std::vector<entry_id>& goals, F counts) const {
+        if (goals.empty()) return false;
+        const auto is_missing = [&](entry_id other) {
+            const auto holds_it = [&](entry_id goal) {
+                return other == goal || goal == root_entry || committed_.is_ancestor(goal, other);
+            };
+            return !waiting_.contains(other) && !held_before_.contains(other) && committed_.find(other) &&
+                   std::ranges::any_of(goals, holds_it) && counts(other);
+        };
+        if (const auto since = behind_.since(p.lacks); since && *since <= p.index && is_missing(p.lacks)) return true;
+        return behind_.any_up_to(p.index, [&](entry_id other) {
             if (!is_missing(other)) return false;
             p.lacks = other;
             return true;
@@ -83,13 +143,13 @@ private:
     }
 
     /// Keeps the link as it is on this disk, or absent.
-    void hold_link(folder::tree& next, const folder::entry& wanted, const local_tree& local) {
-        const local_record* const here = local.find(wanted.id);
+    void hold_link(folder::tree& next, const folder::entry& wanted) {
+        const local_record* const here = local_.find(wanted.id);
         if (here && here->parked) return;
         const bool has_moved = here && here->where != wanted.where;
         if (has_moved && !next.is_directory(here->where.parent)) return;
         if (has_moved && next.child(here->where.parent, here->where.name)) return;
-        const auto there = local.child(wanted.where.parent, wanted.where.name);
+        const auto there = local_.child(wanted.where.parent, wanted.where.name);
         if (!here && there) return;  // the link replaces another entry
         held_.insert(wanted.id);
         next.erase(wanted.id);
@@ -98,18 +158,17 @@ private:
 
     /// Keeps the directory at its old place, or creates it under a temporary name, until it is complete. The directory
     /// that it replaces stays in place, with the entries that were removed from it since.
-    void hold_directory(folder::tree& next, const folder::entry& wanted, const local_tree& local, const backlog& behind,
-                        log_index index) {
-        const local_record* const here = local.find(wanted.id);
+    void hold_directory(folder::tree& next, const folder::entry& wanted, const publication& p) {
+        const local_record* const here = local_.find(wanted.id);
         if (here && here->parked) return;
         const placement before =
             here ? here->where : folder::placement{wanted.where.parent, temporary_name(wanted.where.name, wanted.id)};
         const bool is_possible = next.is_directory(before.parent) && before.parent != wanted.id &&
                                  !next.is_ancestor(wanted.id, before.parent) && !next.child(before.parent, before.name);
-        const auto there = local.child(wanted.where.parent, wanted.where.name);
+        const auto there = local_.child(wanted.where.parent, wanted.where.name);
         if (!is_possible) return;
         const folder::entry* const replaced = there ? next.find(*there) : nullptr;
-        if (there && !replaced && local.find(*there)->type != folder::entry_type::directory) return;
+        if (there && !replaced && local_.find(*there)->type != folder::entry_type::directory) return;
         folder::entry held = here ? as_it_is(wanted, *here) : wanted;
         held.where = before;
         const folder::placement place = wanted.where;
@@ -117,38 +176,55 @@ private:
         held_.insert(wanted.id);
         if (!there || *there == wanted.id) return;
         if (replaced && (replaced->where == place || next.is_ancestor(replaced->id, place.parent))) return;
-        next.put(replaced ? as_it_is(*replaced, *local.find(*there)) : entry_of(*local.find(*there)));
+        next.put(replaced ? as_it_is(*replaced, *local_.find(*there)) : entry_of(*local_.find(*there)));
         held_.insert(*there);
-        behind.for_each_after(index, [&](entry_id id) { hold_removed(next, id, *there, local); });
+        keep_whole(*there, p);
     }
 
     /// Renames the directory at a place to a temporary name if the cluster has removed it. Another one can then take
     /// the place at once, and not after the removal of each file. Returns false if there is no such directory.
-    bool add_displaced(folder::tree& next, const placement& place, const local_tree& local, const backlog& behind,
-                       log_index index) {
-        const auto there = local.child(place.parent, place.name);
-        if (!there || next.find(*there) || local.find(*there)->type != folder::entry_type::directory) return false;
-        folder::entry aside = entry_of(*local.find(*there));
+    bool add_displaced(folder::tree& next, const placement& place, const publication& p) {
+        const auto there = local_.child(place.parent, place.name);
+        if (!there || next.find(*there) || local_.find(*there)->type != folder::entry_type::directory) return false;
+        folder::entry aside = entry_of(*local_.find(*there));
         aside.where.name = temporary_name(place.name, *there);
         if (!next.is_directory(place.parent) || next.child(place.parent, aside.where.name)) return false;
         next.put(aside);
         held_.insert(*there);
-        behind.for_each_after(index, [&](entry_id id) { hold_removed(next, id, *there, local); });
+        keep_whole(*there, p);
         return true;
     }
 
-    /// Keeps an entry that the cluster has removed, if it is below a directory that stays.
-    void hold_removed(folder::tree& next, entry_id id, entry_id top, const local_tree& local) {
-        std::vector<const local_record*> way;
-        for (const local_record* here = local.find(id); here && here->id != top; here = local.find(here->where.parent))
-            way.push_back(here);
-        if (way.empty() || way.back()->where.parent != top) return;
-        for (auto here = way.rbegin(); here != way.rend() && !next.child((*here)->where.parent, (*here)->where.name);
-             ++here) {
-            if (next.find((*here)->id)) return;  // it was moved elsewhere
-            next.put(entry_of(**here));
-            held_.insert((*here)->id);
-        }
+    /// Delays later removals from the release that `p` replaces. A repair may need the room, so they do not wait for one.
+    void keep_whole(entry_id top, const publication& p) {
+        if (p.awaits != arrival::after_repair) whole_.try_emplace(top, p.index);
+    }
+
+    void hold_removed(folder::tree& next) {
+        if (whole_.empty()) return;
+        const log_index first =
+            std::ranges::min_element(whole_, {}, [](const auto& top) { return top.second; })->second;
+        behind_.for_each_from(first, [&](entry_id id) {
+            if (!next.find(id) && !held_.contains(id) && is_in_old_release(id)) put_back(next, id);
+        });
+        whole_.clear();
+    }
+
+    bool is_in_old_release(entry_id id) const {
+        for (const local_record* here = local_.find(id); here && !here->parked; here = local_.find(here->where.parent))
+            if (whole_.contains(here->id) || whole_.contains(here->where.parent)) return true;
+        return false;
+    }
+
+    /// Puts a removed entry back, with the removed directories above it. Returns false if one of their names is taken.
+    bool put_back(folder::tree& next, entry_id id) {
+        if (next.is_directory(id)) return true;
+        const local_record* const here = local_.find(id);
+        if (!here || here->parked || next.find(id)) return false;
+        if (!put_back(next, here->where.parent) || next.child(here->where.parent, here->where.name)) return false;
+        next.put(entry_of(*here));
+        held_.insert(id);
+        return true;
     }
 
     static folder::entry entry_of(const local_record& here) {
@@ -171,8 +247,14 @@ private:
         return e;
     }
 
+    const folder::tree& committed_;
+    const local_tree& local_;
+    const backlog& behind_;
+    const link_targets& targets_;
+    std::map<entry_id, log_index> whole_;  ///< old releases, and the index from which on removals in them wait
     std::map<entry_id, publication> waiting_;
     std::set<entry_id> held_;
+    std::set<entry_id> held_before_;  ///< by the previous next_tree(); waiting for these could form a circle
 };
 
 }  // namespace lockstep::sync

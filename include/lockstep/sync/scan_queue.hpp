@@ -164,9 +164,7 @@ public:
             }
             return false;
         };
-        return is_change(
-                   ready_,
-                   [](const item& i) { return i.generation != background && i.target.written == open_file::wait; }) ||
+        return is_change(ready_, [](const item& i) { return i.generation != background && i.target.changing == 0; }) ||
                is_change(delayed_, [](const delayed_item& i) { return i.grace_over != never; });
     }
 
@@ -216,8 +214,10 @@ private:
     bool is_below_deep_scan(const std::string& directory) const {
         for (std::string above = directory; !above.empty();) {
             above = split_path(above).parent;
-            const auto at = ready_.find(key{above, true});
-            if (at != ready_.end() && at->second.generation != background && at->second.target.deep) return true;
+            for (const bool inside : {true, false}) {
+                const auto at = ready_.find(key{above, inside});
+                if (at != ready_.end() && at->second.generation != background && at->second.target.deep) return true;
+            }
         }
         return false;
     }
