@@ -1,6 +1,7 @@
 // Owner, group, ACL, extended attributes and set-id bits belong to each node's disk: an edit by another node leaves them as they are.
 #include <tests/program/cluster.hpp>
 
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -118,4 +119,42 @@ TEST_CASE("a file whose owner the node may not restore stays as it is, and is na
     REQUIRE(::chown(report.c_str(), somebody, somebody) == 0);
     CHECK(within(seconds(20), [&] { return nodes.barrier(1).code == 0; }));
     CHECK(text_of(report) == "two\n");
+}
+
+TEST_CASE("a directory that another node moves to a mounted disk keeps its owners and its setgid bit") {
+    cluster nodes;
+    const fs::path top = nodes.dir[2];
+    for (const char* name : {"disk", "uploads"}) fs::create_directory(top / name);
+    if (::mount("none", (top / "disk").c_str(), "tmpfs", 0, "mode=755") != 0) {
+        WARN("not run: nothing can be mounted here");
+        return;
+    }
+    nodes.write(2, "uploads/photo", "a photo");
+    for (const char* name : {"uploads", "uploads/photo"}) CHECK(::chown((top / name).c_str(), somebody, web) == 0);
+    fs::permissions(top / "uploads", fs::perms(02775));
+    nodes.start();
+    nodes.settle();
+    fs::rename(nodes.dir[1] / "uploads", nodes.dir[1] / "disk/uploads");
+    nodes.settle();
+    for (const char* name : {"disk/uploads", "disk/uploads/photo"}) {
+        CHECK(status_of(top / name).st_uid == somebody);
+        CHECK(status_of(top / name).st_gid == web);
+    }
+    CHECK(mode_of(top / "disk/uploads") == 02775);
+    CHECK(::umount2((top / "disk").c_str(), MNT_DETACH) == 0);
+    CHECK(fs::is_empty(top / ".lockstep/carried"));
+}
+
+TEST_CASE("a node without privileges keeps the attributes of a read-only file") {
+    if (!is_root()) return;
+    cluster nodes;
+    nodes.wrapper[2] = {"setpriv", "--bounding-set=-dac_override"};
+    nodes.write(2, "page", "one");
+    const bool has_note = ::setxattr((nodes.dir[2] / "page").c_str(), "user.note", "mine", 4, 0) == 0;
+    fs::permissions(nodes.dir[2] / "page", fs::perms(0444));
+    nodes.start();
+    nodes.settle();
+    nodes.write(1, "page", "two");
+    nodes.settle();
+    if (has_note) CHECK(note_on(nodes.dir[2] / "page") == "mine");
 }

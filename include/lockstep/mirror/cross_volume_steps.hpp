@@ -97,6 +97,7 @@ private:
             removal.what = record.type == folder::entry_type::directory ? sync::disk_action::kind::remove_directory
                                                                         : sync::disk_action::kind::remove_file;
             removal.entry = *id;
+            removal.moves_by_copy = true;
             removal.path = path.value_or("");
             removal.expected = removal.record = record;
             actions.push_back(std::move(removal));

@@ -34,6 +34,7 @@ struct disk_action {
     shared_bytes content;
     std::string built;          ///< for a large file: the name in staging of the finished file, whose content is synced
     bool sync_content = false;  ///< for move and park: a user wrote the file, and its content may not be durable yet
+    bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
 };
 
 /// A file or directory that the materialiser took out of the directory, and that may not be the expected one. It counts

@@ -172,7 +172,9 @@ private:
             // An earlier step of this batch on the same entry changed its status.
             const auto at = latest_.find(step.action.entry);
             if (at != latest_.end() && step.action.expected) step.action.expected->disk = at->second;
+            if (step.action.moves_by_copy) batch_.carried.save(*batch_.root, step.action);
             perform(step);
+            if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
             if (step.placed) latest_[step.action.entry] = *step.placed;
         }
         if (!step.is_done()) failed_.add(step.action);

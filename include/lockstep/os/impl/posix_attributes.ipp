@@ -139,12 +139,18 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
     if (!fresh) return fresh.error();
 
     const bool same_type = (old->status.st_mode & S_IFMT) == (fresh->status.st_mode & S_IFMT);
-    const std::vector<std::string> names = same_type ? detail::attribute_names(old->path) : std::vector<std::string>{};
+    std::vector<std::string> names = same_type ? detail::attribute_names(old->path) : std::vector<std::string>{};
     attributes_given given;
     given.rights_dropped = std::ranges::binary_search(names, detail::capabilities);
     const auto removed = detail::remove_other_attributes(*fresh, names);
     if (!removed) return removed.error();
     given.changed = *removed;
+    // Setting a user attribute needs write permission, even for the owner. The ACL takes it away again, so it comes last.
+    if (!names.empty() && (fresh->mode & S_IWUSR) == 0) {
+        LOCKSTEP_TRY(detail::restore_mode(*fresh, S_IWUSR));
+        given.changed = true;
+    }
+    std::ranges::partition(names, [](const std::string& each) { return each != detail::access_acl; });
     for (const std::string& each : names) {
         if (!detail::is_copied(each)) continue;
         const auto copied = detail::copy_attribute(old->path, each.c_str(), fresh->path, each.c_str());

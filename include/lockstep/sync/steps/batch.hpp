@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/sync/carried_attributes.hpp>
 #include <lockstep/sync/disk_types.hpp>
 #include <lockstep/sync/staging.hpp>
 #include <lockstep/sync/temporary_permissions.hpp>
@@ -70,6 +71,7 @@ struct disk_batch {
     const disk_request& request;
     disk_result& out;
     temporary_permissions<FileSystem, Journal> rights;
+    carried_attributes<FileSystem> carried{fs};
     std::shared_ptr<directory> root{};
     std::shared_ptr<directory> staging{};
     std::set<std::string> touched{};  ///< directories to sync before records are written

@@ -104,7 +104,11 @@ void build_in_staging(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
 template <file_system FileSystem, class Journal>
 bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step& step,
                                typename FileSystem::directory& parent, const std::string& name) {
-    const auto given = give_attributes(batch.fs, parent, name, step.action.expected, *batch.staging, step.staged.name);
+    const bool was_carried =
+        !step.action.expected && batch.carried.give(*batch.root, step.action.record, *batch.staging, step.staged.name);
+    const auto given =
+        was_carried ? attributes_given{.changed = true}
+                    : give_attributes(batch.fs, parent, name, step.action.expected, *batch.staging, step.staged.name);
     const auto synced = given && given->changed ? detail::sync_staged(batch, step) : result<>();
     if (!given || !synced) {
         batch.drop_and_fail(step, given ? synced.error() : given.error());
