@@ -1,6 +1,8 @@
 // A cluster of a release goes on with today's program: started anew as a whole, or one node after the other.
 #include <tests/released/release.hpp>
 
+#include <sys/mount.h>
+
 using namespace released_test;
 
 TEST_CASE("today's program opens what a release stored, and lacks nothing of it") {
@@ -56,5 +58,32 @@ TEST_CASE(
         c.settle();
         CHECK(text_of(c.dir[1] / "hello.txt") == "hello again\n");
         CHECK(fs::status(c.dir[2] / "hello.txt").permissions() == fs::perms(0640));
+    }
+}
+
+TEST_CASE("a disk that is not mounted at the first start after an upgrade removes nothing") {
+    for (const fs::path& release : releases()) {
+        cluster c;
+        const fs::path disk = c.host.make("disk"), media = c.dir[1] / "media";
+        fs::create_directory(media);
+        if (::mount("none", disk.c_str(), "tmpfs", 0, "mode=755") != 0) {
+            WARN("not run: nothing can be mounted here");
+            return;
+        }
+        const auto plug_in = [&] { REQUIRE(::mount(disk.c_str(), media.c_str(), nullptr, MS_BIND, nullptr) == 0); };
+        plug_in();
+        c.write(1, "media/photo", "a photo");
+        c.program.fill((release / "lockstep").string());
+        c.start();
+        c.settle();
+        c.node[1]->end(SIGTERM);
+        CHECK(::umount2(media.c_str(), MNT_DETACH) == 0);
+        c.program[1] = LOCKSTEP_PROGRAM;
+        c.start(1);
+        CHECK(c.barrier(1).code == 3);
+        CHECK(text_of(c.dir[2] / "media/photo") == "a photo");
+        plug_in();
+        c.settle();
+        for (const fs::path& path : {media, disk}) CHECK(::umount2(path.c_str(), MNT_DETACH) == 0);
     }
 }

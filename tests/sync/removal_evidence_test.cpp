@@ -212,7 +212,8 @@ TEST_CASE("records of the first format tell a mount by its device") {
     add(3, root_entry, "disk", file_type::directory, 8);
     add(4, id(3), "below", file_type::directory, 8);
     add(5, id(4), "nested", file_type::directory, 9);
-    sync::mark_mounts(tree);
+    add(6, root_entry, "recorded in another boot", file_type::directory, 10);
+    sync::mark_mounts(tree, [](const sync::local_record& r) { return r.id == id(2) || r.id == id(6); });
     std::map<std::string, bool> marked;
     tree.for_each_marked([&](const auto&, const std::string& path) { marked[path] = true; });
     CHECK(marked == std::map<std::string, bool>{{"disk", true}, {"disk/below/nested", true}});

@@ -6,6 +6,7 @@
 #include <lockstep/sync/staging.hpp>
 #include <lockstep/sync/volume_identity.hpp>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -71,27 +72,31 @@ std::optional<file_status> bare_directory(FileSystem& fs, typename FileSystem::d
 
 /// Finds the mounts in records of the first journal format, which does not mark them. A directory counts as a mount if
 /// its device differs from that of the directory above. Device numbers change at a reboot, so only recorded ones are
-/// compared.
-inline void mark_mounts(local_tree& tree) {
+/// compared. Records may be of different boots, so a directory for which `is_plain_now(record)` holds never counts.
+template <class F>
+void mark_mounts(local_tree& tree, F is_plain_now) {
+    const auto is_candidate = [](const local_record& record) {
+        return record.type == folder::entry_type::directory && record.disk.mount == mount_point::unknown &&
+               !record.parked;
+    };
     // The device of the root is not recorded. Most entries at the top level are on it, and files are rarely mounts.
-    std::map<std::uint64_t, std::size_t> devices_at_top;
+    constexpr std::uint64_t top_inode_max = 2;  // only the top of a file system has such a number
+    constexpr std::size_t weight_of_proof = 1000;
+    std::map<std::uint64_t, std::size_t> weights{{0, 0}};
     for (const entry_id id : tree.children(root_entry)) {
         const local_record& record = *tree.find(id);
-        devices_at_top[record.disk.device] += record.type == folder::entry_type::directory ? 1 : 1000;
+        if (record.disk.mount == mount_point::yes) continue;
+        if (!is_candidate(record) || is_plain_now(record)) weights[record.disk.device] += weight_of_proof;
+        else if (record.disk.inode > top_inode_max) ++weights[record.disk.device];
     }
-    std::uint64_t top = 0;
-    for (std::size_t most = 0; const auto& [device, weight] : devices_at_top)
-        if (weight > most) {
-            most = weight;
-            top = device;
-        }
+    const std::uint64_t top =
+        std::ranges::max_element(weights, {}, [](const auto& each) { return each.second; })->first;
     std::vector<local_record> mounts;
     tree.for_each([&](const local_record& record) {
-        if (record.type != folder::entry_type::directory || record.disk.mount != mount_point::unknown || record.parked)
-            return;
+        if (!is_candidate(record) || record.disk.inode == 0) return;
         const local_record* const above = tree.find(record.where.parent);
         if (record.where.parent != root_entry && !above) return;
-        if (record.disk.device != (above ? above->disk.device : top)) mounts.push_back(record);
+        if (record.disk.device != (above ? above->disk.device : top) && !is_plain_now(record)) mounts.push_back(record);
     });
     for (local_record& record : mounts) {
         record.disk.mount = mount_point::yes;

@@ -39,6 +39,10 @@ public:
             return std::move(disk_.out);
         }
         disk_.volumes[{}] = std::make_shared<directory>(std::move(*staging));
+        mark_mounts(records_, [&](const local_record& record) {
+            const auto now = bare_directory(fs_, opened->root, records_.path_of(record.id).value_or(""));
+            return now && same_inode(*now, record.disk);
+        });
         disk_.open_volumes(*opened);
         disk_.root = std::make_shared<directory>(std::move(opened->root));
         disk_.use_volume({});
