@@ -122,6 +122,19 @@ TEST_CASE("what came for somebody who waits no more is let go though the store i
     CHECK(w.asked_bytes - before == 10 * content::chunk_bytes_max);
 }
 
+TEST_CASE("a full store soon stops fetching a content that its peer no longer asks for") {
+    fetching w;
+    w.store.refuses = [](const auto& chunks) { return chunks.front().bytes.size() == content::chunk_bytes_max; };
+    const shared_bytes manifest(content::encode(content::build_manifest(w.make(4), 100).value().what));
+    for (int seconds = 0; seconds < 10; ++seconds) {
+        w.exchange.handle(peer, prepare_query{1, manifest});
+        w.pass(1);
+        CHECK(w.exchange.is_full());
+    }
+    w.pass(8);
+    CHECK_FALSE(w.exchange.is_full());
+}
+
 TEST_CASE("a little is stored though much waits for room") {
     fetching w;
     w.store.refuses = [](const auto& chunks) {

@@ -116,6 +116,7 @@ public:
 
     void turn() {
         fetcher_.turn();
+        if (writer_.is_full()) preparer_.forget_stale_requests();
         preparer_.turn();
         writer_.turn();
     }

@@ -68,6 +68,10 @@ public:
             if (!p.ready.contains(peer)) ask_to_prepare(ticket, {peer});
     }
 
+    /// Call while the disk is full. Stops fetching contents that their peers have not asked for lately, since users may
+    /// have removed these files to make room.
+    void forget_stale_requests() { forget_peers(fetched_for - stale_after); }
+
     void turn() {
         const auto voters = preparations_.empty() ? std::set<node_id>{} : member_.voters();
         for (auto at = preparations_.begin(); at != preparations_.end();) {
@@ -79,7 +83,7 @@ public:
             }
             at = next;
         }
-        if (forget_peers_at_ <= rt_.now()) forget_peers();
+        if (forget_peers_at_ <= rt_.now()) forget_peers({});
         if (ask_again_at_ <= rt_.now()) {
             ask_again_at_ = rt_.now() + ask_again_after;
             for (const auto& [ticket, p] : preparations_) {
@@ -99,6 +103,7 @@ private:
     static constexpr duration ask_again_after = std::chrono::seconds(1);
     static constexpr duration pinned_for = std::chrono::seconds(60);   ///< after it was fetched for a peer
     static constexpr duration fetched_for = std::chrono::seconds(60);  ///< after the peer asked last
+    static constexpr duration stale_after = std::chrono::seconds(5);   ///< the same on a full disk
 
     struct peer_wish {
         id ticket{};
@@ -127,10 +132,10 @@ private:
     }
 
     /// Stops fetching contents that their peers no longer ask for. Perhaps no node has them any more.
-    void forget_peers() {
+    void forget_peers(duration early) {
         forget_peers_at_ = never;
         for (auto at = for_peers_.begin(); at != for_peers_.end();) {
-            if (at->second.until > rt_.now()) {
+            if (at->second.until - early > rt_.now()) {
                 forget_peers_at_ = std::min(forget_peers_at_, at++->second.until);
             } else {
                 fetcher_.cancel(at->second.ticket);
