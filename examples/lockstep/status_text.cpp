@@ -131,7 +131,8 @@ void add_own_problems(const cluster& all, wall_time now, std::vector<std::string
     add(number_of(counters, "held_files"), "file is missing on", "files are missing on");
     if (!problems.empty()) return;
     if (all.lacks(all.status) != 0) problems.push_back(lacks_text(all, all.status, now));
-    const std::uint64_t undecided = number_of(group_of(all.status, "queue_depths"), "proposals");
+    const object& queues = group_of(all.status, "queue_depths");
+    const std::uint64_t undecided = number_of(queues, "proposals") + number_of(queues, "large_edits");
     if (undecided != 0) problems.push_back(counted(undecided, "edit", "edits") + " of " + here + " still on the way");
 }
 
@@ -152,7 +153,7 @@ void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::s
 }
 
 /// "3 of 3 nodes hold the same 12,408 files"
-std::string held_text(const cluster& all, std::size_t nodes) {
+std::string file_count_text(const cluster& all, std::size_t nodes) {
     const std::uint64_t count = number_of(all.status, "files");
     const std::string files = count == 0 ? "no files yet" : counted(count, "file", "files");
     if (all.size() == 1) return "the only node holds " + files;
@@ -166,7 +167,7 @@ std::string sentence(const cluster& all, wall_time now) {
     if (!all.works()) return "Not in sync: " + name_of(all.status) + " waits for " + waiting_for;
     if (!all.has_leader()) {
         if (all.reachable() <= all.size() / 2) {
-            milliseconds lost = milliseconds::max();  // the majority, with the node that was heard last
+            milliseconds lost = milliseconds::max();  // time since the majority was lost
             for (const auto* peer : all.unreachable()) lost = std::min(lost, time_of(*peer, "silent_ms"));
             return "Not in sync: only " + std::to_string(all.reachable()) + " of " + std::to_string(all.size()) +
                    " nodes " + (all.reachable() == 1 ? "is" : "are") + " reachable" + since(lost, now) +
@@ -178,7 +179,7 @@ std::string sentence(const cluster& all, wall_time now) {
     add_own_problems(all, now, problems);
     const bool is_in_step = problems.empty();
     add_problems_of_peers(all, now, problems);
-    if (problems.empty() && all.count(standing::unknown) == 0) return "In sync: " + held_text(all, all.size());
+    if (problems.empty() && all.count(standing::unknown) == 0) return "In sync: " + file_count_text(all, all.size());
     if (problems.empty())
         return "Node " + text_of(all.status, "id") + " is in sync: it holds " +
                counted(number_of(all.status, "files"), "file", "files") + ", and " + std::to_string(all.reachable()) +
@@ -187,7 +188,7 @@ std::string sentence(const cluster& all, wall_time now) {
     for (const auto& problem : problems) text += (&problem == problems.data() ? "" : ", ") + problem;
     const std::size_t in_step = all.count(standing::in_step) + (is_in_step ? 1 : 0);
     const bool has_files = number_of(all.status, "files") != 0;
-    return in_step > 1 && has_files ? text + "; " + held_text(all, in_step) : text;
+    return in_step > 1 && has_files ? text + "; " + file_count_text(all, in_step) : text;
 }
 
 // --- what needs a person ----------------------------------------------------------------------------------------------
@@ -313,6 +314,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     add_paths(problems, status, "held", paths_shown_max);
     add_paths(problems, status, "unwritable", paths_shown_max);
     add_paths(problems, status, "skipped", paths_shown_max, false);
+    if (number_of(group_of(status, "queue_depths"), "large_edits") != 0) add_transfers(problems, status);
     if (!problems.empty()) text += "\n" + problems;
     return text + "\n" + node_lines(all, now);
 }

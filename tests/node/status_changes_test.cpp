@@ -91,7 +91,7 @@ TEST_CASE("the end of a file's trouble is logged, whose beginning the node repor
     node.status.unwritable.add("a", "permission denied");
     CHECK(node.pass(10).empty());
     node.status.unwritable = {};
-    CHECK(node.pass(10) == lines{"a no longer waits to be written"});
+    CHECK(node.pass(10) == lines{"a is written now, or was removed"});
 }
 
 TEST_CASE("held files, which the node reports itself, are not logged as skipped") {
@@ -109,4 +109,12 @@ TEST_CASE("a barrier that waits is logged with what it waits for, and once none 
     CHECK(node.pass(20) == lines{"a barrier waits: node 3 is not in sync yet"});
     node.status.barrier = std::nullopt;
     CHECK(node.pass(20) == lines{"no barrier waits any more"});
+}
+
+TEST_CASE("the end of a short failure to write is logged, because the node has logged its beginning") {
+    log_of_a_node node;
+    node.status.unwritable.add("a", "permission denied");
+    CHECK(node.pass(1).empty());
+    node.status.unwritable = {};
+    CHECK(node.pass(10) == lines{"a is written now, or was removed"});
 }

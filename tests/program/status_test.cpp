@@ -198,3 +198,11 @@ TEST_CASE("three nodes tell of a conflict, of an absent node and of a file that 
     CHECK(count(log, "pipe is not replicated: ") == 1);
     CHECK(count(log, "pipe is replicated now, or was removed") == 1);
 }
+
+TEST_CASE("the status names a large file that is still being read") {
+    object status = good_status();
+    status["queue_depths"].as_object()["large_edits"] = 1;
+    status["transfers"] = boost::json::parse(R"([{"path":"image", "what":"reading", "done":1, "bytes":9}])");
+    CHECK(sentence(status).starts_with("Not in sync: 1 edit of node 1 still on the way"));
+    CHECK(count(text(status), "image: reading, 1 of 9 bytes") == 1);
+}

@@ -267,3 +267,13 @@ TEST_CASE("a file that kept a temporary name is removed if another one has its n
     CHECK_FALSE(t.log.committed.find(entry));
     CHECK(t.tracker.local().find(entry));  // so that the planner removes the file, and no scan proposes it again
 }
+
+TEST_CASE("a skipped path follows its directory") {
+    moving t;
+    t.makes("old", 10);
+    t.decide();
+    t.tracker.find(moving::about(kind::special, "old/socket", {}), t.generation);
+    t.moves_unread("old", "new");
+    CHECK(t.tracker.skipped().size() == 1);
+    CHECK(t.tracker.skipped().contains("new/socket"));
+}

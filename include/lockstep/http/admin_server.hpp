@@ -186,7 +186,7 @@ private:
 
         void health() {
             const node_status s = shared_->hooks.status();
-            const bool good = s.leader != no_node && (s.state == "ready" || s.state == "following");
+            const bool good = s.leader != no_node && s.works();
             const std::string why = s.waiting_for.empty() ? "no leader" : "waiting for " + s.waiting_for;
             if (good) return respond(http_status::ok, R"({"ok":true})");
             fail(http_status::service_unavailable, why);

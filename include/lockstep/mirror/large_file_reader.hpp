@@ -138,9 +138,11 @@ public:
     }
     bool idle() const noexcept { return readings_.empty(); }
     void fill(mirror_status& status) const {
-        for (const auto& [k, r] : readings_)
+        for (const auto& [k, r] : readings_) {
             status.transfers.push_back(
                 {k.second, r.prepared_from == 0 ? "reading" : "sending", r.disk.size, r.done_bytes});
+            if (!r.known || !sync::same_state(r.known->disk, r.disk)) ++status.large_edits;
+        }
     }
 
 private:

@@ -60,10 +60,11 @@ struct waiting_barrier {
 
 struct mirror_status {
     // queue depths
-    std::uint64_t hints = 0;      ///< paths to scan
-    std::uint64_t proposals = 0;  ///< undecided edits of this node
-    std::uint64_t to_write = 0;   ///< entries whose committed state is not on this disk yet
-    std::uint64_t displaced = 0;  ///< displaced files with edits that are not committed yet
+    std::uint64_t hints = 0;        ///< paths to scan
+    std::uint64_t proposals = 0;    ///< undecided edits of this node
+    std::uint64_t large_edits = 0;  ///< edited large files that are being read or sent, and are not proposed yet
+    std::uint64_t to_write = 0;     ///< entries whose committed state is not on this disk yet
+    std::uint64_t displaced = 0;    ///< displaced files with edits that are not committed yet
 
     std::uint64_t rescans = 0;  ///< scans of the whole directory
     /// Files that scans had to read, because names and stamps did not show whether they had changed.

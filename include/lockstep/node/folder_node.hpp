@@ -378,10 +378,7 @@ private:
         bool can_sync() const { return node.mirror_running_; }
         log_index synced_index() const { return node.condition().synced_index(); }
         std::string waiting_for() const { return node.condition().waiting_for(); }
-        std::string undecided() const {
-            const std::string why = node.mirror_->tracker().written_without_end();
-            return "edits on this node are not decided yet" + (why.empty() ? "" : ": " + why);
-        }
+        std::string undecided() const { return node.condition().undecided(); }
         std::string unwritable_at(log_index index) const { return node.condition().unwritable_at(index); }
         std::string left_at(log_index index) const { return node.condition().left_at(index); }
         void retry_writes() {

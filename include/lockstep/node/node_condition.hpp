@@ -3,6 +3,7 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/ids.hpp>
+#include <lockstep/mirror/status.hpp>
 #include <lockstep/mirror/unwritable.hpp>
 #include <lockstep/node/folder_options.hpp>
 
@@ -75,6 +76,17 @@ struct node_condition {
     /// The same, but empty while other edits up to `index` are still being written.
     std::string left_at(log_index index) const {
         return mirror && !tree.is_full() ? mirror->left_at(index) : unwritable_at(index);
+    }
+
+    /// Why a barrier still waits for this node's own edits. Precondition: the mirror runs.
+    std::string undecided() const {
+        const std::string text = "edits on this node are not decided yet";
+        if (const auto why = mirror->tracker().written_without_end(); !why.empty()) return text + ": " + why;
+        if (member.leader() == no_node) return text + ": there is no leader";
+        mirror_status status;
+        mirror->fill(status);
+        if (status.large_edits == 0) return text;
+        return text + ": still " + status.transfers.front().what + " " + status.transfers.front().path;
     }
 
 private:

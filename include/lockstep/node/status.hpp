@@ -69,8 +69,11 @@ struct node_status : mirror_status {
     std::uint64_t fetching = 0;     ///< bytes of chunks to be fetched from other nodes
     std::uint64_t chunk_bytes = 0;  ///< size of the chunk store on disk
     std::uint64_t tree_bytes = 0;   ///< total size of the files in the replicated directory, once it is complete
-    /// Of the last day, the newest first, until they are renamed or removed.
+    /// Conflict copies of the last day, the newest first, until they are renamed or removed.
     std::vector<conflict_copy> conflict_copies;
+
+    /// Whether the node reads and writes its directory.
+    bool works() const { return state == "ready" || state == "following"; }
 };
 
 }  // namespace lockstep

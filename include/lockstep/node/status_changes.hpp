@@ -57,9 +57,9 @@ private:
                     {report::level::warning, skipped.path + " is not replicated: " + skipped.why},
                     skipped.path + " is replicated now, or was removed");
         // The node has already reported why each of them cannot be written.
-        if (status.state != "ready" && status.state != "following") return;
+        if (!status.works()) return;
         for (const skipped_path& waiting : status.unwritable.first)
-            see("unwritable " + waiting.path, now, {}, waiting.path + " no longer waits to be written");
+            see("unwritable " + waiting.path, now, {}, waiting.path + " is written now, or was removed");
     }
 
     static bool is_held(const node_status& status, const std::string& path) {
@@ -71,6 +71,7 @@ private:
     void see(const std::string& key, time_point now, report begin, std::string end) {
         auto& known = problems_.try_emplace(key, problem{now, now, std::move(begin), std::move(end)}).first->second;
         known.last_seen = now;
+        if (known.begin.text.empty()) known.told = true;  // the node itself has reported it
     }
 
     std::vector<report> take_news(time_point now) {
@@ -79,7 +80,7 @@ private:
             problem& known = at->second;
             if (!known.told && known.last_seen - known.first_seen >= begins_after) {
                 known.told = true;
-                if (!known.begin.text.empty()) news.push_back(known.begin);
+                news.push_back(known.begin);
             }
             const bool is_over = now - known.last_seen >= ends_after;
             if (is_over && known.told) news.push_back({report::level::info, known.end});

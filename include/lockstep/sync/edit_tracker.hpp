@@ -289,6 +289,7 @@ private:
     LOCKSTEP_DECL std::optional<folder::placement> placement_of(const std::string& path) const;
     LOCKSTEP_DECL local_record record_of(const finding& found, entry_id id, const folder::placement& where) const;
     LOCKSTEP_DECL void put(const local_record& record);
+    LOCKSTEP_DECL void move_skipped(const std::string& from, const std::optional<std::string>& to);
     LOCKSTEP_DECL void forget(entry_id entry);
     LOCKSTEP_DECL void drop(entry_id entry);
     LOCKSTEP_DECL folder::version version_seen(const local_record& record) const;

@@ -126,6 +126,15 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
     }
 }
 
+/// Lets the skipped paths in a directory follow it. Without `to`, they are forgotten.
+LOCKSTEP_DECL void edit_tracker::move_skipped(const std::string& from, const std::optional<std::string>& to) {
+    std::map<std::string, skip_reason> moved;
+    for (auto at = skipped_.lower_bound(from + "/"); at != skipped_.end() && lies_in(at->first, from);
+         at = skipped_.erase(at))
+        if (to) moved.emplace(*to + at->first.substr(from.size()), at->second);
+    skipped_.merge(moved);
+}
+
 LOCKSTEP_DECL void edit_tracker::restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation) {
     const local_record* const here = local_.find(entry);
     const folder::entry* const there = committed.find(entry);

@@ -455,6 +455,9 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
 LOCKSTEP_DECL void edit_tracker::put(const local_record& record) {
     const local_record* const old = local_.find(record.id);
     const bool stays = old && !old->parked && old->where == record.where;
+    if (old && !stays && !skipped_.empty())
+        if (const auto from = local_.path_of(record.id))
+            move_skipped(*from, record.parked ? std::nullopt : local_.path_of(record.where));
     if (!record.parked && !stays) {
         if (auto there = local_.child(record.where.parent, record.where.name); there && *there != record.id)
             forget(*there);
