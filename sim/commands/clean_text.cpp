@@ -41,9 +41,9 @@ std::string clean_text(std::string& text) {
         try {
             utf8 = boost::locale::conv::utf_to_utf<char>(units_of(text, from), boost::locale::conv::stop);
         } catch (const boost::locale::conv::conversion_error&) {
-            return "begins as UTF-16 and is none";
+            return "begins as UTF-16, but is not valid UTF-16";
         }
-        if (text.size() % 2 != 0) return "is UTF-16 that was cut off in the midst of a letter";
+        if (text.size() % 2 != 0) return "is UTF-16 that was cut off in the middle of a character";
         rest = utf8;
     }
     if (rest.starts_with("\xef\xbb\xbf")) rest.remove_prefix(3);
@@ -63,6 +63,7 @@ std::string clean_text(std::string& text) {
         }
     }
     if (clean.find_first_not_of(" \t\n") == clean.npos) return "is empty";
+    while (clean.ends_with(' ') || clean.ends_with('\t')) clean.pop_back();
     text = std::move(clean);
     return {};
 }

@@ -263,6 +263,9 @@ std::string read_scenario(const std::string& path, scenario& what) {
     if (std::string wrong = read_file(path, text); !wrong.empty()) return wrong;
     parsed_scenario parsed = parse_scenario(text);
     if (!parsed.wrong.empty()) return path + ": " + with_missing_end(parsed.wrong, text);
+    // A number that was cut off is another valid number.
+    if (text.back() >= '0' && text.back() <= '9')
+        (void)complain(path + ": the last line has no end: the file may be cut off. Running it as it is");
     what = std::move(parsed.what);
     return {};
 }

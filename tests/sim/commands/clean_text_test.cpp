@@ -30,17 +30,12 @@ std::string utf16(const std::string& ascii, bool little, bool mark) {
 
 /// The same text as others save it.
 std::vector<std::string> saved_otherwise(const std::string& text) {
-    return {"\xef\xbb\xbf" + text,
-            utf16(text, true, true),
-            utf16(text, false, true),
-            utf16(text, true, false),
-            utf16(text, false, false),
-            replaced(text, "\n", "\r\n"),
-            replaced(text, "\n", "\r"),
-            replaced(text, "\n", " \t\n"),
-            replaced(text, "\n", "\n\n"),
-            "\r\n" + text + "\r\n  \r\n",
-            utf16(replaced(text, "\n", "\r\n"), true, true)};
+    return {"\xef\xbb\xbf" + text,         text + " \t",
+            utf16(text, true, true),       utf16(text, false, true),
+            utf16(text, true, false),      utf16(text, false, false),
+            replaced(text, "\n", "\r\n"),  replaced(text, "\n", "\r"),
+            replaced(text, "\n", " \t\n"), replaced(text, "\n", "\n\n"),
+            "\r\n" + text + "\r\n  \r\n",  utf16(replaced(text, "\n", "\r\n"), true, true)};
 }
 
 std::string clean(std::string text) {
