@@ -198,7 +198,7 @@ protected:
     /// What became of a start.
     void started(machine& m, const life& who, const start_result& what) {
         if (!who->alive) return;
-        if (!what.code) attendant_->started(m.id());
+        if (!what.code) attendant_->started(m);
         else if (!attendant_->refused(m, what.code, what.text)) unexpected_end(m, what.text);
     }
 

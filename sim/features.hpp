@@ -44,6 +44,8 @@ void for_each_feature(const tunables& t, F f) {
     f("closed-directories", on(t.user.closes_directories));
     f("coarse-stamps", t.coarse_disks);
     f("no-exchange", t.disks_without_exchange);
+    f("shared-disks", t.shared_disks);
+    f("unsafe-renames", t.unsafe_disks);
     f("case-ignored", t.disks_without_case);
     f("races", t.races_one_in);
     f("barriers", on(t.barrier_pause_max != duration::zero()));

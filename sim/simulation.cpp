@@ -36,6 +36,7 @@ public:
         for (auto& m : machines()) {
             disks.emplace(m->id(), &m->disk());
             if (m->id().value <= what.tuned.mounts) add_mounts(*m);
+            m->disk().ignore_rename_flags(m->id().value <= what.tuned.unsafe_disks);
             upgrades_[m->id()] = w_.now() + time_to_upgrade(m->id());
             m->disk().enforce_modes(what.tuned.user.closes_directories);
             users_.push_back(std::make_unique<machine_users>(

@@ -50,7 +50,10 @@ struct tunables {
     std::uint64_t disks_without_exchange =
         0;  ///< machines, from the first on, whose file systems cannot exchange two names
     std::uint64_t disks_without_case =
-        0;                     ///< machines, from the first on, whose file systems take `a` and `A` for one name
+        0;                           ///< machines, from the first on, whose file systems take `a` and `A` for one name
+    std::uint64_t shared_disks = 0;  ///< machines, from the first on, with a network file system
+    /// Machines, from the first on, whose file system takes every rename for a plain one until their node refuses it.
+    std::uint64_t unsafe_disks = 0;
     std::uint64_t savers = 0;  ///< machines, from the first on, with a saver beside the user
     std::uint64_t mounts =
         0;  ///< machines, from the first on, with a disk mounted below the directory, and another one in that
@@ -213,6 +216,8 @@ void for_each_tunable(T& t, F f) {
     time("stamp-grain", t.stamp_grain, duration(1), seconds(2));
     number("coarse-disks", t.coarse_disks, 0, 9);
     time("rewrite-pause", t.user.rewrite_pause_max, duration::zero(), seconds(2));
+    number("shared-disks", t.shared_disks, 0, 9);
+    number("unsafe-disks", t.unsafe_disks, 0, 9);
     number("disks-without-exchange", t.disks_without_exchange, 0, 9);
     number("disks-without-case", t.disks_without_case, 0, 9);
     flag("capitals", t.user.capitals);
@@ -235,6 +240,7 @@ inline void make_quiet(tunables& t) {
 inline disk_options first_disk(const tunables& t, node_id node) {
     disk_options disk;
     disk.exchanges = node.value > t.disks_without_exchange;
+    disk.shared = node.value <= t.shared_disks;
     disk.tells_case = node.value > t.disks_without_case;
     if (node.value > t.coarse_disks) return disk;
     disk.stamp_grain_ns = t.stamp_grain.count();

@@ -103,6 +103,8 @@ public:
     bool tells_case() const noexcept { return root_->pool->options.tells_case; }
     /// From now on two names cannot change places in one step.
     void refuse_exchanges() noexcept { root_->pool->options.exchanges = false; }
+    bool ignores_rename_flags() const noexcept { return root_->pool->options.ignores_rename_flags; }
+    void ignore_rename_flags(bool on) noexcept { root_->pool->options.ignores_rename_flags = on; }
     std::uint64_t capacity() const noexcept { return root_->pool->options.capacity_bytes; }
     void set_capacity(std::uint64_t bytes) noexcept { root_->pool->options.capacity_bytes = bytes; }
 

@@ -124,6 +124,10 @@ public:
         return who_->alive && !disk_.inode_of(d.fd_)->pool->options.tells_case;
     }
 
+    std::string sharing(const directory& d) const {
+        return who_->alive && disk_.inode_of(d.fd_)->pool->options.shared ? "NFS" : "";
+    }
+
     result<std::vector<directory_item>> list(const directory& d) {
         return call(fs_call::list, {}, [&] { return disk_.list(d.fd_); });
     }

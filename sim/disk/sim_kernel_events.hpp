@@ -156,6 +156,7 @@ private:
         if (!who_->alive || watch == watches_.end()) return;
         const watch_id id = watch->second;
         if (kind == event_kind::ignored) watches_.erase(watch);
+        else if (directory.pool->options.shared) return;
         spoil({id, kind, is_directory, cookie, std::string(name)});
     }
 

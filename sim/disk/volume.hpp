@@ -22,6 +22,8 @@ struct disk_options {
     std::uint64_t leases_refused_one_in = 0;  ///< files of which nobody is told whether they are open; 0: none, 1: all
     bool tells_case = true;                   ///< `a` and `A` are two names: not on FAT, and where ext4 folds names
     bool exchanges = true;                    ///< two names change places in one step: not on FUSE and NFS
+    bool shared = false;  ///< a network file system: its users are other clients, whose changes cause no events
+    bool ignores_rename_flags = false;  ///< exchange and no_replace report success, and replace the target
 };
 
 struct volume {

@@ -27,12 +27,22 @@ public:
     attendant& operator=(const attendant&) = delete;
 
     /// A node started, and works.
-    void started(node_id id) { refusals_[id] = 0; }
+    void started(machine& m) {
+        refusals_[m.id()] = 0;
+        if (m.disk().ignores_rename_flags())
+            world_.fail(exit_class::correctness, "node " + std::to_string(m.id().value) +
+                                                     " started on a file system whose renames overwrite files");
+    }
 
     /// A node ended itself, with a word. False: nothing that befell its machine explains that.
     bool ended(machine& m, const std::string& why) { return see_to(m, why, false); }
     /// A node did not start.
     bool refused(machine& m, error_code code, const std::string& why) {
+        if (code == errc::unsupported && m.disk().ignores_rename_flags()) {
+            m.disk().ignore_rename_flags(false);  // the operator chooses another file system
+            begin_anew(m);
+            return true;
+        }
         return see_to(m, why + ": " + code.message(), true);
     }
 

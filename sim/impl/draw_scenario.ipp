@@ -214,6 +214,8 @@ inline void draw_disks(const world& w, std::uint64_t nodes, tunables& t) {
         t.disks_without_case = cases.between(1, nodes - 1);
         t.user.capitals = true;
     }
+    if (random_generator shared = w.fork("shared disks"); shared.one_in(12)) t.shared_disks = shared.between(1, nodes);
+    if (random_generator unsafe = w.fork("unsafe disks"); unsafe.one_in(12)) t.unsafe_disks = unsafe.between(1, nodes);
     random_generator random = w.fork("disks");
     if (random.one_in(4)) {
         t.coarse_disks = random.between(1, nodes);
@@ -271,7 +273,8 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         detail::draw_mounts(w, s.nodes, s.tuned, rates);
         detail::draw_savers(w, s.nodes, s.tuned, rates);
         // Older files that were put back on one node are edits of what a program on another saves, and may remove the place of its disk.
-        if (s.tuned.mounts == 0 && s.tuned.savers == 0) detail::draw_restores(w, rates);
+        // On a network file system, a node does not recognise a restored state.
+        if (s.tuned.mounts == 0 && s.tuned.savers == 0 && s.tuned.shared_disks == 0) detail::draw_restores(w, rates);
     }
     if (how.workload != workload_kind::consensus) detail::draw_users(w, how, s.nodes, s.tuned);
     // Each edit is work for every machine: more of them have fewer, or a run takes minutes.

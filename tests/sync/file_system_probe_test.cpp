@@ -27,6 +27,10 @@ TEST_CASE("a probe tells what a file system cannot do, and leaves nothing behind
         CHECK_FALSE(probed(w).exchanges);
         CHECK(refusal(probed(w)).empty());
     }
+    SECTION("every rename is a plain one") {
+        w.disk().ignore_rename_flags(true);
+        CHECK_FALSE(refusal(probed(w)).empty());
+    }
     SECTION("names are folded") {
         w.disk().fold_case();
         CHECK_FALSE(probed(w).tells_case);

@@ -70,7 +70,7 @@ namespace lockstep {
     X(gap_in_session)                                                                                                  \
     X(command_fenced)                                                                                                  \
     X(mode_set_elsewhere_kept)                                                                                         \
-    /* sync: looking */                                                                                                \
+    /* sync: scanning */                                                                                               \
     X(file_changed_while_read)                                                                                         \
     X(open_file_read_between_writes)                                                                                   \
     X(open_file_taken_as_it_is)                                                                                        \
@@ -149,6 +149,8 @@ namespace lockstep {
     X(snapshot_gone_at_source)                                                                                         \
     X(compaction_overtaken)                                                                                            \
     X(own_edits_decided_in_snapshot)                                                                                   \
+    X(file_system_refused)                                                                                             \
+    X(shared_file_system_found)                                                                                        \
     X(start_waited_for_leader)                                                                                         \
     X(session_numbers_lost)
 

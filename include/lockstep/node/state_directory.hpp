@@ -255,7 +255,9 @@ private:
                     start_option::directory};
             const auto able = sync::probe_file_system(fs_, staging);
             if (!able) return {};  // the disk may be full, which is reported later
-            if (const std::string_view why = sync::refusal(*able); !why.empty())
+            const std::string_view why = sync::refusal(*able);
+            sometimes(probe::file_system_refused, !why.empty());
+            if (!why.empty())
                 return {errc::unsupported, name + "its file system " + std::string(why), start_option::directory};
             if (!able->exchanges)
                 told = name + "its file system cannot exchange two names: a file is missing for a moment while a "

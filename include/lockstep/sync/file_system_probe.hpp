@@ -55,6 +55,7 @@ public:
         able.spares_others = !refused && refused.error() == errc::already_exists && inode(two) == *second;
         if (!able.spares_others) return able;
         const auto moved = fs_.rename(staging_, one, staging_, three, rename_mode::no_replace);
+        if (!moved && (moved.error() == errc::no_space || moved.error() == errc::io_error)) return moved.error();
         if (!moved) {
             able.spares_others = false;
             return able;

@@ -301,6 +301,7 @@ private:
             if (counters_.polling || told_shared_) return;
             const std::string kind = fs_.sharing(dir);
             if (kind.empty()) return;
+            sometimes(probe::shared_file_system_found);
             told_shared_ = true;
             const std::string what = (path.empty() ? "the directory" : path) +
                                      " is on a network or shared file system (" + kind +

@@ -175,6 +175,7 @@ LOCKSTEP_DECL result<> sim_disk::rename(fd from, std::string_view name, fd to, s
     if (!source_found) return source_found.error();
     const inode_ptr& source = *source_found;
     const inode_ptr target = target_found ? *target_found : nullptr;
+    if (from_dir->pool->options.ignores_rename_flags) how = rename_mode::replace;
     LOCKSTEP_TRY(check_rename(from_dir, source, to_dir, target, how));
     if (source == target) return {};
 
