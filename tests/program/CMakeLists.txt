@@ -28,3 +28,8 @@ foreach(kind tmpfs btrfs xfs overlay)
 LOCKSTEP_DEMO_ADMIN_PORT=${admin_port};LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
     math(EXPR port "${port} + 10")
 endforeach()
+
+# Cases from real use, kept beside the checkout. Some measure how long a directory is missing, so they run alone.
+add_test(NAME fault_cases COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fault_cases.sh)
+set_tests_properties(fault_cases PROPERTIES TIMEOUT 1200 LABELS thorough SKIP_RETURN_CODE 77 RUN_SERIAL ON
+    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
