@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 
-# Optimised by default; -D goes before. Assertions are not <cassert>'s: they are always on.
+# Optimised by default; -DCMAKE_BUILD_TYPE overrides this. Assertions are not <cassert>'s: they are always on.
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, Debug or RelWithDebInfo")
     set(CMAKE_CXX_FLAGS_RELEASE "-O2" CACHE STRING "Flags of Release")
@@ -15,14 +15,14 @@ include(CMakePackageConfigHelpers)
 
 # Within another project this is a library of headers and nothing else.
 option(LOCKSTEP_DEVELOPER "Build the programs, tests and benchmarks too" ${PROJECT_IS_TOP_LEVEL})
-option(LOCKSTEP_BENCHMARKS "Have the benchmarks, where the programs are built: the target benchmarks" ON)
+option(LOCKSTEP_BENCHMARKS "Add the target benchmarks; needs LOCKSTEP_DEVELOPER" ON)
 option(LOCKSTEP_INSTALL "Install the library when the project is installed" ${PROJECT_IS_TOP_LEVEL})
 
 if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
     find_program(LOCKSTEP_CCACHE ccache)
     if(LOCKSTEP_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-        # What one clone compiled, another need not; a miss costs no preprocessing of its own.
+        # Clones share their results, and a miss needs no extra run of the preprocessor.
         set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
             CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 ${LOCKSTEP_CCACHE})
     endif()
@@ -51,7 +51,7 @@ target_sources(lockstep INTERFACE
     FILE_SET HEADERS BASE_DIRS include FILES ${lockstep_headers}
     FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source})
 target_link_libraries(lockstep INTERFACE Boost::headers OpenSSL::Crypto Threads::Threads)
-# Where they are on this machine is not written into the package: it looks for them itself.
+# The installed package finds these headers itself.
 target_include_directories(lockstep SYSTEM INTERFACE
     $<BUILD_INTERFACE:${XXHASH_INCLUDE_DIR}> $<BUILD_INTERFACE:${CEREAL_INCLUDE_DIR}>)
 
@@ -117,7 +117,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
     target_compile_options(lockstep_warnings INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 endif()
 
-# For what is compiled more often than it is run for long, and for the simulator, which is as fast with it.
+# -O1 for programs that run only briefly, and for the simulator, which is no slower with it.
 add_library(lockstep_quick_build INTERFACE)
 target_compile_options(lockstep_quick_build INTERFACE $<$<CONFIG:Release>:-O1>)
 
@@ -128,8 +128,8 @@ if(CATCH_LIBRARY AND NOT EXISTS ${CATCH_INCLUDE_DIR}/catch2/catch.hpp)
     target_link_libraries(lockstep_catch INTERFACE ${CATCH_LIBRARY})
 endif()
 
-# Boost's bodies, and then the library's, compiled once for everything below: a source for each layer, as one of them is soon
-# compiled anew, and the simulator's mutants take the place of one.
+# Boost's bodies, and then the library's, compiled once for everything below. One source for each layer keeps
+# rebuilds short, and lets a mutant replace one layer.
 set(boost_source ${PROJECT_BINARY_DIR}/generated/boost.cpp)
 file(CONFIGURE OUTPUT ${boost_source} @ONLY CONTENT [[
 #include <boost/asio/impl/src.hpp>

@@ -25,7 +25,7 @@ if(sources)
     target_include_directories(lockstep_program PUBLIC ${PROJECT_SOURCE_DIR})
     target_link_libraries(lockstep_program
         PUBLIC lockstep_compiled CLI11::CLI11 spdlog::spdlog PRIVATE lockstep_warnings)
-    # The commands are compiled together, as most of what one costs is what it includes; the node alone, and what tests use without them.
+    # The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
     set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON)
     foreach(alone describe_entry printable real_node run_log status_text)
         set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${alone}.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -26,7 +26,7 @@ add_library(lockstep_sim_compiled STATIC ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp)
 target_link_libraries(lockstep_sim_compiled PUBLIC lockstep_compiled lockstep_sim PRIVATE lockstep_warnings)
 
 set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
-# Of the program alone: whoever links the library has an operator new of his own.
+# Only the program replaces operator new.
 set(operator_new_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/operator_new.cpp)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 list(REMOVE_ITEM sources ${main_source} ${operator_new_source})
@@ -47,7 +47,7 @@ embed_probe_scenarios(${probe_source} ${scenarios})
 
 if(sources)
     add_library(lockstep_sim_program STATIC ${sources} ${version_source} ${view_source} ${probe_source})
-    # The commands are compiled together, as most of what one costs is what it includes; the runs themselves alone.
+    # The commands are compiled together, because headers take most of the time. The simulations stay separate.
     set_target_properties(lockstep_sim_program PROPERTIES UNITY_BUILD ON)
     set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/simulation.cpp ${CMAKE_CURRENT_SOURCE_DIR}/replicated/consensus.cpp
         ${CMAKE_CURRENT_SOURCE_DIR}/commands/explore.cpp

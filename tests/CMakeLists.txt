@@ -20,7 +20,7 @@ set(lockstep_test_timeout_program 900)   # many real nodes, one test after the o
 set(lockstep_test_properties_traps RESOURCE_LOCK much_written COST 2500)
 set(lockstep_test_properties_program COST 1900)
 set(lockstep_test_properties_released SKIP_REGULAR_EXPRESSION "skipped: ")
-# What keeps all cores busy for long gives way to the tests of running nodes, which wait most of their time, and is run beside them.
+# Tests that need much CPU run at low priority beside the tests of real nodes, which mostly wait.
 set(lockstep_in_the_background nice -n 19)
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true
@@ -47,7 +47,7 @@ foreach(area IN LISTS areas)
     if(DEFINED lockstep_test_timeout_${area})
         set(timeout ${lockstep_test_timeout_${area}})
     endif()
-    # A test that does not end is told of before ctest kills all without a word: Catch names it, and what failed before.
+    # Time out before ctest does, so that Catch names the hanging test and earlier failures.
     math(EXPR told "${timeout} - 10")
     add_test(NAME ${area} COMMAND timeout --foreground --signal=ABRT ${told} $<TARGET_FILE:test_${area}>)
     set_tests_properties(${area} PROPERTIES TIMEOUT ${timeout} LABELS ${area} ${lockstep_test_properties_${area}})

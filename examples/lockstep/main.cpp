@@ -163,7 +163,7 @@ int main(int argc, char** argv) {
     run_command->add_option("--state", given.state, "directory for the log and records (default: DIR/.lockstep)");
     run_command->add_flag(
         "--state-moved", given.state_moved,
-        "keep this node's vote after its state was moved, or restored on all nodes together; for one start");
+        "let this node vote with a copied state. Use once, after moving the node or restoring all nodes");
     run_command->add_option("--watcher", given.watcher,
                             "how to find changes: auto, inotify or polling (default: auto)");
     run_command->add_option(

@@ -28,7 +28,7 @@ std::size_t settle_mounts(Node& node, node_id id, const mount_faults& mounts, ti
         if (took_another || hides_files) paths.push_back(held.path);
     }
     std::size_t settled = 0;
-    for (const std::string& path : paths) settled += node.settle_removals(path, removal_choice::restore);
+    for (const std::string& path : paths) settled += node.decide_removals(path, removal_choice::restore);
     return settled;
 }
 
@@ -36,7 +36,7 @@ std::size_t settle_mounts(Node& node, node_id id, const mount_faults& mounts, ti
 /// copy of the disk. Gives the number of paths.
 template <class Node>
 std::size_t accept_removals(Node& node) {
-    return node.sync() ? node.settle_removals({}, removal_choice::accept) : 0;
+    return node.sync() ? node.decide_removals({}, removal_choice::accept) : 0;
 }
 
 }  // namespace lockstep::sim

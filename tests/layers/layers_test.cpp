@@ -192,3 +192,11 @@ TEST_CASE("the rules refuse what the compiler should not have read", "[layers][r
     CHECK(check_reached("sync", {"/usr/include/cereal/cereal.hpp"}).empty());
     CHECK(check_reached("node", {"/usr/include/boost/asio/post.hpp"}).size() == 1);
 }
+
+TEST_CASE("no file of the library has more than 500 lines", "[layers]") {
+    for (const auto& path : all_sources()) {
+        if (!path.starts_with("include/")) continue;
+        INFO(path);
+        CHECK(std::ranges::count(read(source_dir / path), '\n') <= 500);
+    }
+}

@@ -30,7 +30,7 @@ struct member {
     membership_callbacks callbacks() {
         membership_callbacks from;
         from.send = [this](node_id to, const envelope_body& m) { send(to, m); };
-        from.keep = [this](founding_record record, unique_function<void()> done) {
+        from.persist = [this](founding_record record, unique_function<void()> done) {
             identity.founding = std::move(record);
             kept = std::move(done);
         };

@@ -7,8 +7,8 @@ endif()
 set(LOCKSTEP_SIM_SEEDS "0..299" CACHE STRING "Seeds that the tests run, both included")
 # Schedules that are kept because they failed once, or are known to be hard.
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)
-# With the optimised g++ build also runs that vary everything; all together get everywhere. Each seed is run twice, and has to go
-# alike: with that build by a thorough test.
+# The optimised g++ build adds swarm seeds; together, its runs reach every probe. Each seed must give the same run
+# twice. In that build, a thorough test checks this.
 set(everything --seeds ${LOCKSTEP_SIM_SEEDS} --jobs 2)
 set(consensus --seeds ${LOCKSTEP_SIM_SEEDS})
 set(twice --check-determinism)

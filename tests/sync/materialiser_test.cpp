@@ -378,7 +378,7 @@ TEST_CASE("a step whose place is not as believed is not done, nor what builds on
     REQUIRE_FALSE(result.fatal);
     CHECK(result.outcomes[0].what == status::retry);
     CHECK(result.outcomes[1].what == status::retry);
-    CHECK(result.outcomes[2].what == status::held);
+    CHECK(result.outcomes[2].what == status::not_tried);
     CHECK(result.outcomes[3].what == status::done);
     CHECK(w.picture().at("a") == "file 0644 a user's");
     CHECK(w.picture().at("n") == "file 0644 a user's too");

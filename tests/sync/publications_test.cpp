@@ -77,7 +77,7 @@ TEST_CASE("a link leads to its new target once all that was committed before it 
     r.point(id(3), log_index(11), "two");
 
     CHECK(r.next().find(id(3))->hash == r.local.find(id(3))->hash);
-    CHECK(r.publications.is_held(id(3)));
+    CHECK(r.publications.is_delayed(id(3)));
     CHECK(r.next().find(id(4)));  // nothing else waits
     SECTION("it came") { r.behind.done(id(4)); }
     SECTION("it cannot come") {
@@ -92,7 +92,7 @@ TEST_CASE("a link leads to its new target once all that was committed before it 
     }
     SECTION("nobody waits any longer") { r.publications.give_up(); }
     CHECK(r.next() == r.committed);
-    CHECK_FALSE(r.publications.is_held(id(3)));
+    CHECK_FALSE(r.publications.is_delayed(id(3)));
     r.have(current);
     (void)r.next();
     CHECK(r.publications.empty());
@@ -197,7 +197,7 @@ TEST_CASE(
     CHECK(next.resolve("site/page") == id(4));
     CHECK(next.path_of(id(1)).value_or("").starts_with(".site.lockstep-"));
     CHECK(next.resolve(*next.path_of(id(1)) + "/old page") == id(3));
-    CHECK(r.publications.is_held(id(3)));
+    CHECK(r.publications.is_delayed(id(3)));
     CHECK_FALSE(find_fault(next));
     r.have(*next.find(id(1)));
     r.have(fresh);

@@ -105,6 +105,6 @@ TEST_CASE("each refusal is described in one line that names the peer and its add
           "node 2 at host:8002 uses protocol version 3, this node uses version 2");
     CHECK(line(refusal_reason::unknown_node, somebody) == "node 2 at host:8002 does not list node 1 as a peer");
     CHECK(line(refusal_reason::unknown_channel, somebody) ==
-          "node 2 at host:8002 does not support a connection type of node 1");
+          "node 2 at host:8002 does not know a channel that node 1 opened: upgrade it");
     CHECK(line(static_cast<refusal_reason>(99), {node_id(2), {}, {}}) == "node 2 at host:8002 refused node 1");
 }

@@ -104,7 +104,7 @@ public:
             case errc::mounted:
                 return "a mounted disk or file cannot be replaced, renamed or removed: unmount it first";
             case errc::cross_device: return "on another file system";
-            case errc::unsupported: return "not supported here";
+            case errc::unsupported: return "not supported by this file system or kernel";
             case errc::owner_not_kept:
                 return "this node may not set its owner or group (run it as root, or as a member of that group)";
             case errc::kept_files_full:

@@ -138,7 +138,7 @@ struct snapshot_answer {
     friend bool operator==(const snapshot_answer&, const snapshot_answer&) = default;
 };
 
-/// A message for the operator.
+/// Reserved: never sent. It keeps its number on the wire.
 struct problem_report {
     std::string text;
     friend bool operator==(const problem_report&, const problem_report&) = default;

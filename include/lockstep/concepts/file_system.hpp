@@ -137,8 +137,8 @@ concept tells_own_names = requires(F& fs, const typename F::directory& dir, std:
     { fs.is_own_name(dir, name) } -> std::same_as<bool>;
 };
 
-/// Optional: a `file_system` may say whether a name finds the same thing when it is written in another case. Two hard links look like that
-/// too: only a list of the directory tells.
+/// Optional: a `file_system` may say whether the lookup of a name ignores case. It also says so for hard links
+/// that differ only in case; list the directory to tell these apart.
 template <class F>
 concept tells_case = requires(F& fs, const typename F::directory& dir, std::string_view name) {
     { fs.ignores_case(dir, name) } -> std::same_as<bool>;

@@ -33,7 +33,7 @@ struct entry {
     entry_type type = entry_type::file;
     std::uint32_t mode = 0;     ///< at most 0777; 0 for symlinks
     std::int64_t mtime_ns = 0;  ///< since the Unix epoch; 0 for directories, whose mtime is not replicated
-    content_hash hash;          ///< of the file's bytes or the symlink's target; empty for directories
+    content_hash hash;          ///< hash of the file's bytes or the symlink's target; empty for directories
     std::uint64_t size = 0;     ///< bytes
     content_hash manifest;      ///< hash of the manifest if the file is chunked, else empty
     version content_version;

@@ -306,7 +306,7 @@ private:
         boost::beast::flat_buffer buffer_{128 * 1024};
         std::optional<boost::beast::http::request_parser<boost::beast::http::string_body>> parser_;
         response response_;
-        std::string rest_;                              ///< of the answer, after its first byte
+        std::string rest_;                              ///< the rest of the answer, after its first byte
         std::optional<barrier_result> barrier_result_;  ///< result of the barrier, until it is sent
         unique_function<void()> give_up_;  ///< ends the open barrier; empty if the node does not support that
         bool barrier_open_ = false;

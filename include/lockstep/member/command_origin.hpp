@@ -17,9 +17,9 @@ namespace lockstep {
 
 struct command_origin_options {
     node_id self;
-    std::size_t command_bytes_max = 0;   ///< of one command
+    std::size_t command_bytes_max = 0;   ///< size of one command
     std::size_t proposals_max = 0;       ///< undecided at a time
-    std::size_t proposal_bytes_max = 0;  ///< of undecided commands together; a single command may be larger
+    std::size_t proposal_bytes_max = 0;  ///< size of undecided commands together; a single command may be larger
     duration resend_after{};             ///< undecided commands are sent again
     duration resend_lost_after{};        ///< the same, once a command is known to be lost
 };

@@ -35,7 +35,7 @@ struct member_start {
     node_identity identity;
     identity_writer write_identity;
     bool copy_reported = false;  ///< the observer was told that the state is a copy, and whether the node votes
-    log_position snapshot;       ///< of the snapshot that the log continues from
+    log_position snapshot;       ///< position of the snapshot that the log continues from
 };
 
 struct member_options {
@@ -52,7 +52,7 @@ struct member_options {
 };
 
 /// What a member reports to the node that is built on it. All calls come on the event loop. `install`, `message`,
-/// `hold`, `peer_up`, `peer_down` and `peer_drained` may be empty.
+/// `intercept`, `peer_up`, `peer_down` and `peer_drained` may be empty.
 struct member_callbacks {
     /// The cluster is known and the consensus core runs: the member takes proposals from now on.
     unique_function<void()> begun;
@@ -67,7 +67,7 @@ struct member_callbacks {
     unique_function<void(node_id from, envelope_body&)> message;
     /// A message for the consensus core. The node passes it to step(), now or later. If this callback is empty, the
     /// core gets each message at once.
-    unique_function<void(raft::message)> hold;
+    unique_function<void(raft::message)> intercept;
     unique_function<void(node_id)> peer_up;
     unique_function<void(node_id)> peer_down;
     unique_function<void(node_id)> peer_drained;  ///< there is room for bulk messages again
@@ -231,7 +231,7 @@ public:
     std::set<node_id> voters() const { return membership_.founded() ? membership_.voters() : std::set<node_id>{}; }
     /// Whether a member is known to be on the disk that the cluster was founded with.
     bool is_proven(node_id node) const { return membership_.proven(node); }
-    /// Call once this node has worked with its cluster. From then on it waits for unreachable members.
+    /// Call once this node has worked with its cluster. From then on, peers of another cluster do not stop it.
     void worked() noexcept { membership_.worked(); }
 
     /// This node, and the peers that sent something within the last election timeout.
@@ -312,7 +312,7 @@ private:
     membership_callbacks membership_hooks() {
         membership_callbacks hooks;
         hooks.send = [this](node_id to, const envelope_body& message) { send(to, message); };
-        hooks.keep = [this](founding_record record, unique_function<void()> done) {
+        hooks.persist = [this](founding_record record, unique_function<void()> done) {
             node_identity changed = identity();
             changed.founding = std::move(record);
             write_identity(std::move(changed), std::move(done));
@@ -421,7 +421,7 @@ private:
     void received(node_id from, raft::message m) {
         if (!replica_ || m.from != from) return;
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(from, m.term, *answer);
-        if (callbacks_.hold) callbacks_.hold(std::move(m));
+        if (callbacks_.intercept) callbacks_.intercept(std::move(m));
         else step(std::move(m));
     }
     void received(node_id from, const digest_report& digest) {

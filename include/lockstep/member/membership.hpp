@@ -33,7 +33,7 @@ std::string nodes_text(const Nodes& nodes) {
 struct membership_callbacks {
     unique_function<void(node_id to, const envelope_body&)> send;
     /// Makes the founding record durable in this node's identity.
-    unique_function<void(founding_record, unique_function<void()> done)> keep;
+    unique_function<void(founding_record, unique_function<void()> done)> persist;
     /// The cluster is known. From now on, founded() is true.
     unique_function<void()> begin;
     /// Tells the consensus core about a peer. Ignored before the core runs.
@@ -87,7 +87,7 @@ public:
         return disk == disks_.end() || !formation_ || formation_->lists(peer, disk->second);
     }
 
-    /// The same for any node, this one included. False while its disk is unknown.
+    /// Whether a node, possibly this one, is known to have the disk that the founding record lists.
     bool proven(node_id node) const {
         if (!formation_) return false;
         if (node == self_) return formation_->standing() == membership_standing::voter;
@@ -98,11 +98,11 @@ public:
     /// Why no leader can be elected, however long this node waits. Empty if one can. `option` is what an administrator
     /// sets to declare a restored state the newest.
     std::string without_majority(std::string_view option) const {
-        std::set<node_id> silent;
+        std::set<node_id> non_voting;
         for (const node_id node : voters())
-            if (node == self_ ? follows_only() : !counts(node)) silent.insert(node);
-        if (voter_count() - silent.size() > voter_count() / 2) return {};
-        return "no leader can be elected: the states of " + nodes_text(silent) +
+            if (node == self_ ? follows_only() : !counts(node)) non_voting.insert(node);
+        if (voter_count() - non_voting.size() > voter_count() / 2) return {};
+        return "no leader can be elected: the states of " + nodes_text(non_voting) +
                " are new or were restored, so they do not vote. If the restored " +
                "states are the newest, start these nodes with " + std::string(option);
     }
@@ -137,7 +137,7 @@ public:
     void tell_all() {
         for (const auto& [peer, disk] : disks_) callbacks_.tell({peer, opened().lists(peer, disk), false});
     }
-    /// Call once this node has worked with its cluster. From then on it waits for unreachable members.
+    /// Call once this node has worked with its cluster. From then on, peers of another cluster do not stop it.
     void worked() noexcept { worked_ = true; }
 
     void connected(const hello& peer) {
@@ -195,7 +195,7 @@ private:
 
     void adopt(founding_record record) {
         adopting_ = true;
-        callbacks_.keep(record, [this, record] {
+        callbacks_.persist(record, [this, record] {
             opened().adopt(record);
             if (auto wrong = wrong_members(); !wrong.empty()) return callbacks_.fail(std::move(wrong));
             for (const node_id peer : peers_) callbacks_.send(peer, opened().answer());

@@ -473,7 +473,7 @@ private:
     const folder::tree& committed_;
     folder_mirror_hooks hooks_;
     log_index committed_index_{1};
-    std::uint64_t generation_ = 1;        ///< of new scans. Each barrier starts another one
+    std::uint64_t generation_ = 1;        ///< generation of new scans. Each barrier starts another one
     std::uint64_t write_generation_ = 1;  ///< the generation in which the last batch began
 
     sync::link_targets link_targets_{root_.native_path};

@@ -60,7 +60,7 @@ public:
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
 
-    // --- where to look ----------------------------------------------------------------------------------------------
+    // --- what to scan -----------------------------------------------------------------------------------------------
 
     void request_scan(sync::scan_target target, std::uint64_t generation) { queue_.add(std::move(target), generation); }
     void scan_after(duration wait, sync::scan_target target, std::uint64_t generation) {
@@ -240,7 +240,7 @@ public:
         host_.progress();
     }
 
-    // --- what a person may ask --------------------------------------------------------------------------------------
+    // --- status -----------------------------------------------------------------------------------------------------
 
     /// Edits on this disk that barriers skip, because a user must act first.
     left_out edits_left_out() const {

@@ -67,7 +67,7 @@ public:
 
     /// The committed state of an entry changed at `index`. The next batches bring it to the disk.
     void add(entry_id id, log_index index) {
-        if (backlog_.empty()) moved_at_ = rt_.now();
+        if (backlog_.empty()) progress_at_ = rt_.now();
         backlog_.add(id, index);
     }
     /// Links and renamed directories that wait for their content.
@@ -129,7 +129,7 @@ public:
         std::string left = is_retrying() ? std::string{} : unwritable_at(index);
         if (left.empty() || unwritable_.disk()) return left;
         const bool waits = backlog_.any_up_to(index, [this](entry_id id) { return !obstacles_.needs_person(id); });
-        return waits && (is_writing_ || large_.is_building() || rt_.now() - moved_at_ < 3 * options_.retry_after)
+        return waits && (is_writing_ || large_.is_building() || rt_.now() - progress_at_ < 3 * options_.retry_after)
                    ? std::string{}
                    : left;
     }
@@ -160,7 +160,7 @@ private:
         }
         if (anew) host_.collect();
         std::set<entry_id> todo(entries.begin(), entries.end());
-        const bool is_stuck = rt_.now() - moved_at_ > publication_wait_max && !large_.is_building();
+        const bool is_stuck = rt_.now() - progress_at_ > publication_wait_max && !large_.is_building();
         if (!publications_.empty() && is_stuck) publications_.give_up();
         const bool publishes = !publications_.empty();
         const folder::tree published =
@@ -178,7 +178,7 @@ private:
                 write_again_later();
                 continue;
             }
-            backlog_.rest(id);
+            backlog_.defer(id);
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
         for (entry_id id : plan.rest) {
@@ -195,13 +195,13 @@ private:
         }
         const std::size_t behind = backlog_.size();
         for (entry_id id : todo) {
-            if (publishes && publications_.is_held(id)) backlog_.rest(id);
+            if (publishes && publications_.is_delayed(id)) backlog_.defer(id);
             else confirm_or_forget(id, actions);
         }
         // A delayed link or directory move may have waited for an entry that has just left the backlog.
         if (publishes && backlog_.size() < behind) plan_deferred();
         volumes_.keep_one_volume(actions);
-        if (backlog_.has_resting()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
+        if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
         if (actions.empty()) {
             // The cluster may have removed the last entry that could not be written.
             if (auto over = unwritable_.batch_ended()) host_.hooks().observe(std::move(*over));
@@ -218,7 +218,7 @@ private:
         cross_volume_hooks hooks;
         hooks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id); };
         hooks.plan_again = [this](entry_id id) { backlog_.add(id, host_.committed_index()); };
-        hooks.put_off = [this](const sync::disk_action& step) { rest(step); };
+        hooks.put_off = [this](const sync::disk_action& step) { defer(step); };
         hooks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
         return hooks;
     }
@@ -245,7 +245,7 @@ private:
     void confirm_or_forget(entry_id id, std::vector<sync::disk_action>& actions) {
         // The directory of the entry is parked until this batch ends. Only then can a user's edit in it be synced.
         const bool is_in_parked = tracker_.local().find(id) && committed_.find(id) && !tracker_.local().path_of(id);
-        if (is_in_parked && unconfirmed_.contains(id)) return backlog_.rest(id);
+        if (is_in_parked && unconfirmed_.contains(id)) return backlog_.defer(id);
         if (auto step = unconfirmed_.take_step(id, committed_, tracker_.local())) {
             actions.push_back(std::move(*step));
             backlog_.add(id, host_.committed_index());
@@ -264,8 +264,8 @@ private:
         hooks.read = [this](log_index index, content::chunk_ref content, auto done) {
             host_.hooks().read_content(index, content, std::move(done));
         };
-        hooks.building = [this](entry_id id) { backlog_.hold(id); };
-        hooks.put_off = [this](const sync::disk_action& step) { rest(step); };
+        hooks.building = [this](entry_id id) { backlog_.suspend(id); };
+        hooks.put_off = [this](const sync::disk_action& step) { defer(step); };
         hooks.complete = [this](std::vector<sync::disk_action> batch) { materialise(std::move(batch)); };
         return hooks;
     }
@@ -308,7 +308,7 @@ private:
         using status = sync::disk_outcome::status;
         std::set<entry_id> unfinished;
         for (std::size_t i = 0; i < actions.size(); ++i)
-            if (result.outcomes[i].what == status::failed || result.outcomes[i].what == status::held)
+            if (result.outcomes[i].what == status::failed || result.outcomes[i].what == status::not_tried)
                 unfinished.insert(actions[i].entry);
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
@@ -318,7 +318,7 @@ private:
                 backlog_.add(actions[i].entry, host_.committed_index());
             const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
             if (outcome.what == status::done) step_done(actions[i], outcome);
-            else if (outcome.what == status::held) rest(actions[i]);
+            else if (outcome.what == status::not_tried) defer(actions[i]);
             else if (outcome.what == status::retry && confirm) wait_for_event(actions[i]);
             else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
             else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
@@ -332,7 +332,7 @@ private:
 
     void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
         using kind = sync::disk_action::kind;
-        moved_at_ = rt_.now();
+        progress_at_ = rt_.now();
         const std::string& path = action.to_path.empty() ? action.path : action.to_path;
         if (outcome.returned) {
             tracker_.placed(outcome.record);
@@ -397,7 +397,7 @@ private:
             if (!path.empty()) host_.request_scan({.path = path});
         if (action.what == sync::disk_action::kind::remove_directory)
             host_.request_scan({.path = action.path, .inside = true});
-        rest(action);
+        defer(action);
         if (lost) lost_.push_back(action.entry);
     }
 
@@ -415,14 +415,14 @@ private:
     void wait_for_event(const sync::disk_action& action) {
         const time_point since = unconfirmed_.missed(action.entry, rt_.now());
         if (rt_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, false);
-        rest(action);
+        defer(action);
     }
 
     void trouble(const sync::disk_action& action, error_code why) {
         if (why == errc::halted) return;
         unconfirmed_.add_again(action);
         if (why == errc::cross_device) host_.request_scan({});  // a disk was mounted there without an event
-        if (why == errc::cross_device && volumes_.learn_immovable(action)) return rest(action);
+        if (why == errc::cross_device && volumes_.learn_immovable(action)) return defer(action);
         cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why);
     }
 
@@ -450,7 +450,7 @@ private:
     void cannot_write(entry_id entry, const std::string& path, error_code why) {
         if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
             host_.hooks().observe(std::move(*said));
-        backlog_.hold(entry);
+        backlog_.suspend(entry);
         write_again_later();
     }
 
@@ -458,9 +458,9 @@ private:
         if (write_again_at_ == never) write_again_at_ = rt_.now() + unwritable_.next_pause() * options_.retry_after;
     }
 
-    void rest(const sync::disk_action& action) {
+    void defer(const sync::disk_action& action) {
         unconfirmed_.add_again(action);
-        backlog_.rest(action.entry);
+        backlog_.defer(action.entry);
         retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
     }
 
@@ -487,7 +487,7 @@ private:
     cross_volume_steps volumes_{tracker_, options_.batch_actions_max, volume_hooks()};
     batch_contents<Large> contents_{committed_, large_, contents_hooks()};
     bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
-    time_point moved_at_{};       // when a step last succeeded, or the backlog was last empty
+    time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
     time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()
     time_point retry_at_ = never;
     time_point write_again_at_ = never;

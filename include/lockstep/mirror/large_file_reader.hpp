@@ -163,7 +163,7 @@ private:
         std::vector<content_hash> lists;  ///< hashes of the manifest and of the pieces of its chunk list
         std::uint64_t number = 0;
         bool cutting = false;     ///< a job is using the cutter
-        bool cut = false;         ///< the file was cut to its end
+        bool cut = false;         ///< the whole file is split into chunks
         std::size_t storing = 0;  ///< number of pieces being stored
         std::uint64_t done_bytes = 0;
         std::uint64_t prepared_from = 0;  ///< the transfer's number, once other nodes are asked to fetch the chunks

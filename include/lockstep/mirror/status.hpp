@@ -49,7 +49,7 @@ struct named_paths {
     }
 
     std::vector<skipped_path> first;
-    std::uint64_t count = 0;  ///< of all paths, stored or not
+    std::uint64_t count = 0;  ///< number of all paths, stored or not
 };
 
 /// The oldest barrier that still waits.

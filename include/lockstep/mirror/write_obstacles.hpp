@@ -120,7 +120,7 @@ public:
             const auto* wanted = committed_.find(id);
             const auto* local = tracker_.local().find(id);
             text += "; behind since " + std::to_string(index.value) + ": ";
-            text += wanted ? "wanted at " + committed_.path_of(id).value_or("?") : "unwanted";
+            text += wanted ? "committed at " + committed_.path_of(id).value_or("?") : "removed in the cluster";
             if (!local) text += ", not here";
             else if (local->parked) text += ", parked in staging";
             else text += ", here at " + tracker_.local().path_of(id).value_or("? below " + local->where.name);

@@ -153,7 +153,7 @@ private:
         hooks.message = [this](node_id from, envelope_body& body) {
             std::visit([&](auto& message) { this->handle(from, message); }, body);
         };
-        hooks.hold = [this](raft::message m) { tree_.pass(std::move(m)); };
+        hooks.intercept = [this](raft::message m) { tree_.pass(std::move(m)); };
         hooks.peer_up = [this](node_id peer) { tree_.exchange().reachable(peer); };
         hooks.peer_down = [this](node_id peer) { tree_.exchange().unreachable(peer); };
         hooks.peer_drained = [this](node_id peer) { tree_.exchange().drained(peer); };
@@ -320,9 +320,6 @@ private:
 
     // --- messages of other members -----------------------------------------------------------------------------------
 
-    void handle(node_id from, const problem_report& p) {
-        observe(report::level::warning, "node " + std::to_string(from.value) + " reports: " + p.text);
-    }
     void handle(node_id from, const synced_report& r) {
         if (!peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
     }

@@ -60,7 +60,7 @@ struct node_options {
     std::uint64_t digest_interval = 1024;            ///< entries between comparisons of state digests
     duration racy = std::chrono::milliseconds(60);   ///< age from which on time stamps are trusted
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
-    unsigned unsettled_looks_max = 5;                ///< reads of a changing file, before it is taken as it is
+    unsigned unsettled_looks_max = 5;                ///< scans that wait for a file to stop changing
     std::size_t large_files_at_once = 4;             ///< number of large files read at a time, and of those written
     std::size_t store_group_bytes_max = 8 << 20;     ///< size of chunks that are written and synced together
     content::pull_options pulls;                     ///< how chunks are fetched from other nodes

@@ -33,7 +33,7 @@ struct initial_state {
     hard_state hard;
     log_position base;           ///< the position before the first entry of the log
     std::vector<term_run> runs;  ///< terms of the durable entries after `base`, in ascending order
-    log_index last_index;        ///< of the durable log; equals the base's index if there are no entries
+    log_index last_index;        ///< last index of the durable log; equals the base's index if there are no entries
     log_position snapshot;       ///< position of the snapshot that the applied state starts from; never before `base`
     std::uint64_t seed = 0;      ///< for random election timeouts
 };

@@ -89,7 +89,7 @@ private:
     folder::tree committed_;
     log_position applied_;
     tree_snapshot newest_;
-    log_index kept_;  ///< of the newest snapshot that is durable or being written
+    log_index kept_;  ///< index of the newest snapshot that is durable or being written
     lifetime alive_;
 };
 

@@ -88,7 +88,7 @@ private:
         raft::install_request wanted;
         time_point asked_at = never;  ///< no answer since
         tree_snapshot snapshot;
-        std::set<content_hash> manifests;        ///< of large contents; their missing chunks are fetched
+        std::set<content_hash> manifests;        ///< manifests of large contents; their missing chunks are fetched
         std::vector<content::chunk_ref> chunks;  ///< missing small contents, which are fetched
         std::set<typename Exchange::id> waiting;
         bool storing = false;                       ///< contents that are on this node already are copied to the store

@@ -16,8 +16,8 @@
 namespace lockstep {
 
 struct compaction_options {
-    std::uint64_t log_bytes_max = 64 << 20;   ///< of entries applied since the last cut
-    std::uint64_t log_tail_bytes = 16 << 20;  ///< of entries that stay for slow followers
+    std::uint64_t log_bytes_max = 64 << 20;   ///< size of entries applied since the last cut
+    std::uint64_t log_tail_bytes = 16 << 20;  ///< size of entries that stay for slow followers
     duration retry_after = std::chrono::seconds(1);
     duration hurry_pause = std::chrono::seconds(10);  ///< between snapshots that hurry() or doubt_newest() asked for
 };

@@ -164,7 +164,7 @@ public:
         collection_.turn();
     }
 
-    // --- how it stands -----------------------------------------------------------------------------------------------
+    // --- status ------------------------------------------------------------------------------------------------------
 
     bool is_full() const noexcept { return exchange_.is_full(); }
     error_code why_full() const noexcept { return exchange_.why_full(); }

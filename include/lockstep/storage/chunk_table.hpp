@@ -13,8 +13,8 @@ namespace lockstep::storage {
 
 struct chunk_place {
     std::uint32_t pack = 0;
-    std::uint32_t offset = 0;  ///< of the record
-    std::uint32_t length = 0;  ///< of the data; never 0
+    std::uint32_t offset = 0;  ///< offset of the record
+    std::uint32_t length = 0;  ///< length of the data; never 0
     friend bool operator==(const chunk_place&, const chunk_place&) = default;
 };
 

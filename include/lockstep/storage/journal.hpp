@@ -300,7 +300,7 @@ private:
     storage_error make_durable(file& f, std::uint64_t unsynced, bool cut) {
         if (cut) {
             if (auto resized = fs_.resize(f, size_); !resized)
-                return failure(resized.error(), "cannot cut its torn tail");
+                return failure(resized.error(), "cannot truncate its incomplete last record");
         }
         // An earlier process may have ended before its sync, or its sync failed. Its records may exist
         // only in the page cache.

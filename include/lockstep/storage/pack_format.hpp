@@ -17,8 +17,8 @@ namespace lockstep::storage {
 /// The place of a chunk in a pack.
 struct pack_entry {
     content_hash hash;
-    std::uint32_t offset = 0;  ///< of the record
-    std::uint32_t length = 0;  ///< of the data
+    std::uint32_t offset = 0;  ///< offset of the record
+    std::uint32_t length = 0;  ///< length of the data
     friend bool operator==(const pack_entry&, const pack_entry&) = default;
 };
 

@@ -58,8 +58,8 @@ struct batch_header {
 
 /// The place of a record in its segment.
 struct record_place {
-    std::uint32_t offset = 0;  ///< of the record header
-    std::uint32_t length = 0;  ///< of the data
+    std::uint32_t offset = 0;  ///< offset of the record header
+    std::uint32_t length = 0;  ///< length of the data
     friend bool operator==(const record_place&, const record_place&) = default;
 };
 

@@ -30,7 +30,7 @@ struct record_location {
 /// A segment on the disk.
 struct wal_segment {
     wal_format::segment_header header;
-    std::uint64_t size = 0;  ///< of the file
+    std::uint64_t size = 0;  ///< size of the file
 };
 
 struct recovered_wal {

@@ -259,7 +259,7 @@ private:
     std::uint64_t durable_;  ///< number of the last synced batch
     std::uint64_t current_;  ///< sequence of the segment to append to; 0 if there is none yet
     std::uint64_t offset_;
-    lockstep::term term_;  ///< of the last append
+    lockstep::term term_;  ///< term of the last append
     node_id voted_for_;
     std::uint64_t first_needed_;                     ///< according to the last durable base record
     std::uint64_t unsynced_needed_ = first_needed_;  ///< including the base record in the buffer

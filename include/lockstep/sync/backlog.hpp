@@ -20,25 +20,25 @@ public:
     void add(entry_id id, log_index index) {
         const auto [at, fresh] = since_.try_emplace(id, index);
         if (fresh) by_index_.emplace(index, id);
-        resting_.erase(id);
+        deferred_.erase(id);
         ready_.emplace(at->second, id);
     }
 
     /// Planning the entry again waits for ready_all().
-    void rest(entry_id id) {
+    void defer(entry_id id) {
         const auto at = since_.find(id);
         if (at == since_.end()) return;
         ready_.erase({at->second, id});
-        resting_.insert(id);
+        deferred_.insert(id);
     }
     /// Planning the entry again waits for the next add().
-    void hold(entry_id id) {
+    void suspend(entry_id id) {
         const auto at = since_.find(id);
         if (at != since_.end()) ready_.erase({at->second, id});
     }
     void ready_all() {
-        for (entry_id id : resting_) ready_.emplace(since_.at(id), id);
-        resting_.clear();
+        for (entry_id id : deferred_) ready_.emplace(since_.at(id), id);
+        deferred_.clear();
     }
 
     /// The disk holds the committed state of the entry.
@@ -47,7 +47,7 @@ public:
         if (at == since_.end()) return;
         by_index_.erase({at->second, id});
         ready_.erase({at->second, id});
-        resting_.erase(id);
+        deferred_.erase(id);
         since_.erase(at);
     }
 
@@ -73,7 +73,7 @@ public:
     }
 
     bool has_ready() const noexcept { return !ready_.empty(); }
-    bool has_resting() const noexcept { return !resting_.empty(); }
+    bool has_deferred() const noexcept { return !deferred_.empty(); }
     bool empty() const noexcept { return since_.empty(); }
     std::size_t size() const noexcept { return since_.size(); }
 
@@ -112,7 +112,7 @@ private:
     std::map<entry_id, log_index> since_;
     std::set<key> by_index_;
     std::set<key> ready_;
-    std::set<entry_id> resting_;
+    std::set<entry_id> deferred_;
 };
 
 }  // namespace lockstep::sync

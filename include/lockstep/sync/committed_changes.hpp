@@ -24,7 +24,7 @@ struct committed_changes {
     std::vector<committed_move> moved;
     std::vector<entry_id> removed;
     std::vector<entry_id> written;  ///< files and links whose committed content differs
-    std::set<entry_id> own_edits;   ///< of these, the ones with an edit of this node that is not recorded
+    std::set<entry_id> own_edits;   ///< among these, the ones with an edit of this node that is not recorded
     folder::tree now;
 };
 

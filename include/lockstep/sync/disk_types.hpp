@@ -53,9 +53,9 @@ struct displaced_item {
 struct disk_outcome {
     enum class status : std::uint8_t {
         done,
-        retry,   ///< the disk differs from the local tree: scan `path` and `to_path`, then plan again
-        held,    ///< not tried, because an earlier step that this one needs did not succeed
-        failed,  ///< `error` says why; an administrator must help
+        retry,      ///< the disk differs from the local tree: scan `path` and `to_path`, then plan again
+        not_tried,  ///< not tried, because an earlier step that this one needs did not succeed
+        failed,     ///< `error` says why; an administrator must help
     };
     status what = status::done;
     error_code error;

@@ -56,7 +56,7 @@ struct held_entry {
     hold why = hold::none;
     std::string path;
     std::uint64_t files = 0;  ///< number of files and links: the entry itself, or all recorded ones below it
-    file_status mount_point;  ///< of a disk that is not mounted; the inode is 0 if it is unknown
+    file_status mount_point;  ///< mount point of a disk that is not mounted; the inode is 0 if it is unknown
 };
 
 inline std::string explain(const held_entry& held) {

@@ -262,8 +262,8 @@ private:
     content::cutter cut_;
     sha256_hasher again_;
     std::optional<std::uint64_t> expected_sum_;
-    sparse_checksum sum_;         ///< of the bytes read so far
-    std::uint64_t checksum_ = 0;  ///< of the whole file, after the first read
+    sparse_checksum sum_;         ///< checksum of the bytes read so far
+    std::uint64_t checksum_ = 0;  ///< checksum of the whole file, after the first read
     std::uint64_t found_holes_bytes_ = 0;
     std::size_t piece_bytes_;
     byte_buffer buffer_;  ///< as large as the largest piece so far

@@ -167,7 +167,7 @@ private:
     void take(disk_step& step) {
         if (step.is_done() && failed_.affects(step.action)) {
             if (builds(step.action)) batch_.drop(step);
-            step.hold();
+            step.skip();
         } else if (step.is_done()) {
             // An earlier step of this batch on the same entry changed its status.
             const auto at = latest_.find(step.action.entry);

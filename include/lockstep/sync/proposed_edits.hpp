@@ -20,7 +20,8 @@ namespace lockstep::sync {
 /// What the disk holds of one entry if the cluster commits the command.
 struct proposed_edit {
     session_id session;
-    std::uint64_t sequence = 0;  ///< of the command in its session; 0: an earlier start found the command committed
+    std::uint64_t sequence =
+        0;  ///< number of the command in its session; 0: an earlier start found the command committed
     folder::operation what = folder::operation::write;
     entry_id entry;
     folder::version content_base;  ///< the versions that the disk held before the edit

@@ -1,7 +1,7 @@
 // Delays a change of a link or a renamed directory until its content is complete. Such a change can publish a whole
 // tree at once, for example a new release of a web site. It takes effect on this disk once everything below its target
-// that was committed before it has arrived. Until then, the planner works with a tree without this change. Decides
-// only.
+// that was committed before it has arrived. Until then, the planner works with a tree without this change. Does no
+// I/O.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
@@ -50,21 +50,21 @@ public:
     /// Lets the changes take effect with incomplete content, unless the status names the missing files.
     void give_up() {
         std::erase_if(waiting_, [](const auto& p) { return p.second.awaits != arrival::after_repair; });
-        held_.clear();
+        delayed_.clear();
     }
 
     /// The tree that the disk should hold next. `arrival_of(entry_id)` returns an `arrival`.
     template <class F>
     folder::tree next_tree(F arrival_of) {
-        held_before_ = std::exchange(held_, {});
+        delayed_before_ = std::exchange(delayed_, {});
         folder::tree next = committed_;
         for (auto at = waiting_.begin(); at != waiting_.end();)
             at = delay(next, at->first, at->second, arrival_of) ? std::next(at) : waiting_.erase(at);
-        hold_removed(next);
+        delay_removals(next);
         return next;
     }
     /// Whether the last next_tree() differs from the committed tree in this entry.
-    bool is_held(entry_id id) const { return held_.contains(id); }
+    bool is_delayed(entry_id id) const { return delayed_.contains(id); }
 
 private:
     using placement = folder::placement;
@@ -115,10 +115,10 @@ private:
 
         const bool waits = p.awaits != arrival::not_awaited;
         if (!is_link(*wanted)) {
-            if (waits) hold_directory(next, *wanted, p);
-            return waits || add_displaced(next, wanted->where, p);
+            if (waits) delay_directory(next, *wanted, p);
+            return waits || rename_aside(next, wanted->where, p);
         }
-        if (waits) hold_link(next, *wanted);
+        if (waits) delay_link(next, *wanted);
         if (there != id || arrival_of(id) != arrival::expected) return waits;
         for (entry_id shown : shown_by(local_, *local_.find(id))) keep_whole(shown, p);
         return true;
@@ -131,7 +131,7 @@ private:
             const auto holds_it = [&](entry_id goal) {
                 return other == goal || goal == root_entry || committed_.is_ancestor(goal, other);
             };
-            return !waiting_.contains(other) && !held_before_.contains(other) && committed_.find(other) &&
+            return !waiting_.contains(other) && !delayed_before_.contains(other) && committed_.find(other) &&
                    std::ranges::any_of(goals, holds_it) && counts(other);
         };
         if (const auto since = behind_.since(p.lacks); since && *since <= p.index && is_missing(p.lacks)) return true;
@@ -143,7 +143,7 @@ private:
     }
 
     /// Keeps the link as it is on this disk, or absent.
-    void hold_link(folder::tree& next, const folder::entry& wanted) {
+    void delay_link(folder::tree& next, const folder::entry& wanted) {
         const local_record* const here = local_.find(wanted.id);
         if (here && here->parked) return;
         const bool has_moved = here && here->where != wanted.where;
@@ -151,14 +151,14 @@ private:
         if (has_moved && next.child(here->where.parent, here->where.name)) return;
         const auto there = local_.child(wanted.where.parent, wanted.where.name);
         if (!here && there) return;  // the link replaces another entry
-        held_.insert(wanted.id);
+        delayed_.insert(wanted.id);
         next.erase(wanted.id);
         if (here) next.put(as_it_is(wanted, *here));
     }
 
     /// Keeps the directory at its old place, or creates it under a temporary name, until it is complete. The directory
     /// that it replaces stays in place, with the entries that were removed from it since.
-    void hold_directory(folder::tree& next, const folder::entry& wanted, const publication& p) {
+    void delay_directory(folder::tree& next, const folder::entry& wanted, const publication& p) {
         const local_record* const here = local_.find(wanted.id);
         if (here && here->parked) return;
         const placement before =
@@ -169,28 +169,28 @@ private:
         if (!is_possible) return;
         const folder::entry* const replaced = there ? next.find(*there) : nullptr;
         if (there && !replaced && local_.find(*there)->type != folder::entry_type::directory) return;
-        folder::entry held = here ? as_it_is(wanted, *here) : wanted;
-        held.where = before;
+        folder::entry delayed = here ? as_it_is(wanted, *here) : wanted;
+        delayed.where = before;
         const folder::placement place = wanted.where;
-        next.put(held);
-        held_.insert(wanted.id);
+        next.put(delayed);
+        delayed_.insert(wanted.id);
         if (!there || *there == wanted.id) return;
         if (replaced && (replaced->where == place || next.is_ancestor(replaced->id, place.parent))) return;
         next.put(replaced ? as_it_is(*replaced, *local_.find(*there)) : entry_of(*local_.find(*there)));
-        held_.insert(*there);
+        delayed_.insert(*there);
         keep_whole(*there, p);
     }
 
     /// Renames the directory at a place to a temporary name if the cluster has removed it. Another one can then take
     /// the place at once, and not after the removal of each file. Returns false if there is no such directory.
-    bool add_displaced(folder::tree& next, const placement& place, const publication& p) {
+    bool rename_aside(folder::tree& next, const placement& place, const publication& p) {
         const auto there = local_.child(place.parent, place.name);
         if (!there || next.find(*there) || local_.find(*there)->type != folder::entry_type::directory) return false;
         folder::entry aside = entry_of(*local_.find(*there));
         aside.where.name = temporary_name(place.name, *there);
         if (!next.is_directory(place.parent) || next.child(place.parent, aside.where.name)) return false;
         next.put(aside);
-        held_.insert(*there);
+        delayed_.insert(*there);
         keep_whole(*there, p);
         return true;
     }
@@ -200,12 +200,12 @@ private:
         if (p.awaits != arrival::after_repair) whole_.try_emplace(top, p.index);
     }
 
-    void hold_removed(folder::tree& next) {
+    void delay_removals(folder::tree& next) {
         if (whole_.empty()) return;
         const log_index first =
             std::ranges::min_element(whole_, {}, [](const auto& top) { return top.second; })->second;
         behind_.for_each_from(first, [&](entry_id id) {
-            if (!next.find(id) && !held_.contains(id) && is_in_old_release(id)) put_back(next, id);
+            if (!next.find(id) && !delayed_.contains(id) && is_in_old_release(id)) put_back(next, id);
         });
         whole_.clear();
     }
@@ -223,7 +223,7 @@ private:
         if (!here || here->parked || next.find(id)) return false;
         if (!put_back(next, here->where.parent) || next.child(here->where.parent, here->where.name)) return false;
         next.put(entry_of(*here));
-        held_.insert(id);
+        delayed_.insert(id);
         return true;
     }
 
@@ -253,8 +253,8 @@ private:
     const link_targets& targets_;
     std::map<entry_id, log_index> whole_;  ///< old releases, and the index from which on removals in them wait
     std::map<entry_id, publication> waiting_;
-    std::set<entry_id> held_;
-    std::set<entry_id> held_before_;  ///< by the previous next_tree(); waiting for these could form a circle
+    std::set<entry_id> delayed_;
+    std::set<entry_id> delayed_before_;  ///< by the previous next_tree(); waiting for these could form a circle
 };
 
 }  // namespace lockstep::sync

@@ -39,9 +39,9 @@ public:
             const bool was_covered = record.held == hold::covered && record.disk.mount != mount_point::yes;
             const bool can_be_deleted = is_subvolume(record) && record.held == hold::none && away == away_.end();
             if (is_empty_disk || was_covered || can_be_deleted) return;
-            kept_[path] = away != away_.end()         ? away->second
-                          : record.held == hold::none ? hold::disk_absent
-                                                      : record.held;
+            hold_reasons_[path] = away != away_.end()         ? away->second
+                                  : record.held == hold::none ? hold::disk_absent
+                                                              : record.held;
         });
     }
     /// Paths of recorded mounts that are not in place, and the reasons.
@@ -92,8 +92,9 @@ public:
     /// status of the entry's directory, read after the name was found missing.
     hold why_missing(const local_record& missing, const std::string& path, const result<file_status>& directory_now) {
         // Nobody can remove a mounted file system, or a directory that contains one.
-        if (const auto at = kept_.find(path); at != kept_.end()) return at->second;
-        if (const auto below = kept_.lower_bound(path + "/"); below != kept_.end() && lies_in(below->first, path))
+        if (const auto at = hold_reasons_.find(path); at != hold_reasons_.end()) return at->second;
+        if (const auto below = hold_reasons_.lower_bound(path + "/");
+            below != hold_reasons_.end() && lies_in(below->first, path))
             return below->second;
         // This name exists only in the cluster, and was never on the disk.
         if (is_name_of_command(missing.where.name, missing.id)) return hold::none;
@@ -117,11 +118,11 @@ public:
     bool was_changed(entry_id id, result<file_status> now) {
         for (;;) {
             if (!now) return true;
-            if (id == root_entry) return moved_on(local_.root().listed_ns, *now);
+            if (id == root_entry) return changed_since(local_.root().listed_ns, *now);
             const local_record* const known = local_.find(id);
             if (!known) return true;
             if (same_inode(known->disk, *now) || was_copied_up(known->disk, *now))
-                return moved_on(known->listed_ns, *now);
+                return changed_since(known->listed_ns, *now);
             // Another directory has taken the name. Then the directory above must have changed.
             id = known->where.parent;
             const auto path = local_.path_of(id);
@@ -140,7 +141,7 @@ private:
         return now.inode == known.inode && now.type == known.type && known.birth_ns != 0 &&
                now.birth_ns > known.ctime_ns && now.mtime_ns >= now.birth_ns;
     }
-    bool moved_on(std::int64_t listed_ns, const file_status& now) const {
+    bool changed_since(std::int64_t listed_ns, const file_status& now) const {
         return listed_ns == 0 || (now.mtime_ns != listed_ns && !has_gone_back(listed_ns, now));
     }
     /// Whether the directory has not changed since a time at which it was complete. Its ctime cannot be set, so the disk
@@ -167,7 +168,7 @@ private:
     std::map<std::string, hold> away_;  ///< recorded mounts that are not in place
     std::set<std::string> closed_;      ///< missing mounts and held entries
     /// Mounts and held entries: the reason why they do not count as removed if missing.
-    std::map<std::string, hold> kept_;
+    std::map<std::string, hold> hold_reasons_;
 };
 
 }  // namespace lockstep::sync

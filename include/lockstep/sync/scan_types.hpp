@@ -85,9 +85,9 @@ struct finding {
     std::string path;
     entry_id entry;
     file_status disk;       ///< if a disk is not mounted: its mount point; the inode is 0 if there is none
-    file_status directory;  ///< of the directory that was scanned; its inode is 0 if it is unknown
+    file_status directory;  ///< status of the directory that was scanned; its inode is 0 if it is unknown
     content_hash hash;
-    std::uint64_t size = 0;        ///< of the content; for a changing large file, the number of bytes read
+    std::uint64_t size = 0;        ///< size of the content; for a changing large file, the number of bytes read
     bool chunked = false;          ///< `content` is the manifest of a large file, whose chunks are in the chunk store
     shared_bytes content;          ///< file bytes or link target, if the entry appeared or its content changed
     bool content_changed = false;  ///< for `changed`: the content differs, not only attributes

@@ -71,7 +71,7 @@ private:
     time_point check_at_{};
     log_index commit_;
     std::map<log_index, typename Exchange::id> missing_;  ///< requested since the last check
-    std::uint64_t lifetime_ = 0;                          ///< of the requests; an answer to an earlier one is ignored
+    std::uint64_t lifetime_ = 0;  ///< generation of the requests; an answer to an earlier one is ignored
 };
 
 }  // namespace lockstep

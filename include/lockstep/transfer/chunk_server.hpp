@@ -56,7 +56,7 @@ public:
     }
 
 private:
-    static constexpr std::size_t chunks_max = 256;  ///< of one query
+    static constexpr std::size_t chunks_max = 256;  ///< chunks of one query
     static constexpr std::size_t serving_max = 8;   ///< answers to one peer at a time
 
     Member& member_;

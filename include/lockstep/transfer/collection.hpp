@@ -29,7 +29,7 @@ namespace lockstep {
 
 struct collection_options {
     std::uint64_t grown_bytes = 256 << 20;  ///< growth since the last collection; a quarter, too
-    std::size_t piece_bytes = 1 << 20;      ///< of the log, read in one go
+    std::size_t piece_bytes = 1 << 20;      ///< size of the log, read in one go
     duration retry_after = std::chrono::seconds(30);
     duration hurry_pause = std::chrono::seconds(10);  ///< between collections that hurry() asked for
     /// After a start, before a collection that is not urgent. Contents arrive before the command that names them: until
@@ -68,7 +68,7 @@ struct content_roots {
 };
 
 struct collection_callbacks {
-    unique_function<void(content_roots&)> add_roots;  ///< everything needed, except what the log names
+    unique_function<void(content_roots&)> add_roots;  ///< adds the contents to keep, besides those in the log
     unique_function<void(const storage::collection_report&)> collected;
     unique_function<void(const storage_error&)> failed;  ///< what is durable is unknown: the node must stop
 };
@@ -291,7 +291,7 @@ private:
     lost lost_;  ///< needed, but damaged
     std::set<typename Exchange::id> mending_;
     log_index log_end_;
-    std::uint64_t bytes_after_ = 0;  ///< of the store, when the last collection ended
+    std::uint64_t bytes_after_ = 0;  ///< size of the store, when the last collection ended
     time_point not_before_{};
     std::optional<time_point> first_turn_;
     bool hurried_ = false;

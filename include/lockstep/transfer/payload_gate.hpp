@@ -18,7 +18,7 @@
 
 namespace lockstep {
 
-/// `Exchange` is a content_exchange, which outlives it. Runs on the event loop.
+/// `Exchange` is a content_exchange, which must outlive the gate. Runs on the event loop.
 template <class Exchange>
 class payload_gate {
 public:
@@ -111,7 +111,7 @@ public:
 
 private:
     struct missing_content {
-        log_index index;  ///< of the entry that names it
+        log_index index;  ///< index of the entry that names it
         shared_bytes manifest;
         typename Exchange::id wish = {};
         bool here = false;

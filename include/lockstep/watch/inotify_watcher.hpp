@@ -175,7 +175,7 @@ private:
         return found && wanted && found->inode == wanted->inode && found->device == wanted->device;
     }
 
-    /// Where the directory is mounted as well, it is scanned, and so watched again.
+    /// Removes a watch. Requests scans of bind mounts of the directory, which add the watch again.
     void forget(watch_id id) {
         auto path = paths_.find(id);
         if (path == paths_.end()) return;

@@ -43,7 +43,7 @@ ssize_t read_attribute(std::size_t size_max, Read read) {
 /// The ACL of a file in the kernel's format.
 class access_list {
 public:
-    /// Of `name` in `dir`. If `name` is empty, of the open file or directory `dir` itself.
+    /// Reads the ACL of `name` in `dir`. If `name` is empty, of the open file or directory `dir` itself.
     static access_list of(int dir, const char* name) noexcept {
         access_list list;
         list.size_ = read_attribute(list.bytes_.size(), [&](std::size_t size) {
@@ -114,8 +114,8 @@ inline std::uint32_t real_mode(std::uint32_t mode, const access_list& list) noex
     return list.has_mask() ? (mode & ~070u) | (list.group() & list.mask()) << 3 : mode;
 }
 
-/// The mask of a new file with an inherited ACL, as if it had been created there by a program that leaves the
-/// permissions to the ACL. A file that its group may not read stays private.
+/// The ACL mask of a new file: the inherited mask, without execute unless `mode` has it. If `mode` gives the group no
+/// rights, the mask is 0, so a private file stays private.
 inline std::uint32_t mask_of_new_file(std::uint32_t mode, std::uint32_t inherited) noexcept {
     if ((mode & 070) == 0) return 0;
     return (mode & 0111) != 0 ? inherited : inherited & 6;

@@ -35,7 +35,7 @@ struct recovering_disk {
     std::shared_ptr<directory> root{};
     std::map<std::string, std::shared_ptr<directory>> volumes{};  ///< staging directories, by volume
     std::set<std::string> away{};                                 ///< mounted disks that are missing
-    std::shared_ptr<directory> staging{};                         ///< of the disk that use_volume() selected
+    std::shared_ptr<directory> staging{};  ///< staging directory of the disk that use_volume() selected
     std::string staging_volume{};
     std::set<std::string> unsynced{};  ///< directories whose latest changes a power failure could still undo
 

@@ -41,9 +41,9 @@ struct disk_step {
     /// The disk differs from the local tree.
     void retry() { outcome.what = disk_outcome::status::retry; }
     /// An earlier step must be finished first.
-    void hold() {
+    void skip() {
         sometimes(probe::step_held_after_failed_one);
-        outcome.what = disk_outcome::status::held;
+        outcome.what = disk_outcome::status::not_tried;
     }
     /// If the error shows that the disk differs from the local tree, the step must be planned again. Otherwise it has
     /// failed.

@@ -81,7 +81,7 @@ void remove_directory(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if (!removed && removed.error() == errc::not_empty && action.path == batch.request.volume) {
         // The removal of its files must be recorded first. Otherwise a crash could leave a volume with recorded files
         // but no number.
-        if (batch.staging_touched) return step.hold();
+        if (batch.staging_touched) return step.skip();
         auto top = fs.open_directory_at(**parent, at.name);
         const auto cleared = top ? clear_volume(fs, *top) : result<>(top.error());
         removed = cleared ? batch.rights.writable(at.parent, **parent, remove) : cleared;

@@ -132,7 +132,8 @@ LOCKSTEP_DECL std::string describe(const refusal_message& m, const hello& self, 
             return who + " uses protocol version " + std::to_string(m.version) + ", this node uses version " +
                    std::to_string(protocol_version);
         case refusal_reason::unknown_node: return who + " does not list " + me + " as a peer";
-        case refusal_reason::unknown_channel: return who + " does not support a connection type of " + me;
+        case refusal_reason::unknown_channel:
+            return who + " does not know a channel that " + me + " opened: upgrade it";
         case refusal_reason::wrong_node: break;
     }
     if (m.from.node == peer.node) return who + " refused " + me;
