@@ -119,9 +119,6 @@ public:
 
     void clear() noexcept { root_.reset(); }
 
-    /// Whether both maps share all nodes, and so are equal. O(1). Equal maps may still return false.
-    friend bool same_version(const persistent_map& a, const persistent_map& b) noexcept { return a.root_ == b.root_; }
-
     friend bool operator==(const persistent_map& a, const persistent_map& b) {
         bool same = a.size() == b.size();
         if (same) diff(a, b, [&](const Key&, const Value*, const Value*) { same = false; });

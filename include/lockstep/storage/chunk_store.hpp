@@ -293,10 +293,7 @@ private:
         std::vector<pack_entry> kept = survivors(pack);
         std::uint64_t bytes = 0;
         for (const pack_entry& entry : kept) bytes += pack_format::record_size(entry.length);
-        if (bytes * 2 >= catalog_.bytes_of(pack)) {
-            c.report.live_bytes += bytes;
-            return next_pack();
-        }
+        if (bytes * 2 >= catalog_.bytes_of(pack)) return next_pack();
         if (!kept.empty()) return copy(pack, std::move(kept));
         drop(pack);
         next_pack();
@@ -372,7 +369,6 @@ private:
     void moved(std::uint32_t from, const placed_chunk& chunk) {
         if (!catalog_.move(chunk, from)) return;
         ++collection_->report.chunks_copied;
-        collection_->report.live_bytes += pack_format::record_size(chunk.place.length);
     }
 
     void remove(std::uint32_t pack) {
@@ -391,7 +387,6 @@ private:
         catalog_.end_collection();
         collection c = std::move(*collection_);
         collection_.reset();
-        c.report.live_bytes += catalog_.active_bytes();
         rt_.post(alive_.guard([c = std::make_shared<collection>(std::move(c))] { c->done(c->report, c->error); }));
         work();
     }

@@ -32,7 +32,6 @@ struct chunk_store_status {
 };
 
 struct collection_report {
-    std::uint64_t live_bytes = 0;     ///< chunks that were kept: live, or used since the collection began
     std::uint64_t dropped_bytes = 0;  ///< packs that were removed, or will be once no reader needs them
     std::size_t packs_removed = 0;
     std::size_t chunks_copied = 0;

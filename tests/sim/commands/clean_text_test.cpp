@@ -97,9 +97,9 @@ TEST_CASE("letters beyond ASCII stay what they are, and what is no UTF-16 is ref
     CHECK(clean(std::string("\xff\xfe#\0 \0\xe4\0=\xd8\0\xde\n\0", 14)) == "# \xc3\xa4\xf0\x9f\x98\x80\n");
     std::string cut = utf16("scenario 1\n", true, true);
     cut.pop_back();
-    CHECK(clean_text(cut) == "is UTF-16 that was cut off in the midst of a letter");
+    CHECK(clean_text(cut) == "is UTF-16 that was cut off in the middle of a character");
     std::string alone("\xff\xfe\0\xd8#\0", 6);
-    CHECK(clean_text(alone) == "begins as UTF-16 and is none");
+    CHECK(clean_text(alone) == "begins as UTF-16, but is not valid UTF-16");
 }
 
 TEST_CASE("a file without a word is empty") {
