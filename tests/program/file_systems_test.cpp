@@ -334,7 +334,7 @@ TEST_CASE("a Btrfs subvolume below the directory takes files of other nodes") {
 
 TEST_CASE("on FUSE, what a program writes to a file that another node has replaced is kept") {
     nodes n;
-    const mounted fuse("bindfs " + n.host.make("below").string() + " " + n.dir[2].string(), n.dir[2]);
+    const mounted fuse("bindfs " + n.host.make("below") + " " + n.dir[2].string(), n.dir[2]);
     if (!fuse) return;
     n.write(2, "notes", "first\n");
     n.start();
