@@ -10,8 +10,8 @@ namespace lockstep {
 
 using error_code = boost::system::error_code;
 
-/// Expected errors. System models map the errors of the operating system to these values (ENOENT to `not_found`, for
-/// example), so that callers need to know only one enumeration.
+/// Expected errors. Implementations of the system interfaces map the errors of the operating system to these values
+/// (ENOENT to `not_found`, for example), so that callers need to know only one enumeration.
 enum class errc {
     ok = 0,
     // control
@@ -32,9 +32,9 @@ enum class errc {
     read_only,
     no_space,
     too_many_open_files,
-    file_too_large,  ///< for the file system or for this process (ulimit -f)
+    file_too_large,  ///< exceeds the limit of the file system or of this process (ulimit -f)
     name_too_long,
-    name_taken,  ///< the file system treats another file's name as the same, for example if it ignores case
+    name_taken,  ///< the name collides with another file's name, for example on a case-insensitive file system
     busy,        ///< locked by another process
     mounted,     ///< something is mounted at the path, so its name cannot change
     cross_device,
@@ -56,7 +56,7 @@ enum class errc {
     // data
     corrupt,       ///< a checksum or format check failed
     too_large,     ///< above a documented limit
-    truncated,     ///< ends too early
+    truncated,     ///< the data ends too early
     newer_format,  ///< written by a newer version of this library
     wrong_cluster,
     wrong_node,

@@ -6,14 +6,15 @@
 
 namespace lockstep {
 
-/// A member of the object that hands out the callbacks, declared last: it ends before the others.
+/// Declare a lifetime as the last member of the object that hands out the callbacks. It is then destroyed first, which
+/// disables the callbacks before any other member is destroyed.
 class lifetime {
 public:
     lifetime() = default;
     lifetime(const lifetime&) = delete;
     lifetime& operator=(const lifetime&) = delete;
 
-    /// Calls `f`, or does nothing if the lifetime has ended.
+    /// Wraps `f` in a callback that calls `f` only if the lifetime has not ended.
     template <class F>
     auto guard(F f) const {
         return [token = std::weak_ptr<const int>(token_), f = std::move(f)](auto&&... args) mutable {
@@ -21,9 +22,10 @@ public:
         };
     }
     void end() noexcept { token_.reset(); }
-    /// Begins another lifetime: the callbacks of the one before do nothing.
+    /// Starts a new lifetime. All callbacks that guard() returned earlier are disabled.
     void begin_anew() { token_ = std::make_shared<const int>(0); }
-    /// Expires with this lifetime. For a function whose callees may end it.
+    /// Returns a pointer that expires when the lifetime ends. Check it after a call that may destroy or
+    /// close the owner.
     std::weak_ptr<const int> watch() const noexcept { return token_; }
 
 private:

@@ -1,5 +1,5 @@
 // An ordered map with cheap copies. Copying only changes a reference count, and a modified copy shares all but O(log n)
-// nodes. For state that other threads read, that is kept in old versions or compared; std::map is faster otherwise.
+// nodes. Use it to share state with other threads, or to keep and compare old versions. Otherwise std::map is faster.
 #pragma once
 
 #include <cstddef>
@@ -55,7 +55,7 @@ public:
         void descend(const node* from) {
             for (; from; from = from->left.get()) path_.push_back(from);
         }
-        /// The current node is last; before it, the ancestors that come after it in order.
+        /// A stack: the current node is on top, and below it are the ancestors that have not been visited yet.
         std::vector<const node*> path_;
     };
     using const_iterator = iterator;
@@ -167,7 +167,7 @@ private:
         std::size_t size;
     };
 
-    /// What is left to visit, in order: whole subtrees, and single nodes whose left subtree is done.
+    /// An unvisited part of the tree: a whole subtree, or a single node whose left subtree comes earlier in the walk.
     struct piece {
         const node* at;
         bool whole;
@@ -218,7 +218,8 @@ private:
         return make(std::move(left), item, built(middle + 1, last, item_at));
     }
 
-    /// Precondition: one insertion or removal in one of the subtrees can have caused the imbalance.
+    /// Creates a node and rebalances it. Precondition: the subtrees are at most one insertion or
+    /// removal out of balance.
     static link balanced(link left, const value_type& item, link right) {
         constexpr std::size_t delta = 3, gamma = 2;
         if (weight(right) > delta * weight(left)) {

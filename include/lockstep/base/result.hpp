@@ -7,13 +7,13 @@
 
 namespace lockstep {
 
-/// `result<T> r = f(); if (!r) return r.error(); use(*r);`
+/// Usage: `result<T> r = f(); if (!r) return r.error(); use(*r);`
 template <class T = void>
 using result = boost::system::result<T, error_code>;
 
 }  // namespace lockstep
 
-/// Returns from the enclosing function with the error of `expression`, which must be a result, if it has one.
+/// Evaluates `expression`, which must yield a result. If it holds an error, the enclosing function returns that error.
 #define LOCKSTEP_TRY(expression)                                                                                       \
     do {                                                                                                               \
         if (auto lockstep_try_ = (expression); !lockstep_try_) return lockstep_try_.error();                           \

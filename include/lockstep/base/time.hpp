@@ -8,7 +8,7 @@ namespace lockstep {
 
 using duration = std::chrono::nanoseconds;
 
-/// The clock type of time points. It has no now(), because functions that decide must be given the time.
+/// The clock type of time_point. It has no now(): code that depends on the time must receive it as an argument.
 struct runtime_clock {
     using rep = std::chrono::nanoseconds::rep;
     using period = std::chrono::nanoseconds::period;

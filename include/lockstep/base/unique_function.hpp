@@ -20,7 +20,7 @@ class unique_function;
 template <class R, class... Args>
 class unique_function<R(Args...)> {
 public:
-    /// Larger targets are allocated. This has room for a pointer, a shared_ptr and a number.
+    /// Larger targets are allocated on the heap. The inline buffer has room for a pointer, a shared_ptr and a number.
     static constexpr std::size_t inline_bytes_max = 4 * sizeof(void*);
 
     unique_function() = default;

@@ -182,8 +182,8 @@ inline void load(input_archive& ar, text_field& t) {
     t.value = std::string(as_text(ar.take(ar.count(text_bytes_max, 1))));
 }
 
-/// A text for the operator. If it is too long, it is cut when written, since the receiver would reject
-/// the whole message.
+/// A text for the operator. Encoding truncates it to text_bytes_max, because the receiver would reject a
+/// message with a longer text.
 struct note_field {
     std::string& value;
 };
@@ -197,7 +197,7 @@ inline void load(input_archive& ar, note_field& n) {
     load(ar, text);
 }
 
-/// Bytes with their own limit. They share ownership with the input.
+/// A byte string of at most `most` bytes. The decoded bytes share ownership with the input.
 struct bytes_field {
     shared_bytes& value;
     std::size_t most;

@@ -10,12 +10,12 @@ namespace lockstep {
 /// The newest command version that this program can read and write.
 inline constexpr std::uint8_t newest_command_version = 3;
 
-/// Uses the lowest version that can represent the command.
+/// Encodes a command in the lowest format version that can represent it.
 LOCKSTEP_DECL shared_bytes encode_command(const folder::command& command);
-/// As encode_command(), for nodes that read versions up to `newest`, which must be at least 2. If that version cannot
-/// store which attributes the command sets, the command sets both.
+/// Encodes a command for nodes that read versions up to `newest`, which must be at least 2. Version 2 cannot store
+/// `sets_mode` and `sets_mtime`, so a command in that version sets both mode and mtime.
 LOCKSTEP_DECL shared_bytes encode_command_for(std::uint8_t newest, const folder::command& command);
-/// The content shares ownership with `bytes`. Errors: corrupt, truncated, too_large, newer_format.
+/// The command's content shares ownership with `bytes`. Errors: corrupt, truncated, too_large, newer_format.
 LOCKSTEP_DECL result<folder::command> decode_command(const shared_bytes& bytes);
 /// Returns the version of a command, even if this program cannot read it. 0 if `bytes` is empty.
 LOCKSTEP_DECL std::uint8_t version_of_command(byte_view bytes) noexcept;

@@ -20,10 +20,10 @@ struct founding_record {
     friend bool operator==(const founding_record&, const founding_record&) = default;
 };
 
-/// Identifies the file that an identity was written to. A copied state directory has another file.
+/// Identifies the file that stores a node_identity. The values differ in a copy of the state directory.
 struct identity_file {
     std::uint64_t inode = 0;
-    std::int64_t birth_ns = 0;    ///< if the file system has none: the negated inode generation, or 0
+    std::int64_t birth_ns = 0;    ///< creation time; if unavailable, the negated inode generation, or 0
     std::uint64_t subvolume = 0;  ///< the Btrfs subvolume that holds the file; 0: not on Btrfs, or not recorded
     friend bool operator==(const identity_file&, const identity_file&) = default;
 };
@@ -33,11 +33,11 @@ struct node_identity {
     node_id node;
     disk_id disk;
     std::uint64_t session = 0;  ///< number of the last session that was opened
-    bool marked = false;        ///< the replicated directory has the marker of this disk
+    bool marked = false;        ///< the replicated directory has been marked with this disk id
     std::optional<founding_record> founding;
     identity_file written_to;
     disk_id copied_from;     ///< the previous disk id, if this state directory was found to be a copy; else empty
-    bool unmatched = false;  ///< the synced records may describe another copy of the directory
+    bool unmatched = false;  ///< the records of synced files may describe another copy of the replicated directory
     friend bool operator==(const node_identity&, const node_identity&) = default;
 };
 
@@ -86,8 +86,8 @@ enum class barrier_state : std::uint8_t {
     in_step = 1,     ///< all reachable nodes are in sync
     unwritable = 2,  ///< all reachable nodes are in sync, except for paths that they cannot write
 };
-/// Ends a barrier that cannot pass until a user acts. Nodes of earlier releases do not know this message. They find the
-/// words "cannot write" in the barrier_answer that follows it.
+/// Ends a barrier that cannot pass until a user acts. Nodes of earlier releases do not know this message. They detect
+/// the same state by the words "cannot write" in the barrier_answer that follows.
 struct barrier_verdict {
     std::uint64_t id = 0;
     barrier_state state = barrier_state::waits;
@@ -138,7 +138,7 @@ struct snapshot_answer {
     friend bool operator==(const snapshot_answer&, const snapshot_answer&) = default;
 };
 
-/// Reserved: never sent. It keeps its number on the wire.
+/// Never sent. The type remains so that the message numbers on the wire do not change.
 struct problem_report {
     std::string text;
     friend bool operator==(const problem_report&, const problem_report&) = default;

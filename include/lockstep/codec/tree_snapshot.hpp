@@ -1,8 +1,8 @@
 // Encodes a whole folder tree in pieces, as the content of a snapshot. Format: docs/formats/snapshots.md.
 //
-// Equal trees have equal encodings, and similar trees have similar ones. To achieve this, entries are in order
-// of id, do not contain their position, and the data that each command changes come last. So successive
-// snapshots share most chunks.
+// Equal trees have equal encodings, and similar trees have similar ones, so successive snapshots share most chunks. To
+// achieve this, entries are sorted by id and do not store their position in the encoding. The sessions and the digest,
+// which change with every command, come last.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -16,7 +16,7 @@
 
 namespace lockstep {
 
-/// Encodes a copy of the tree, which is cheap. The original may change meanwhile.
+/// Encodes a tree. The encoder keeps its own copy, which is cheap, so the original may change during encoding.
 ///
 ///     tree_encoder encoder(tree);
 ///     while (!encoder.done()) cut.feed(encoder.next(1 << 20), sink);
@@ -37,7 +37,7 @@ private:
     LOCKSTEP_DECL void append_end(byte_buffer& to) const;
 
     folder::tree tree_;
-    entry_id last_;  // root_entry before the first entry
+    entry_id last_;  // the last entry encoded; root_entry before the first
     bool begun_ = false;
     bool done_ = false;
 };

@@ -30,9 +30,9 @@ concept byte_streams = requires(B& b, typename B::stream& s, const std::string& 
                                 unique_function<void(result<std::size_t>)> read_done,
                                 unique_function<void(error_code)> written, std::span<std::byte> into,
                                 std::vector<shared_bytes> buffers) {
-    { b.listen(address, std::move(accepted)) } -> std::same_as<result<>>;  // address_in_use, address_invalid
+    { b.listen(address, std::move(accepted)) } -> std::same_as<result<>>;  // errors: address_in_use, address_invalid
     {b.stop_listening()};
-    {b.connect(address, std::move(connected))};  // no time limit of its own: the caller closes the stream
+    {b.connect(address, std::move(connected))};  // takes no timeout; to give up, discard the resulting stream
     {s.read(into, std::move(read_done))};
     {s.write(std::move(buffers), std::move(written))};
     {s.close()};

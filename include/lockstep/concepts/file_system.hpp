@@ -47,8 +47,8 @@ enum class open_mode : std::uint8_t {
 
 enum class rename_mode : std::uint8_t { replace, no_replace, exchange };
 
-/// A `file_system` makes blocking calls. Any lane may call it at any time. Handles are move-only, close on destruction
-/// and are used by one thread at a time.
+/// A `file_system` makes blocking calls. Any background job may call it at any time. Handles are move-only, close on
+/// destruction and are used by one thread at a time.
 ///
 /// `name` is a single path component. An empty name, `.`, `..` and names with `/` or NUL fail with invalid_argument.
 /// The path passed to open_directory_at is relative, with components joined by `/`; the empty path means `dir` itself.
@@ -67,7 +67,7 @@ concept file_system = requires(F& fs, const std::string& native_path, typename F
                                std::int64_t ns) {
     requires std::movable<typename F::directory> && std::movable<typename F::file> && std::movable<typename F::lock>;
 
-    // The path as the user wrote it; a symlink at its end is followed. Used only for root directories.
+    // Opens a path as the user wrote it, and follows a symlink at its end. Used only for root directories.
     { fs.open_directory(native_path) } -> std::same_as<result<typename F::directory>>;
     { fs.open_directory_at(dir, name) } -> std::same_as<result<typename F::directory>>;
     { fs.list(dir) } -> std::same_as<result<std::vector<directory_item>>>;  // without `.` and `..`, in any order
@@ -76,20 +76,20 @@ concept file_system = requires(F& fs, const std::string& native_path, typename F
     { fs.make_directory(dir, name, mode) } -> std::same_as<result<>>;
     { fs.remove_directory(dir, name) } -> std::same_as<result<>>;    // fails with not_empty
     { fs.remove_file(dir, name) } -> std::same_as<result<>>;         // removes symlinks too
-    { fs.make_symlink(dir, name, name) } -> std::same_as<result<>>;  // name, target
+    { fs.make_symlink(dir, name, name) } -> std::same_as<result<>>;  // arguments: directory, name, target
     { fs.read_symlink(dir, name) } -> std::same_as<result<std::string>>;
-    // Old directory and name, new directory and name.
+    // Arguments: the old directory and name, then the new directory and name.
     { fs.rename(dir, name, dir, name, rm) } -> std::same_as<result<>>;
     { fs.sync_directory(dir) } -> std::same_as<result<>>;
     { fs.set_mode(dir, mode) } -> std::same_as<result<>>;  // mode of the open directory
-    // Also for a directory that cannot be opened.
+    // Sets the mode by name, so it also works for a directory that cannot be opened.
     { fs.set_directory_mode_at(dir, name, mode) } -> std::same_as<result<>>;
     { fs.set_mtime(dir, ns) } -> std::same_as<result<>>;
     { fs.set_symlink_mtime(dir, name, ns) } -> std::same_as<result<>>;
     { fs.available_bytes(dir) } -> std::same_as<result<std::uint64_t>>;
     { fs.boot_id() } -> std::same_as<std::string>;  // changes when unsynced writes may have been lost; empty if unknown
     { fs.clock_ns() } -> std::same_as<std::int64_t>;  // the timestamp that a change made now would get
-    // Exclusive; fails with busy. Released when the process ends.
+    // Takes an exclusive lock, or fails with `busy`. The lock is released at the latest when the process ends.
     { fs.lock_file(dir, name) } -> std::same_as<result<typename F::lock>>;
 
     { fs.open_file(dir, name, om, mode) } -> std::same_as<result<typename F::file>>;
@@ -107,8 +107,9 @@ concept file_system = requires(F& fs, const std::string& native_path, typename F
     { fs.has_writers(file) } -> std::same_as<result<bool>>;
 };
 
-/// Optional: a `file_system` may save a call if it gets an earlier status of the file. If the ctime is still the same, the
-/// permissions are too. Precondition: the ctime was old enough to tell later changes.
+/// Optional: a `file_system` may save a system call by reusing `known`, an earlier status of the file. An unchanged
+/// ctime implies unchanged permissions. Precondition: when `known` was read, its ctime was so old that any later change
+/// produces a different ctime.
 template <class F>
 concept reuses_status = requires(F& fs, const typename F::directory& dir, std::string_view name,
                                  const file_status& known) {
@@ -137,8 +138,8 @@ concept tells_own_names = requires(F& fs, const typename F::directory& dir, std:
     { fs.is_own_name(dir, name) } -> std::same_as<bool>;
 };
 
-/// Optional: a `file_system` may say whether the lookup of a name ignores case. It also says so for hard links
-/// that differ only in case; list the directory to tell these apart.
+/// Optional: a `file_system` may report whether the lookup of a name ignores case. Two hard links whose names differ
+/// only in case give a false positive; list the directory to rule that out.
 template <class F>
 concept tells_case = requires(F& fs, const typename F::directory& dir, std::string_view name) {
     { fs.ignores_case(dir, name) } -> std::same_as<bool>;
@@ -164,15 +165,16 @@ concept tells_subvolumes = requires(F& fs, const typename F::directory& dir) {
     { fs.is_subvolume(dir) } -> std::same_as<bool>;
 };
 
-/// Optional: a `file_system` may return a number that identifies the Btrfs subvolume of a directory, also after a reboot.
-/// A snapshot has another number, while its files keep their inode numbers and birth times. 0: not on Btrfs.
+/// Optional: a `file_system` may return a number that identifies the Btrfs subvolume of a directory across reboots. A
+/// Btrfs snapshot has a different number, although its files keep their inode numbers and birth times. The number is 0
+/// on other file systems.
 template <class F>
 concept numbers_subvolumes = requires(F& fs, const typename F::directory& dir) {
     { fs.subvolume_number(dir) } -> std::same_as<std::uint64_t>;
 };
 
-/// Optional: a `file_system` may return the generation of a file, which tells apart files that had the same inode number.
-/// 0: unknown.
+/// Optional: a `file_system` may return the inode generation of a file, or 0 if it is unknown. The generation
+/// distinguishes files that reuse the same inode number.
 template <class F>
 concept tells_generations = requires(F& fs, const typename F::file& file) {
     { fs.generation(file) } -> std::same_as<std::uint32_t>;
@@ -191,14 +193,14 @@ struct attributes_given {
     bool rights_dropped = false;  ///< the replaced file had capabilities; new content never gets them
 };
 
-/// Optional: a `file_system` may set the attributes that each node keeps for itself: owner, group, ACL and extended
-/// attributes. They are set on a staged file or directory, whose permission bits do not change. Fails with
-/// owner_not_kept if the process may not set that owner.
+/// Optional: a `file_system` may set the attributes that are not replicated: owner, group, ACL and extended attributes.
+/// They are set on a staged file or directory, whose permission bits do not change. Fails with owner_not_kept if the
+/// process may not set that owner.
 template <class F>
 concept keeps_attributes = requires(F& fs, const typename F::directory& dir, std::string_view name) {
-    // From the file that will be replaced to the staged one.
+    // Copies the attributes of the file that will be replaced to the staged file.
     { fs.copy_attributes(dir, name, dir, name) } -> std::same_as<result<attributes_given>>;
-    // As if the staged file had been created in the first directory.
+    // Gives the staged file the attributes that it would inherit if it were created in the first directory.
     { fs.inherit_attributes(dir, dir, name) } -> std::same_as<result<attributes_given>>;
 };
 

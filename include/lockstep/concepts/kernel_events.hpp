@@ -48,8 +48,8 @@ struct kernel_event {
 /// was called.
 template <class K, class Directory>
 concept kernel_events = requires(K& k, const Directory& dir, watch_id id, unique_function<void()> ready) {
-    { k.start(std::move(ready)) } -> std::same_as<result<>>;  // instance_limit, too_many_open_files
-    { k.add(dir) } -> std::same_as<result<watch_id>>;         // watch_limit
+    { k.start(std::move(ready)) } -> std::same_as<result<>>;  // errors: instance_limit, too_many_open_files
+    { k.add(dir) } -> std::same_as<result<watch_id>>;         // error: watch_limit
     {k.remove(id)};
     { k.read() } -> std::same_as<std::vector<kernel_event>>;  // the waiting events, up to a limit; may be empty
     {k.stop()};
@@ -60,7 +60,7 @@ concept kernel_events = requires(K& k, const Directory& dir, watch_id id, unique
 /// not a regular file, add_file fails with not_found.
 template <class K, class Directory>
 concept file_events = requires(K& k, const Directory& dir, std::string_view name) {
-    { k.add_file(dir, name) } -> std::same_as<result<watch_id>>;  // watch_limit
+    { k.add_file(dir, name) } -> std::same_as<result<watch_id>>;  // error: watch_limit
 };
 
 }  // namespace lockstep

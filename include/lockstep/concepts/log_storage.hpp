@@ -74,7 +74,7 @@ struct storage_error {
 /// read: returns at least one record from the start of the range, contiguous, and about `bytes_max` bytes in total. A
 /// record can be read once its append is done.
 ///
-/// reset: once durable, it has removed all records, and the log starts just after the position.
+/// reset: removes all records. Once the reset is durable, the log starts just after the position `at`.
 ///
 /// drop_prefix: the caller no longer needs the records up to `at`, whose append is done. The storage deletes them when
 /// that is cheap, and may keep some forever. No crash may lose records after `at`.

@@ -12,7 +12,7 @@
 
 namespace lockstep {
 
-/// The user creates these system models and passes them by reference. They must outlive the node:
+/// The user creates these objects and passes them by reference. They must outlive the node:
 ///   runtime, file_system, byte_streams, observer
 ///
 /// The node creates these policies, with the following constructor arguments:

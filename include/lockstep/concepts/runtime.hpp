@@ -13,14 +13,14 @@
 
 namespace lockstep {
 
-/// Jobs of one lane run in order, one at a time. Different lanes run in parallel.
+/// A queue of background jobs. Jobs of one lane run in order, one at a time. Different lanes run in parallel.
 enum class lane : std::uint8_t {
     log,     ///< writing the Raft log; no other work may delay it
     scan,    ///< scanning the folder
     files,   ///< writing to the folder
-    reads,   ///< reading the Raft log
+    reads,   ///< reading the Raft log, chunks and large files; encoding and decoding snapshots
     chunks,  ///< writing chunk packs
-    large,   ///< building large files in staging
+    large,   ///< assembling large files in the staging directory
 };
 inline constexpr std::size_t lane_count = 6;
 
@@ -40,7 +40,7 @@ concept runtime = requires(R& r, time_point at, timer_id id, lane l, task f) {
     {r.post(std::move(f))};                                      // runs soon, in the order of the post() calls
     { r.schedule(at, std::move(f)) } -> std::same_as<timer_id>;  // runs at `at` or later
     {r.cancel(id)};                                              // does nothing if the timer has already run
-    {r.offload(l, std::move(f), std::move(f))};                  // job, then done
+    {r.offload(l, std::move(f), std::move(f))};                  // arguments: lane, job, done
     { r.random() } -> std::same_as<std::uint64_t>;               // unpredictable; from a seed in a simulation
 };
 

@@ -18,12 +18,12 @@ struct peer_address {
     std::string address;  ///< "host:port"
 };
 
-/// Versions of the log format: docs/formats/frames.md, "Log formats". A peer that sends no version reads only the
-/// first.
+/// Versions of the log format: docs/formats/frames.md, "Log formats". A peer that sends no version reads only
+/// first_log_format.
 inline constexpr std::uint8_t first_log_format = 2;
 inline constexpr std::uint8_t newest_log_format = 3;
 
-/// What both ends of a connection send before any frame. Peers are identified by id, not by address.
+/// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.
 struct hello {
     node_id node;
     disk_id disk;
@@ -59,7 +59,7 @@ struct transport_callbacks {
     /// The control connection to the peer broke. Frames that were on their way may be lost.
     unique_function<void(node_id)> disconnected;
     /// The bulk queue accepts frames again after a refused send(): the peer is connected and its queue is at most half
-    /// full. Called once; the next refused send() requests it again.
+    /// full. Called once, and again only after another refused send().
     unique_function<void(node_id)> drained;
     /// A message for the operator, for example that an address answers with an unexpected node id.
     unique_function<void(std::string)> problem;
@@ -79,8 +79,9 @@ template <class T>
 concept transport = requires(T& t, const T& ct, const hello& self, const std::string& listen,
                              std::vector<peer_address> peers, transport_callbacks callbacks, node_id to, channel on,
                              shared_bytes frame, cluster_id cluster) {
-    { t.start(self, listen, std::move(peers), std::move(callbacks)) } -> std::same_as<result<>>;  // address_in_use, …
-    {t.set_cluster(cluster)};  // used in handshakes from now on
+    // Fails if it cannot listen, for example with address_in_use.
+    { t.start(self, listen, std::move(peers), std::move(callbacks)) } -> std::same_as<result<>>;
+    {t.set_cluster(cluster)};  // sets the cluster id for later handshakes
     { t.send(to, on, std::move(frame)) } -> std::same_as<bool>;
     { ct.queued_bytes(to, on) } -> std::same_as<std::size_t>;
     { ct.is_connected(to, on) } -> std::same_as<bool>;

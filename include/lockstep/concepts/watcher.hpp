@@ -23,8 +23,8 @@ struct hint {
     kind what = kind::everything;
     std::string path;
     bool open_for_write = false;  ///< a program wrote to the file and, as far as known, still has it open
-    bool removed = false;         ///< kind `name` only: a program removed or renamed it. false if not known
-    bool by_file = false;         ///< comes from the watch of the file itself, which has now ended: see add_file()
+    bool removed = false;         ///< kind `name` only: `path` was removed or renamed away; false if unknown
+    bool by_file = false;         ///< the hint comes from a file watch, which has now ended: see add_file()
     bool moved_here = false;      ///< kind `name` only: a program renamed something to this path. false if not known
     friend bool operator==(const hint&, const hint&) = default;
 };
@@ -78,7 +78,7 @@ concept watcher = requires(W& w, const W& cw, const std::string& path, const Dir
 template <class W, class Directory>
 concept file_watcher = requires(W& w, const std::string& path, const Directory& dir, std::string_view name,
                                 std::uint64_t inode) {
-    // Watches the file `name` in `dir`; hints call it `path`.
+    // Watches the file `name` in `dir`. Hints report the file as `path`.
     { w.add_file(path, dir, name, inode) } -> std::same_as<file_watch>;
 };
 

@@ -27,7 +27,7 @@ constexpr std::array<std::uint64_t, 256> make_gear() noexcept {
 }
 inline constexpr auto gear = make_gear();
 
-/// The highest bits depend on the largest number of bytes.
+/// Returns a mask of the `count` highest bits. In a Gear hash, those bits depend on the most input bytes.
 constexpr std::uint64_t highest_bits(int count) noexcept { return ~std::uint64_t{0} << (64 - count); }
 
 }  // namespace detail

@@ -27,7 +27,7 @@ inline void hash_zeros(sha256_hasher& to, std::uint64_t count) {
     to.update(byte_view(zeros).first(static_cast<std::size_t>(count)));
 }
 
-/// Not thread-safe. Buffers at most sizes.max bytes between calls.
+/// Splits a stream of bytes into chunks. Not thread-safe. Buffers at most sizes.max bytes between calls.
 ///
 ///     cutter cut;
 ///     while (read(buffer)) cut.feed(buffer, sink);
@@ -50,12 +50,13 @@ public:
         held_.erase(held_.begin(), held_.begin() + static_cast<std::ptrdiff_t>(from));
     }
 
-    /// The same as feed() with so many zeros, at the cost of hashing them for the whole content.
+    /// Equivalent to feed() with `count` zero bytes, but faster: most of the zeros are only added to the
+    /// content's hash.
     template <class Sink>
     void feed_zeros(std::uint64_t count, Sink&& sink) {
         if (zero_bytes_.empty()) zero_bytes_.resize(sizes_.max);
         const byte_view zeros(zero_bytes_);
-        // Other bytes that are held end up in chunks before so many zeros are held.
+        // Feed up to sizes_.max zeros normally. That many push all earlier bytes out of the buffer, leaving only zeros.
         const std::size_t first = std::min<std::uint64_t>(count, sizes_.max);
         feed(zeros.first(first), sink);
         count -= first;
@@ -102,7 +103,7 @@ private:
 
     chunking sizes_;
     std::optional<chunk_ref> zeros_;
-    byte_buffer zero_bytes_;  ///< sizes_.max of them, once feed_zeros() was called
+    byte_buffer zero_bytes_;  ///< sizes_.max zero bytes, allocated by the first feed_zeros()
     sha256_hasher whole_;
     byte_buffer held_;
     std::uint64_t bytes_ = 0;

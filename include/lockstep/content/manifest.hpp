@@ -13,7 +13,8 @@
 namespace lockstep::content {
 
 struct manifest {
-    /// 1: `refs` are the chunks of the content; 2: chunks with pieces of their list (encode_piece)
+    /// Level 1: `refs` are the chunks of the content. Level 2: `refs` are chunks that each hold a piece of the
+    /// content's chunk list (see encode_piece).
     std::uint8_t level = 1;
     std::uint64_t bytes = 0;  ///< size of the content
     std::vector<chunk_ref> refs;
@@ -23,7 +24,7 @@ struct manifest {
 /// The most chunks that a manifest of level 1 can list.
 inline constexpr std::size_t refs_direct_max = 64;
 static_assert(chunking{}.listed_max == refs_direct_max);
-/// A piece of the list ends after a reference with a certain hash, but within these limits.
+/// Limits on the references in one piece of a chunk list. Within them, the chunk hashes decide where a piece ends.
 inline constexpr std::size_t piece_refs_min = 256;
 inline constexpr std::size_t piece_refs_max = 4096;
 inline constexpr std::size_t pieces_max = 4096;
@@ -35,7 +36,7 @@ inline constexpr std::size_t encoded_manifest_bytes_max = encoded_manifest_head_
 static_assert(encoded_manifest_bytes_max <= chunk_bytes_max, "a manifest can be stored as a chunk");
 static_assert(piece_refs_max * encoded_ref_bytes <= chunk_bytes_max, "a piece of a list can be stored as a chunk");
 
-/// A piece of the list, which must be stored as a chunk.
+/// A piece of a long chunk list. The caller must store it as a chunk.
 struct list_piece {
     chunk_ref ref;
     byte_buffer bytes;
@@ -52,7 +53,7 @@ struct built_manifest {
 LOCKSTEP_DECL result<built_manifest> build_manifest(std::span<const chunk_ref> chunks,
                                                     std::size_t direct_max = refs_direct_max);
 
-/// Uses 36 bytes per reference: the hash, and the size as a 32-bit little-endian number.
+/// Encodes a piece of a chunk list, with 36 bytes per reference: the hash and the 32-bit little-endian size.
 LOCKSTEP_DECL byte_buffer encode_piece(std::span<const chunk_ref> chunks);
 /// Fails with errc::corrupt if the bytes are not a list of chunks with valid sizes.
 LOCKSTEP_DECL result<std::vector<chunk_ref>> decode_piece(byte_view bytes);
@@ -61,7 +62,7 @@ LOCKSTEP_DECL result<std::vector<chunk_ref>> decode_piece(byte_view bytes);
 /// level 1 also their sum.
 LOCKSTEP_DECL bool well_formed(const manifest& m) noexcept;
 
-/// Precondition: well_formed.
+/// Precondition: well_formed(m).
 LOCKSTEP_DECL byte_buffer encode(const manifest& m);
 /// Accepts only what encode() returns. Errors: newer_format; corrupt if the manifest is invalid, truncated or has extra
 /// bytes. Allocates no more than a manifest of this size needs.

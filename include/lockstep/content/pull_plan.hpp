@@ -22,8 +22,8 @@ struct pull_options {
     std::size_t query_chunks_max = 64;
     std::size_t queries_per_peer = 3;                   ///< unanswered queries per peer
     duration answer_within = std::chrono::seconds(10);  ///< initial timeout; it grows for peers that need longer
-    /// Delay before a peer that lacked a chunk is asked for it again. It doubles with each time, up to 8 times this
-    /// value.
+    /// Delay before a peer that lacked a chunk is asked for it again. The delay doubles with each miss, up to 8
+    /// times this value.
     duration ask_again_after = std::chrono::milliseconds(500);
 };
 
@@ -76,7 +76,7 @@ public:
     bool wants(const content_hash& hash) const { return wanted_.contains(hash); }
 
     void reachable(node_id peer) { peers_[peer]; }
-    /// Requests from other peers what this one was asked for.
+    /// Forgets the peer. The chunks in its unanswered queries will be requested from other peers.
     void unreachable(node_id peer) {
         const auto at = peers_.find(peer);
         if (at == peers_.end()) return;
@@ -166,7 +166,7 @@ private:
     };
     struct peer_state {
         std::set<std::uint64_t> queries;
-        duration timeout{};  ///< twice the time of its last answers, if longer than answer_within
+        duration timeout{};  ///< about twice the peer's recent response time; used if above answer_within
     };
     struct sent_query {
         node_id to;
@@ -178,7 +178,7 @@ private:
     static constexpr int timeout_max = 64;
     using filling_queries = std::map<node_id, pull_query>;
 
-    /// If no peer has a chunk, ask less and less often.
+    /// Records that the peer lacks the chunk, and backs off exponentially before asking that peer again.
     void mark_absent(item& wanted, node_id from, time_point now) {
         constexpr unsigned doublings_max = 3;
         absence& a = wanted.absent_at[from];
@@ -195,7 +195,7 @@ private:
         return queries.size() + (begun ? 1 : 0) < options_.queries_per_peer || begun;
     }
 
-    /// Chooses the source if possible, else the peer with the fewest unanswered queries.
+    /// Chooses the peer to ask: `wanted.source` if it is available, else the peer with the fewest unanswered queries.
     node_id choose(item& wanted, const filling_queries& filling, time_point now) {
         node_id best = no_node;
         for (const auto& [node, p] : peers_) {

@@ -31,8 +31,8 @@ LOCKSTEP_DECL std::string_view to_string(outcome_kind kind) noexcept;
 
 struct outcome {
     outcome_kind kind = outcome_kind::invalid;
-    /// The entry that now holds the origin's file: the entry itself, the one it was merged with, or the conflict copy.
-    /// If the command had no effect, the entry that it names.
+    /// The entry that now holds the proposed file: the entry itself, the one it was merged with, or the conflict copy.
+    /// If the command had no effect, this is the entry named in the command.
     entry_id entry;
     /// The entries that were created, changed or removed, in order of id and without duplicates.
     std::vector<entry_id> touched;

@@ -1,4 +1,4 @@
-// A command of the log: one edit, its place, and the versions it was made from.
+// A command in the replicated log: one edit, the location of the edited entry, and the versions the edit is based on.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -18,8 +18,9 @@ enum class operation : std::uint8_t {
     replace = 6,  ///< the entry at a path changed its type: removes `entry` and creates {session, sequence} there
 };
 
-/// `where` is the placement that the origin saw on its disk. `path` is the same place as a full path ("a/b/c"); it is
-/// used if the parent directory no longer exists. Fields that the operation does not use keep their defaults.
+/// `where` is the parent and name that the proposing node saw on its disk. `path` is the same place as a full
+/// path ("a/b/c"); it is used if the parent directory no longer exists. Fields that the operation does not use
+/// keep their defaults.
 struct command {
     session_id session;
     std::uint64_t sequence = 0;  ///< 1, 2, … within a session; 0 for open_session
@@ -36,8 +37,9 @@ struct command {
     std::uint64_t size = 0;
     bool chunked = false;  ///< `content` is the manifest of a file that is stored as chunks
     shared_bytes content;  ///< bytes of the file, target of the symlink, or the encoded manifest
-    // Used by write and set_attributes. An attribute that the origin did not change keeps its value in the cluster. A
-    // conflict copy and a file that returns after its removal take both attributes from the command anyway.
+    // Used by write and set_attributes: false if the proposing node did not change the attribute, which then
+    // keeps its replicated value. A conflict copy and a removed file that a write restores always take both
+    // attributes from the command.
     bool sets_mode = true;
     bool sets_mtime = true;
     friend bool operator==(const command&, const command&) = default;

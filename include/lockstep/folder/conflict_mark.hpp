@@ -10,14 +10,15 @@
 
 namespace lockstep::folder {
 
-/// What the name of a conflict copy says: whose edit it holds, and the log index at which that edit lost its name.
+/// The fields in the name of a conflict copy: the node that made the edit, and the log index of the conflict.
 struct conflict_mark {
     node_id node;
     log_index index;
     friend bool operator==(const conflict_mark&, const conflict_mark&) = default;
 };
 
-/// Nothing for any other name. A copy of a copy has two marks: the last one counts.
+/// Parses the name of a conflict copy; returns nothing for other names. If the name has several marks, as a conflict
+/// copy of a conflict copy does, returns the last.
 inline std::optional<conflict_mark> conflict_mark_of(std::string_view name) noexcept {
     static constexpr std::string_view begin = ".conflict-n";
     const auto at = name.rfind(begin);

@@ -14,7 +14,8 @@ enum class entry_type : std::uint8_t { file = 1, directory = 2, symlink = 3 };
 /// Longest target of a symlink.
 inline constexpr std::uint64_t link_bytes_max = 4095;
 
-/// The log index of the command that last changed something; 0: never. An edit names the version that it was made from.
+/// The log index of the command that last changed an entry's content or placement; 0 if there is none. Each edit
+/// carries the version that it is based on.
 using version = log_index;
 
 /// A name in a directory. Names are bytes.

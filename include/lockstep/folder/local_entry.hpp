@@ -1,11 +1,12 @@
-// What the disk of this node holds of an entry, as far as known. The planner compares it with the tree.
+// The last known state of an entry on this node's disk. The planner compares it with the committed tree.
 #pragma once
 
 #include <lockstep/folder/entry.hpp>
 
 namespace lockstep::folder {
 
-/// The versions are those that the content and place on the disk were made from. The next edit names them as its bases.
+/// The two versions identify the committed content and placement that the disk reflects. The next local edit of the
+/// entry uses them as its base versions.
 struct local_entry {
     entry_id id;
     placement where;
@@ -16,7 +17,7 @@ struct local_entry {
     std::uint64_t size = 0;
     version content_version;
     version placement_version;
-    bool parked = false;  ///< moved into staging for a while; `where` is its last place
+    bool parked = false;  ///< temporarily moved to the staging directory; `where` is its previous location
     friend bool operator==(const local_entry&, const local_entry&) = default;
 };
 

@@ -11,9 +11,9 @@
 namespace lockstep::folder {
 
 inline constexpr std::size_t name_bytes_max = 255;
-/// Longest path, counted in names. It limits every walk to the root.
+/// The maximum number of components in a path. It bounds every walk from an entry to the root.
 inline constexpr std::size_t depth_max = 128;
-/// Longest path that a command may name. It is shorter than PATH_MAX, because conflict names are longer.
+/// Longest path that a command may name. It is below PATH_MAX to leave room for the suffixes of conflict copies.
 inline constexpr std::size_t path_bytes_max = 3072;
 /// The node's own directory at the top level. Never replicated.
 inline constexpr std::string_view reserved_name = ".lockstep";

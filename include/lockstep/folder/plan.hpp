@@ -10,7 +10,7 @@
 
 namespace lockstep::folder {
 
-/// One step. Paths are valid after the earlier steps of the plan. An empty path means staging.
+/// One step of a plan. Its paths assume that all earlier steps are done. An empty path means the staging directory.
 struct action {
     enum class kind : std::uint8_t {
         make_directory,
@@ -19,7 +19,7 @@ struct action {
         park,           ///< moves `path` into staging, to free its name
         set_attributes,
         remove_file,       ///< a file or symlink
-        remove_directory,  ///< the earlier steps have emptied it
+        remove_directory,  ///< a directory that earlier steps have emptied
         adopt,             ///< no change to the disk: it already holds this content, only version numbers change
     };
     kind what = kind::adopt;
@@ -32,8 +32,8 @@ struct action {
 
 struct plan {
     std::vector<action> actions;
-    std::vector<entry_id> deferred;  ///< blocked by an uncommitted edit: plan them again once it is decided
-    std::vector<entry_id> rest;      ///< beyond the limits: plan them again after these actions
+    std::vector<entry_id> deferred;  ///< entries blocked by an uncommitted edit; plan them again once it is decided
+    std::vector<entry_id> rest;      ///< entries that exceeded plan_limits; plan them again after these actions
     friend bool operator==(const plan&, const plan&) = default;
 };
 

@@ -1,5 +1,5 @@
-// Plans how to bring a disk to the state of the committed tree. Pure: a function of both. Each step is possible once
-// the earlier ones are done. The planner does not know how a step is carried out.
+// Plans how to bring a disk to the state of the committed tree. The plan is a pure function of the disk state and the
+// tree. Each step is possible once the earlier ones are done. The planner does not know how a step is carried out.
 #pragma once
 
 #include <lockstep/folder/impl/planner.hpp>

@@ -81,7 +81,7 @@ public:
 
     /// The entry at a path; "" is the root.
     LOCKSTEP_DECL std::optional<entry_id> resolve(std::string_view path) const;
-    /// Empty if the entry is unknown.
+    /// Returns the path of an entry, or nothing if the entry is unknown.
     LOCKSTEP_DECL std::optional<std::string> path_of(entry_id id) const;
     /// Whether `id` is below `above`, at any depth. An entry is not below itself.
     LOCKSTEP_DECL bool is_ancestor(entry_id above, entry_id id) const;
@@ -108,7 +108,7 @@ public:
     /// Total size of all files.
     std::uint64_t bytes() const noexcept { return bytes_; }
 
-    /// Covers all entries and sessions, and does not depend on the order of changes.
+    /// Returns a hash of all entries and sessions. It does not depend on the order in which changes were made.
     LOCKSTEP_DECL std::uint64_t digest() const noexcept;
 
     std::optional<session_state> session(node_id node) const {
@@ -127,8 +127,8 @@ public:
     LOCKSTEP_DECL void erase(entry_id id);
     LOCKSTEP_DECL void set_session(node_id node, session_state state);
 
-    /// Builds a tree from entries in order of id. `by_place`: their positions in order of place. Checks nothing: input
-    /// from outside goes through tree_builder. O(n).
+    /// Builds a tree in O(n) from entries sorted by id. `by_place` holds indexes into `by_id`, sorted by parent and
+    /// name. Nothing is validated: use tree_builder for untrusted input.
     LOCKSTEP_DECL static tree from_sorted(const std::vector<std::shared_ptr<const entry>>& by_id,
                                           const std::vector<std::size_t>& by_place);
 

@@ -68,8 +68,8 @@ public:
     std::size_t uncommitted_bytes() const noexcept { return uncommitted_.bytes(); }
     /// Bytes of entries that were returned in output::commit and are not applied yet.
     std::size_t applying_bytes() const noexcept { return applying_.bytes(); }
-    /// Bytes of log entries in memory, and the durable part of them. The second call is linear in the
-    /// number of those entries.
+    /// Bytes of log entries in memory, and the durable part of them. durable_window_bytes() is linear in the number of
+    /// durable entries in memory.
     std::size_t window_bytes() const noexcept { return log_.window_bytes(); }
     std::size_t durable_window_bytes() const noexcept { return log_.window_bytes_to(writes_.durable()); }
     /// Hashes all state that influences the core's decisions, except the random generator and absolute times. For
@@ -169,7 +169,7 @@ private:
     node_id leader_;
     time_point leader_heard_;
     time_point election_deadline_;
-    bool own_vote_counts_ = false;  // set once the vote for itself is durable; at once for a pre-vote
+    bool own_vote_counts_ = false;  // set once this node's own vote is durable; immediately for a pre-vote
 
     log_view log_;
     write_tracker writes_;

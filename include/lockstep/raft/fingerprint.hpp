@@ -26,7 +26,7 @@ template <class S>
 concept fingerprint_sink = requires(S& s, std::uint64_t n, node_id id, byte_view bytes) {
     s.number(n);
     { s.rename(id) } -> std::same_as<node_id>;
-    s.node(id);  // number() of the renamed id
+    s.node(id);  // equivalent to s.number(s.rename(id).value)
     s.token(n);
     s.bytes(bytes);
 };
@@ -70,7 +70,7 @@ void fingerprint_into(Sink& sink, const shared_bytes& bytes) {
     sink.bytes(bytes.view());
 }
 
-/// A range: its size, then its elements.
+/// Hashes the size of a range, then its elements.
 template <fingerprint_sink Sink, class Range>
 requires requires(const Range& r) {
     r.size();
@@ -151,7 +151,7 @@ void fingerprint_into(Sink& sink, const message& m) {
     std::visit([&](const auto& body) { fingerprint_into(sink, body); }, m.body);
 }
 
-/// Messages sent together by one node. Only their order per receiver matters.
+/// Hashes messages that one node sends together. Only their order per receiver affects the result.
 template <fingerprint_sink Sink>
 void fingerprint_of_sent_into(Sink& sink, const std::vector<message>& sent) {
     std::vector<std::pair<node_id, std::size_t>> ordered;

@@ -23,9 +23,8 @@ struct term_run {
     friend bool operator==(const term_run&, const term_run&) = default;
 };
 
-/// The state that a core starts from. The log may not contain the snapshot's position if the process crashed
-/// after installing a snapshot and before updating the log. The first output then clears the log and starts it
-/// after the snapshot.
+/// The state that a core starts from. The log can lack the snapshot's position if the process crashed after installing
+/// a snapshot and before updating the log. The first output then clears the log and starts it after the snapshot.
 struct initial_state {
     node_id self;
     std::set<node_id> voters;
@@ -50,7 +49,7 @@ namespace input {
 struct propose {
     std::vector<shared_bytes> commands;
 };
-/// Requests a read index. The answer is in output::reads, once.
+/// Requests a read index. The answer appears exactly once in output::reads.
 struct read_barrier {
     std::uint64_t id = 0;
 };
@@ -70,8 +69,8 @@ struct fetched {
 struct peer_unreachable {
     node_id peer;
 };
-/// Whether the peer counts in quorums. One that does not count still receives entries. After `another_disk`, its
-/// earlier acknowledgements are void.
+/// Sets whether the peer counts in quorums. A peer that does not count still receives entries. `another_disk` means
+/// that the peer has a new state directory, so its earlier acknowledgements are void.
 struct peer_standing {
     node_id peer;
     bool counts = true;
@@ -94,7 +93,7 @@ struct install_failed {
 };
 /// Steps down from leadership, and waits longer than the other nodes before the next candidacy.
 struct yield_leadership {};
-/// The time deadline() has come.
+/// The time returned by core::deadline() has been reached.
 struct wake {};
 }  // namespace input
 

@@ -28,14 +28,14 @@ public:
     void clear() noexcept { times_.clear(); }
 
     /// Records when `round` was sent. Round numbers increase. A round sent less than `apart` after the last recorded
-    /// one counts from that one's time.
+    /// one is not recorded: its lease starts at the time of that earlier round.
     void began(std::uint64_t round, time_point at, duration apart) {
         if (!times_.empty() && at - times_.back().at < apart) return;
         if (times_.size() == kept_max) times_.pop_front();
         times_.push_back({round, at});
     }
 
-    /// The end of the lease that a quorum's answers to `round` give; time_point::min() if the round is unknown.
+    /// Returns when the lease ends if a quorum has answered `round`, or time_point::min() if the round is unknown.
     time_point lease_end(std::uint64_t round, duration length) const noexcept {
         for (auto it = times_.rbegin(); it != times_.rend(); ++it)
             if (it->round <= round) return it->at + length;

@@ -56,8 +56,8 @@ public:
     LOCKSTEP_DECL std::vector<entry> slice(log_index from, log_index to, std::size_t bytes_max,
                                            std::size_t entries_max) const;
 
-    /// Replaces the block with entries that were read back from storage, without those up to the base. Returns false if
-    /// the entries do not match the log: it may have been truncated during the read.
+    /// Caches entries that were read back from storage, replacing the previous block. Skips entries up to the base.
+    /// Returns false if the entries do not match the log: it may have been truncated during the read.
     LOCKSTEP_DECL bool keep_block(std::vector<entry> block);
     void drop_block() noexcept { block_.clear(); }
 

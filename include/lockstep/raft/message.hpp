@@ -47,8 +47,8 @@ struct append_reply {
     friend bool operator==(const append_reply&, const append_reply&) = default;
 };
 
-/// Sent by the leader, and never queued behind entries. `commit` is min(leader's commit index, the receiver's match).
-/// The receiver answers it unless `round` is 0; such a heartbeat only updates the commit index.
+/// Sent by the leader, and never queued behind entries. `commit` is min(leader's commit index, the receiver's match
+/// index). The receiver answers it unless `round` is 0; such a heartbeat only updates the commit index.
 struct heartbeat {
     log_index commit;
     std::uint64_t round = 0;  ///< number of the heartbeat round, which replies repeat; increases by 1 per round

@@ -11,7 +11,7 @@ namespace lockstep::raft {
 
 namespace detail {
 
-/// No real cluster reaches such a number. Only a malicious peer sends one, to make a sum overflow.
+/// Upper bound for terms and indexes. No real cluster reaches it; only a malicious peer would, to cause an overflow.
 inline constexpr std::uint64_t number_max = std::uint64_t{1} << 62;
 
 /// Pre-vote requests and grants carry a term that no node has entered yet, so they do not change the receiver's term.

@@ -17,7 +17,7 @@ struct options {
     std::size_t append_entries_max = 1024;         ///< per append
     std::size_t inflight_messages_max = 64;        ///< unacknowledged appends per follower
     std::size_t inflight_bytes_max = 16 << 20;     ///< unacknowledged bytes per follower
-    std::size_t uncommitted_bytes_max = 64 << 20;  ///< further proposals are dropped, with an event
+    std::size_t uncommitted_bytes_max = 64 << 20;  ///< above this limit, proposals are dropped and an event is emitted
     std::size_t window_bytes_max = 32 << 20;       ///< recent entries kept in memory
     std::size_t apply_bytes_max = 16 << 20;        ///< entries returned for application and not yet applied
     std::size_t persist_bytes_max = 16 << 20;      ///< per durable write

@@ -1,5 +1,5 @@
-// What a leader knows of one follower: its matching log, the appends in flight, and its last answer. Decides when to
-// send an append, not what it contains.
+// A leader's replication state for one follower: its match index, the appends in flight, and its last answer. Decides
+// when to send an append, not what it contains.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -20,14 +20,14 @@ namespace lockstep::raft {
 enum class progress_state : std::uint8_t { probe, replicate, snapshot };
 
 struct progress {
-    /// No limit but that of the options.
+    /// A `window` so large that only options::inflight_messages_max limits the number of appends in flight.
     static constexpr std::size_t window_max = std::numeric_limits<std::size_t>::max() / 2;
 
     explicit progress(node_id id_) noexcept : id(id_) {}
 
     node_id id;
     bool counts = true;  ///< counts in quorums; false: only receives entries
-    log_index match;     ///< durable on the follower; never decreases within a term if `counts` is true
+    log_index match;     ///< last matching index durable on the follower; if `counts`, never decreases within a term
     log_index next;      ///< next entry to send; always after `match`
     progress_state state = progress_state::probe;
     bool paused = false;  ///< in the states probe and snapshot: a message is unanswered
@@ -76,7 +76,8 @@ struct progress {
         }
     }
 
-    /// The leader no longer has the entries after `match`. A probe that is unanswered is still waited for.
+    /// Enters the snapshot state, because the leader no longer has the entries after `match`. If a probe is unanswered,
+    /// sending stays paused.
     void needs_snapshot() {
         state = progress_state::snapshot;
         only_ask = false;
@@ -108,9 +109,9 @@ struct progress {
     /// The follower rejected an append after `prev`; the logs may match up to `hint`.
     ///
     /// A rejection is stale if `prev` was since acknowledged or another probe was sent. Acting on it would send entries
-    /// twice. In the replicate state, it can mean that appends arrived out of order. The window then restarts at one
-    /// append, and grows by one with each acknowledgement, as in TCP. Otherwise everything in flight would be sent
-    /// again after each rejection.
+    /// twice. In the replicate state, a rejection can mean that appends arrived out of order. The window then restarts
+    /// at one append, and grows by one with each acknowledgement, as in TCP. Otherwise everything in flight would be
+    /// sent again after each rejection.
     bool rejected(log_index prev, log_index hint) {
         if (prev <= match || state == progress_state::snapshot) return false;
         if (state == progress_state::probe ? prev + 1 != next : prev >= next) return false;
@@ -136,7 +137,7 @@ struct progress {
         }
     }
 
-    /// Excludes `heard` and `ballot`, which only a candidate uses.
+    /// Hashes the replication state. Excludes `heard`, an absolute time, and `ballot`, which only a candidate uses.
     template <class Sink>
     void fingerprint_into(Sink& sink) const {
         for (const log_index i : {match, next, commit_told}) sink.number(i.value);

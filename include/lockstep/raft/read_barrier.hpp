@@ -20,7 +20,8 @@ struct pending_read {
     time_point deadline;
     std::uint64_t key = 0;           ///< on a follower: the id in its read_request to the leader
     std::optional<log_index> index;  ///< on a leader: empty until the leader has committed an entry of its own term
-    /// On a leader: the heartbeat round that can prove the read; 0 if none has started since it arrived.
+    /// On a leader: the first heartbeat round started after the read arrived, or 0 if there is none yet. A quorum's
+    /// answers to that round confirm leadership for the read.
     std::uint64_t round = 0;
 };
 
@@ -44,7 +45,7 @@ public:
             if (!read.index) read.index = commit;
     }
 
-    /// Removes and returns the reads that are proven once a quorum has answered `round`.
+    /// Removes and returns the reads that may be answered now that a quorum has acknowledged heartbeat `round`.
     std::vector<pending_read> take_proven(std::uint64_t round) {
         return take([&](const pending_read& r) { return r.index && r.round != 0 && r.round <= round; });
     }
@@ -68,7 +69,7 @@ public:
         }
     }
 
-    /// Reads must be added in order of their deadlines.
+    /// Returns the earliest deadline. Precondition: reads were added in order of their deadlines.
     time_point deadline() const noexcept { return pending_.empty() ? never : pending_.front().deadline; }
 
 private:

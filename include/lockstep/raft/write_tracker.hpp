@@ -58,7 +58,7 @@ public:
         return true;
     }
 
-    /// Includes everything but the ticket, which only identifies the write in progress.
+    /// Hashes the state without the start time, and without the ticket, which only identifies the write in progress.
     template <class Sink>
     void fingerprint_into(Sink& sink) const {
         raft::fingerprint_into(sink, hard_);

@@ -45,7 +45,7 @@ public:
         chunk_bytes_ += chunk.place.length;
         table_.set(chunk.hash, chunk.place);
     }
-    /// Returns false and changes nothing if the chunk has moved to another place.
+    /// Removes the chunk. Returns false and changes nothing if the chunk is not at the given place.
     bool erase(const placed_chunk& chunk) {
         const chunk_place* place = table_.find(chunk.hash);
         if (place == nullptr || *place != chunk.place) return false;
@@ -53,7 +53,7 @@ public:
         table_.erase(chunk.hash);
         return true;
     }
-    /// As set(), but only if the chunk is still in pack `from`.
+    /// Records the new place of a copied chunk. Returns false and changes nothing if it is no longer in pack `from`.
     bool move(const placed_chunk& chunk, std::uint32_t from) {
         const chunk_place* place = table_.find(chunk.hash);
         if (place == nullptr || place->pack != from) return false;
@@ -101,7 +101,7 @@ public:
         candidates_.clear();
         used_.clear();
     }
-    /// In ascending order.
+    /// The packs that the running collection may remove, in ascending order.
     const std::vector<std::uint32_t>& candidates() const noexcept { return candidates_; }
     bool was_used(const content_hash& hash) const { return used_.contains(hash); }
     bool is_at(const content_hash& hash, std::uint32_t pack, std::uint32_t offset) const noexcept {
@@ -124,7 +124,8 @@ public:
             if (pack.pin.use_count() == 1) return number;
         return 0;
     }
-    /// If the files could not be removed, they still use disk space until the next start.
+    /// Forgets a marked pack. If its files could not be deleted (`gone` is false), bytes() keeps counting them until
+    /// the next start.
     void removed(std::uint32_t pack, bool gone) {
         const auto at = marked_.find(pack);
         if (gone) bytes_ -= at->second.bytes;
@@ -144,7 +145,7 @@ private:
     chunk_table table_;
     std::map<std::uint32_t, pack_state> packs_;
     std::map<std::uint32_t, pack_state> marked_;
-    std::uint32_t active_ = 0;  ///< the pack that is appended to, or was last; 0 if none
+    std::uint32_t active_ = 0;  ///< the newest pack used for appending; 0 if none
     std::uint64_t bytes_ = 0;
     std::uint64_t chunk_bytes_ = 0;
     bool collecting_ = false;

@@ -9,7 +9,7 @@
 
 namespace lockstep::storage {
 
-/// Sorted. Shared with the jobs.
+/// The sorted hashes of the live chunks, shared with the background jobs.
 using live_chunks = std::shared_ptr<const std::vector<content_hash>>;
 
 struct examined_chunk {

@@ -13,9 +13,9 @@
 
 namespace lockstep::storage {
 
-/// Chunks and their places. No pack in it is removed while this object exists. Jobs may own it.
+/// Chunks and their places in packs. Those packs are not removed while this object exists. A background job may own it.
 struct located_chunks {
-    using pin = std::shared_ptr<const std::uint32_t>;  ///< keeps a pack; points to its number
+    using pin = std::shared_ptr<const std::uint32_t>;  ///< prevents the removal of a pack; points to its number
     struct item {
         content_hash hash;
         chunk_place place;
@@ -34,7 +34,7 @@ struct located_chunks {
     std::vector<item> items;
 };
 
-/// Blocking, and used by a single job. Keeps a pack open while consecutive chunks come from it.
+/// Reads located chunks with blocking calls, within one job. Keeps a pack open while consecutive chunks come from it.
 template <file_system FileSystem>
 class chunk_reader {
 public:
@@ -61,7 +61,7 @@ public:
     const located_chunks& where() const noexcept { return where_; }
 
 private:
-    /// Costs a tenth of the hash.
+    /// Verifies the data against the record's checksum, which is about ten times faster than computing its SHA-256.
     bool matches_record(byte_view record, byte_view data, const located_chunks::item& item) const {
         if (!seed_) return false;
         const auto head = pack_format::read_record_header(record, item.place.offset, *seed_);
@@ -79,7 +79,7 @@ private:
             dir_.emplace(std::move(*dir));
         }
         auto opened = fs_.open_file(*dir_, pack_format::pack_name(pack), open_mode::read, 0);
-        // Another program removed the pack, so its chunks are lost.
+        // not_found means that another program removed the pack. Its chunks are lost, so report them as corrupt.
         if (!opened) return opened.error() == errc::not_found ? make_error_code(errc::corrupt) : opened.error();
         pack_.emplace(std::move(*opened));
         open_ = pack;

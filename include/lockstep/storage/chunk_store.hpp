@@ -24,9 +24,9 @@ namespace lockstep::storage {
 /// After a failed write or sync, except for a full disk, all later calls fail with the same error, and
 /// the caller must stop.
 ///
-/// Garbage collection: call begin_collection(), determine the live chunks, then call collect(). It also keeps every
-/// chunk that was put, found by has() or located since begin_collection(). So a chunk is safe if the caller makes it
-/// live as soon as its put() is answered or has() finds it.
+/// Garbage collection: call begin_collection(), determine the live chunks, then call collect(). The collection also
+/// keeps every chunk that was put, found by has() or located since begin_collection(). So a chunk is safe if the caller
+/// makes it live as soon as its put() is answered or has() finds it.
 template <runtime Runtime, file_system FileSystem>
 class chunk_store {
 public:
@@ -70,7 +70,7 @@ public:
     /// Whether the chunk is durable in this store. A running collection then keeps it.
     bool has(const content_hash& hash) { return works() && catalog_.use(hash) != nullptr; }
 
-    /// As has(), but does not protect the chunk from a collection.
+    /// Whether the chunk is durable in this store. Unlike has(), does not protect the chunk from a running collection.
     bool holds(const content_hash& hash) const { return works() && catalog_.knows(hash); }
 
     /// Makes the chunks durable. Chunks that the store already has cost nothing. `done` without an error means that all
@@ -84,9 +84,10 @@ public:
         std::size_t bytes = 0;
         for (const named_chunk& chunk : chunks) {
             bytes += chunk.bytes.size();
-            if (chunk.bytes.empty()) return answer(std::move(done), {errc::invalid_argument, "an empty chunk"});
+            if (chunk.bytes.empty()) return answer(std::move(done), {errc::invalid_argument, "a chunk is empty"});
             if (chunk.bytes.size() > pack_format::chunk_bytes_max || bytes > options_.put_bytes_max) {
-                return answer(std::move(done), {errc::too_large, "chunks of " + std::to_string(bytes) + " bytes"});
+                return answer(std::move(done),
+                              {errc::too_large, "cannot store chunks of " + std::to_string(bytes) + " bytes"});
             }
             catalog_.use(chunk.hash);
         }
@@ -123,7 +124,8 @@ public:
     }
 
     /// Removes the packs without live chunks, and copies the live chunks out of packs that are mostly garbage. `live`
-    /// must be sorted. Chunks used since begin_collection() are also live; collect() calls it if the caller did not.
+    /// must be sorted. Chunks used since begin_collection() are also live; collect() calls begin_collection() if the
+    /// caller did not.
     ///
     /// Fails with busy if another collection is running. If the disk is full or a pack cannot be read, that pack is
     /// kept and the first such error is reported at the end. A pack that is still being read is removed by a later
@@ -144,7 +146,7 @@ public:
         work();
     }
 
-    /// Returns the free space of the store's disk, or nothing if it is unknown.
+    /// Calls `done` with the free bytes on the store's disk, or with nothing if they are unknown.
     void ask_for_room(unique_function<void(std::optional<std::uint64_t>)> done) {
         auto job = [&fs = fs_, state = state_directory_]() -> std::optional<std::uint64_t> {
             auto dir = fs.open_directory(state);
@@ -252,7 +254,7 @@ private:
             bool all = true;
             for (const named_chunk& chunk : call.chunks) all = all && catalog_.knows(chunk.hash);
             if (!all && !result.error.code) {
-                // A chunk that the store had was found damaged since, so write it now.
+                // A chunk was skipped as already stored, but has since been found damaged. Retry the put.
                 again.push_back(std::move(call));
                 continue;
             }
@@ -263,7 +265,8 @@ private:
         finish(std::move(answers));
     }
 
-    /// Continues, or fails all pending calls. Then calls the callbacks, which may destroy this object.
+    /// Starts the next job or, after a fatal error, fails all pending calls. Then runs the callbacks, which may
+    /// destroy this object.
     void finish(std::vector<std::pair<put_handler, storage_error>> answers) {
         collected_handler collected;
         if (failed_.code) {
@@ -309,8 +312,8 @@ private:
         return kept;
     }
 
-    /// Removes the pack's chunks from the catalog in the same step in which survivors() found none. So no new
-    /// use can come between.
+    /// Removes the pack's chunks from the catalog. Must run in the same event-loop task in which survivors() found
+    /// none, so that no caller can start to use a chunk in between.
     void drop(std::uint32_t pack) {
         for (const auto& [entry, live] : collection_->examined->chunks) {
             catalog_.erase({entry.hash, {pack, entry.offset, entry.length}});
@@ -325,7 +328,7 @@ private:
         work();
     }
 
-    /// Keeps this pack.
+    /// Leaves the current pack in place after an error, and continues with the next. Only the first error is reported.
     void skip_pack(storage_error error) {
         if (!collection_->error.code) collection_->error = std::move(error);
         next_pack();

@@ -14,16 +14,16 @@ struct chunk_store_options {
     /// A pack is sealed before it would exceed this size, which must be at least 4 KiB. A larger chunk
     /// gets its own pack.
     std::uint64_t pack_bytes = std::uint64_t{64} << 20;
-    /// The most that is combined into one write and one sync.
+    /// The maximum number of bytes that are combined into one write and one sync.
     std::size_t group_bytes_max = std::size_t{8} << 20;
-    /// Limit for one put().
+    /// The maximum total size of the chunks in one put().
     std::size_t put_bytes_max = std::size_t{16} << 20;
 };
 
 using content::named_chunk;
 
 struct chunk_store_status {
-    std::uint64_t bytes = 0;        ///< on disk
+    std::uint64_t bytes = 0;        ///< total size of the packs on disk
     std::uint64_t chunk_bytes = 0;  ///< total size of the stored chunks, live or not
     std::size_t chunks = 0;
     std::size_t packs = 0;
@@ -32,20 +32,20 @@ struct chunk_store_status {
 };
 
 struct collection_report {
-    std::uint64_t dropped_bytes = 0;  ///< packs that were removed, or will be once no reader needs them
+    std::uint64_t dropped_bytes = 0;  ///< size of the packs that were removed, or will be once no reader needs them
     std::size_t packs_removed = 0;
     std::size_t chunks_copied = 0;
     /// Live chunks that could not be copied because they are damaged, and are now missing.
     std::size_t chunks_damaged = 0;
 };
 
-/// What open() found, for the operator.
+/// The result of recovery in open(), for reporting to the operator.
 struct chunk_store_report {
     std::size_t packs = 0;
     std::size_t packs_scanned = 0;    ///< packs without a valid index, which were read completely
     std::size_t damaged = 0;          ///< places with damaged data; the chunks there are missing
     std::uint64_t torn_bytes = 0;     ///< unfinished writes that were cut off
-    std::vector<std::string> damage;  ///< descriptions of the first ones: file, offset and, if known, the chunk
+    std::vector<std::string> damage;  ///< the first damage_max damaged places: file, offset and, if known, chunk
     static constexpr std::size_t damage_max = 16;
 };
 

@@ -70,18 +70,19 @@ inline byte_buffer framed(byte_view content) {
     return bytes;
 }
 
-/// The mtime for a file that replaces `name`, if it could otherwise be in the same second as that of an earlier version.
+/// Returns an mtime for the file that replaces `name`, so that no earlier version has an mtime in the same second.
+/// Returns nothing if the new file can keep `now_ns`.
 template <file_system FileSystem>
 std::optional<std::int64_t> distinct_mtime(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name,
                                            std::int64_t now_ns) {
     constexpr std::int64_t second_ns = 1'000'000'000;
-    constexpr std::int64_t ahead_ns_max = 600 * second_ns;  // beyond this, the clock was set back
+    constexpr std::int64_t ahead_ns_max = 600 * second_ns;  // an mtime further ahead means the clock was set back
     const auto old = fs.status_at(dir, name);
     if (!old || old->mtime_ns <= now_ns - second_ns || old->mtime_ns > now_ns + ahead_ns_max) return std::nullopt;
     return old->mtime_ns + second_ns;
 }
 
-/// `write(file)` fills the new file.
+/// Replaces `name` atomically and durably with a new file, which `write(file)` fills.
 template <file_system FileSystem, class Write>
 result<> replace_durably(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name, Write write) {
     const std::string unfinished = std::string(name) + ".new";
@@ -112,10 +113,11 @@ result<> replace_file_durably(FileSystem& fs, typename FileSystem::directory& di
         fs, dir, name, [&](typename FileSystem::file& file) { return fs.write_at(file, 0, detail::framed(content)); });
 }
 
-/// As above, for content that depends on the new file itself: `content_of(file, status)` returns the bytes.
+/// Like replace_file_durably(), for content that depends on the new file itself, such as its inode number.
+/// `content_of(file, status)` returns the bytes.
 ///
-/// Such content reveals a restored backup only if the restore includes the file. rsync skips a file with the same size
-/// and the same mtime in seconds, so each version gets another second.
+/// Such content can reveal that a backup was restored, but only if the restore overwrites this file. rsync skips a file
+/// whose size and mtime in seconds are unchanged, so each version gets an mtime in a different second.
 template <file_system FileSystem, class ContentOf>
 result<> replace_file_durably_with(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name,
                                    ContentOf content_of) {

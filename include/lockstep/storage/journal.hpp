@@ -37,10 +37,12 @@ struct journal_compaction {
     unique_function<result<std::vector<byte_buffer>>(const std::vector<byte_buffer>&)> shorten;
 };
 
-/// What the records must survive.
+/// The kind of failure that the records must survive.
 enum class journal_safety : std::uint8_t {
     power_failure,
-    end_of_process,  ///< a failed sync is no error, and a failed write may be repeated. A power failure may damage the file
+    /// Failed syncs are ignored when opening or rewriting the file, and a failed write may be retried. A power failure
+    /// may damage the file.
+    end_of_process,
 };
 
 /// The file system must outlive the journal.
@@ -132,7 +134,7 @@ public:
         return failed_ ? result<>(failed_) : result<>();
     }
 
-    /// Replaces all records atomically and durably. Errors: as for append(). If the new file did not get its name yet,
+    /// Replaces all records atomically and durably. Errors: as for append(). If the error occurs before the rename,
     /// nothing has changed and a later call may succeed.
     result<> rewrite(const std::vector<byte_buffer>& records) {
         if (failed_) return failed_;
@@ -181,7 +183,7 @@ private:
 
     std::string unfinished() const { return name_ + ".new"; }
 
-    /// The result of a step that makes records durable.
+    /// Returns the result of a sync step, or success if the journal need not survive a power failure.
     result<> as_needed(result<> synced) const { return safety_ == journal_safety::power_failure ? synced : result<>(); }
 
     storage_error failure(const error_code& code, const std::string& what) const { return {code, path_ + ": " + what}; }
@@ -260,7 +262,7 @@ private:
         if (!salt) return {{}, 0, failure(errc::corrupt, "at offset 0: the header is damaged"), true};
         salt_ = *salt;
         size_ = journal_format::header_size;
-        std::deque<std::pair<std::uint64_t, std::uint64_t>> unsynced;  // number and offset; may not be synced yet
+        std::deque<std::pair<std::uint64_t, std::uint64_t>> unsynced;  // number and offset of possibly unsynced records
         while (const auto record = journal_format::read_record(bytes, size_, salt_)) {
             if (record->number != records_ + 1) {
                 return {{},

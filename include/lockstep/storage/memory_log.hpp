@@ -97,7 +97,7 @@ public:
 
     // --- for tests ---
 
-    /// Delay of later appends. They stay in order.
+    /// Delays the completion of later appends. They still complete in order.
     void set_delay(duration delay) noexcept { delay_ = delay; }
     /// All pending and later appends fail with this error.
     void fail_appends(storage_error error) { failed_ = std::move(error); }

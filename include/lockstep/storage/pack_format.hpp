@@ -44,16 +44,17 @@ struct pack_header {
     friend bool operator==(const pack_header&, const pack_header&) = default;
 };
 
-/// Part of all checksums of a pack. So records of another pack are not valid, nor is a pack that is stored as a chunk.
+/// Returns the seed for the checksums of a pack's records. Records of another pack fail the check, even if that pack is
+/// stored as a chunk inside this one.
 LOCKSTEP_DECL std::uint64_t pack_seed(const pack_header& header) noexcept;
 
 LOCKSTEP_DECL byte_buffer encode_header(const pack_header& header);
 /// Errors: corrupt; newer_format; truncated if there are fewer than header_size bytes.
 LOCKSTEP_DECL result<pack_header> decode_header(byte_view bytes);
 
-/// "pack-" and the number as 16 hexadecimal digits.
+/// Returns the file name of a pack: "pack-" and the number as 16 hexadecimal digits.
 LOCKSTEP_DECL std::string pack_name(std::uint64_t number);
-/// The name of the pack with ".index".
+/// Returns the file name of a pack's index: the pack's name followed by ".index".
 LOCKSTEP_DECL std::string index_name(std::uint64_t number);
 LOCKSTEP_DECL std::optional<std::uint64_t> number_of_pack(std::string_view name);
 LOCKSTEP_DECL std::optional<std::uint64_t> number_of_index(std::string_view name);

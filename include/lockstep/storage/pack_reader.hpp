@@ -97,7 +97,7 @@ private:
         return pack_format::decode_index(bytes);
     }
 
-    /// Returns up to `count` bytes from `at` on. Sectors that the device cannot read are zero.
+    /// Returns up to `count` bytes from `at` on. After an I/O error, the unread part of the buffer is zero.
     result<byte_view> view(file& from, std::uint64_t at, std::size_t count, std::uint64_t file_bytes) {
         count = static_cast<std::size_t>(std::min<std::uint64_t>(count, file_bytes - at));
         if (at < window_at_ || at + count > window_at_ + window_.size()) {
@@ -117,7 +117,7 @@ private:
         std::uint64_t at = pack_format::header_size;
         std::uint64_t whole = at;  // end of the last complete record
         std::uint64_t durable = 0;
-        bool searching = false;  // no valid record found since the last one
+        bool searching = false;  // true while skipping damaged bytes in search of a valid record header
         while (at < end) {
             const auto head = view(from, at, pack_format::record_header_size, end);
             if (!head) return head.error();

@@ -13,7 +13,7 @@
 namespace lockstep::storage {
 
 struct recovered_chunks {
-    chunk_catalog catalog;  ///< if a chunk exists twice, the later place
+    chunk_catalog catalog;  ///< for a chunk that is stored twice, holds the later copy
     chunk_store_report report;
 };
 
@@ -103,7 +103,8 @@ private:
         return {};
     }
 
-    /// The header is durable before any record is written. So a file that is no larger than a header never had records.
+    /// Schedules the removal of a pack without a valid header. The header is durable before any record is written, so a
+    /// file no larger than a header never had records and is not reported as damaged.
     storage_error drop_headless(directory& dir, std::uint64_t number) {
         const std::string name = pack_format::pack_name(number);
         const auto status = fs_.status_at(dir, name);
@@ -133,8 +134,8 @@ private:
         return {};
     }
 
-    /// The writer continues the last pack if it has no index yet. All other packs get their missing index now. So does
-    /// a last pack with a gap: a later record would state that the pack was synced, and the gap would look like damage.
+    /// Creates the writer and writes the missing indexes. The last pack stays open for appends if it has no index and
+    /// no gap. A pack with a gap is sealed: a later record would mark the gap as synced, making it look like damage.
     storage_error finish(directory dir, std::uint32_t next) {
         std::optional<pack_format::pack_index> active;
         if (const auto last = unsealed_.find(last_); last != unsealed_.end() && !last_has_gap_) {

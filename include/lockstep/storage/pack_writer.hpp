@@ -86,7 +86,7 @@ public:
         return {};
     }
 
-    /// Whether the error may go away: the disk is full, or too many files are open. What was synced is not affected.
+    /// Whether the error may go away: the disk is full, or too many files are open. Synced data is not affected.
     static bool is_temporary(const error_code& code) noexcept {
         return code == errc::no_space || code == errc::too_many_open_files;
     }
@@ -211,7 +211,7 @@ private:
         if (!file_) return;
         offset_ = synced_;
         auto cut = fs_.resize(*file_, synced_);
-        if (!cut) fail(failure(cut.error(), pack_format::pack_name(sealing_->pack.number), "cannot cut"), true);
+        if (!cut) fail(failure(cut.error(), pack_format::pack_name(sealing_->pack.number), "cannot truncate"), true);
     }
 
     FileSystem& fs_;

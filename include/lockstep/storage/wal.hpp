@@ -24,7 +24,7 @@ namespace lockstep::storage {
 struct wal_options {
     /// Size of a segment; at least 64 KiB. A larger batch gets a segment of its own size.
     std::uint64_t segment_size = std::uint64_t{16} << 20;
-    /// The most that is combined into one write and one sync.
+    /// The maximum number of bytes that are combined into one write and one sync.
     std::size_t group_bytes_max = std::size_t{8} << 20;
 };
 
@@ -356,7 +356,7 @@ private:
     void finish_read(log_index from, log_index to, std::size_t bytes_max, const std::vector<record_location>& places,
                      wal_read result, records_handler done) {
         std::size_t valid = 0;
-        // Dropped during the read: retrying reports that.
+        // The records were dropped during the read. Retry, so that read() reports not_found.
         if (from <= base_) return read(from, to, bytes_max, std::move(done));
         const std::size_t first = place_of(from);
         while (valid < places.size() && first + valid < index_.size() && index_[first + valid] == places[valid])
@@ -386,7 +386,7 @@ private:
     bool wrote_last_ = false;  ///< the last job wrote appends
     bool prepare_ = false;     ///< the writer wants to prepare the next segment
     bool remove_ = false;
-    std::uint64_t first_segment_ = 0;  ///< the reader may have later segments open
+    std::uint64_t first_segment_ = 0;  ///< the oldest existing segment; the reader is told to close earlier ones
     bool closed_ = false;
     lifetime alive_;
 };

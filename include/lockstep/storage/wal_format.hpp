@@ -34,15 +34,16 @@ struct segment_header {
     std::uint32_t format = version;
 };
 
-/// Part of all checksums of a segment. So data of another segment, or from another place in this one, are not valid.
+/// Returns the seed for the checksums of a segment's batches and records. Together with the offset, it makes data from
+/// another segment or another offset fail the check.
 LOCKSTEP_DECL std::uint64_t segment_seed(const segment_header& header) noexcept;
 
-/// Always uses the newest version, whatever `header` says.
+/// Encodes a segment header in the newest format version, ignoring `header.format`.
 LOCKSTEP_DECL byte_buffer encode_header(const segment_header& header);
 /// Errors: corrupt; newer_format; truncated if there are fewer than header_size bytes.
 LOCKSTEP_DECL result<segment_header> decode_header(byte_view bytes);
 
-/// "wal-", the sequence as 16 hexadecimal digits, and ".log".
+/// Returns the file name of a segment: "wal-", the sequence number as 16 hexadecimal digits, and ".log".
 LOCKSTEP_DECL std::string segment_name(std::uint64_t sequence);
 LOCKSTEP_DECL std::optional<std::uint64_t> sequence_of(std::string_view name);
 
@@ -67,11 +68,11 @@ constexpr std::uint64_t record_size(std::uint64_t length) noexcept {
     return (record_header_size + length + alignment - 1) / alignment * alignment;
 }
 
-/// Says where the log starts. Written as a batch of its own.
+/// Records the position after which the log starts. A base record is written as a batch of its own.
 struct base_record {
     log_position at;
     std::uint64_t first_segment = 0;  ///< the first segment that is still needed; earlier ones can be removed
-    bool anew = false;                ///< the log was cleared completely, with all records after the base
+    bool anew = false;                ///< the whole log was cleared, including the records after the base
 };
 /// Kinds of records that the log itself writes.
 inline constexpr std::uint32_t kind_base = 256;

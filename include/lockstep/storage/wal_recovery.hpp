@@ -22,7 +22,7 @@ namespace lockstep::storage {
 
 /// The place of a record.
 struct record_location {
-    std::uint32_t segment = 0;  ///< sequence of the segment
+    std::uint32_t segment = 0;  ///< sequence number of the segment
     wal_format::record_place place;
     friend bool operator==(const record_location&, const record_location&) = default;
 };
@@ -37,10 +37,10 @@ struct recovered_wal {
     recovered_log log;
     std::vector<record_location> index;  ///< places of the records after the base
     std::uint64_t batches = 0;           ///< number of the last batch
-    std::vector<wal_segment> segments;   ///< all segments found; their sequences have no gap
+    std::vector<wal_segment> segments;   ///< all segments found; their sequence numbers are consecutive
     std::uint64_t first_needed = 1;      ///< earlier segments can be removed
     std::uint64_t current = 0;           ///< the segment to append to; later ones are empty. 0 if there are no segments
-    std::uint64_t offset = 0;            ///< where to append in it
+    std::uint64_t offset = 0;            ///< offset of the next append in segment `current`
 };
 
 /// Name of a segment that is being created.
@@ -70,7 +70,7 @@ public:
     recovered_wal& recovered() noexcept { return wal_; }
 
 private:
-    /// The first place without a complete batch.
+    /// The position where replay stopped: the first offset without a complete batch.
     struct stop {
         std::uint64_t segment = 0;
         std::uint64_t offset = 0;
@@ -160,7 +160,7 @@ private:
             stop_.clean = end_of_data(bytes, unread) == unread;
             if (stop_.clean) return {};
         } else if (const auto found = find_batch(bytes, seed, unread, 0)) {
-            // The previous segment was synced before this one was written, so the damage is no unfinished write.
+            // The previous segment was synced before this one was written, so the damage cannot be an unfinished write.
             return corruption(stop_.segment, stop_.bad, damage(s, *found));
         }
         if (const auto found = find_batch(bytes, seed, unread, wal_.batches + 1)) {
@@ -175,7 +175,7 @@ private:
                std::to_string(offset);
     }
 
-    /// Replays batches from stop_.offset on, and moves it to the end of the last complete one.
+    /// Replays batches from stop_.offset on, and advances stop_.offset to the end of the last complete batch.
     storage_error replay(byte_view bytes, const wal_format::segment_header& header) {
         const std::uint64_t seed = wal_format::segment_seed(header);
         for (;;) {
@@ -222,7 +222,7 @@ private:
         }
     }
 
-    /// Returns false if there is a gap before the records.
+    /// Adds the records of a batch to the index. Returns false if there is a gap before them.
     bool take(const wal_format::batch_header& batch,
               const std::vector<std::pair<lockstep::term, wal_format::record_place>>& records) {
         auto& runs = wal_.log.runs;
@@ -298,25 +298,25 @@ private:
         sometimes(probe::log_tail_torn, !torn_.empty());
         for (const extent& torn : torn_) {
             auto file = fs_.open_file(dir_, wal_format::segment_name(torn.segment), open_mode::read_write, 0);
-            if (!file) return failure(file.error(), torn.segment, "cannot open to cut its torn tail");
+            if (!file) return failure(file.error(), torn.segment, "cannot open to erase an unfinished write");
             constexpr std::uint64_t piece = std::uint64_t{1} << 18;
             const byte_buffer zeros(static_cast<std::size_t>(std::min(piece, torn.to - torn.from)));
             for (std::uint64_t at = torn.from; at < torn.to; at += piece) {
                 const auto length = static_cast<std::size_t>(std::min(piece, torn.to - at));
                 if (auto written = fs_.write_at(*file, at, byte_view(zeros).first(length)); !written) {
-                    return failure(written.error(), torn.segment, "cannot cut its torn tail");
+                    return failure(written.error(), torn.segment, "cannot erase an unfinished write");
                 }
             }
             if (auto synced = fs_.sync_data(*file); !synced) {
-                return failure(synced.error(), torn.segment, "cannot sync after cutting its torn tail");
+                return failure(synced.error(), torn.segment, "cannot sync after erasing an unfinished write");
             }
             wal_.log.torn_bytes += torn.to - torn.from;
         }
         return {};
     }
 
-    /// An earlier process may have ended before its sync, or its sync failed. Its batches may exist only
-    /// in the page cache.
+    /// Rewrites and syncs the last batches. They may exist only in the page cache, if an earlier process ended before
+    /// its sync or the sync failed.
     storage_error make_durable() {
         if (stop_.segment != 0) {
             auto file = fs_.open_file(dir_, wal_format::segment_name(stop_.segment), open_mode::read_write, 0);

@@ -64,7 +64,8 @@ public:
         for (const auto& append : appends) {
             const std::uint64_t size = append.size() + (append.anew ? 0 : wal_format::base_batch_size);
             if (size > wal_format::segment_size_max - wal_format::header_size) {
-                result.error = {errc::too_large, path_ + ": a batch of " + std::to_string(append.size()) + " bytes"};
+                result.error = {errc::too_large,
+                                path_ + ": cannot append a batch of " + std::to_string(append.size()) + " bytes"};
                 break;
             }
             while (size > current().size - offset_ - buffer_.size() || (append.anew && !supports_base())) {
@@ -123,13 +124,14 @@ public:
         return current_ == last_segment() && !preparation_failed_ && offset_ > current().size / 2;
     }
 
-    /// Does a small part of the preparation. A full disk is only an error once the segment is needed.
+    /// Performs one small step of preparing the next segment. A full disk is an error only once the segment is needed.
     storage_error prepare() { return ignore_full_disk(step()); }
 
 private:
-    /// Zeros written and synced per step. It is small, so that appends hardly have to wait.
+    /// Bytes of zeros written and synced per preallocation step. The size is small, so that a step barely
+    /// delays appends.
     static constexpr std::size_t step_size = std::size_t{1} << 18;
-    /// A larger buffer is freed after use.
+    /// The write buffer is freed after use if it has grown beyond this size.
     static constexpr std::size_t buffer_kept_max = std::size_t{4} << 20;
 
     struct unfinished {
@@ -210,7 +212,7 @@ private:
         return {};
     }
 
-    /// Appends zeros and syncs them: one step, or less if `end` is closer.
+    /// Extends the file by step_size zero bytes, but not beyond `end`, and syncs it.
     storage_error extend(file& handle, std::uint64_t& size, std::uint64_t end, std::string_view name) {
         const byte_buffer zeros(static_cast<std::size_t>(std::min<std::uint64_t>(step_size, end - size)));
         if (auto written = fs_.write_at(handle, size, zeros); !written) {
@@ -257,13 +259,13 @@ private:
     std::uint64_t salt_;
     std::uint64_t batches_;  ///< number of the last batch
     std::uint64_t durable_;  ///< number of the last synced batch
-    std::uint64_t current_;  ///< sequence of the segment to append to; 0 if there is none yet
+    std::uint64_t current_;  ///< number of the segment to append to; 0 if there is none yet
     std::uint64_t offset_;
     lockstep::term term_;  ///< term of the last append
     node_id voted_for_;
-    std::uint64_t first_needed_;                     ///< according to the last durable base record
-    std::uint64_t unsynced_needed_ = first_needed_;  ///< including the base record in the buffer
-    std::vector<wal_segment> segments_;              ///< their sequences have no gap
+    std::uint64_t first_needed_;                     ///< oldest segment needed by the last durable base record
+    std::uint64_t unsynced_needed_ = first_needed_;  ///< the value of first_needed_ once the buffer is synced
+    std::vector<wal_segment> segments_;              ///< existing segments, with consecutive sequence numbers
     std::optional<file> file_;
     std::optional<unfinished> unfinished_;
     bool preparation_failed_ = false;  ///< could not prepare a segment, and will not retry before it is needed

@@ -1,5 +1,5 @@
-// Connections accepted from peers. They carry the peers' frames to this node; in the other direction only
-// handshake answers and pongs.
+// Connections accepted from peers. This node receives the peers' frames on them, and sends only handshake
+// answers and pongs.
 #pragma once
 
 #include <lockstep/transport/framed_stream.hpp>
@@ -49,8 +49,8 @@ public:
         return known != control_disks_.end() && known->second == who.disk;
     }
 
-    /// The connection passed its handshake. It replaces an older one of the same peer and channel, which broke without
-    /// notice, and closes the bulk connection of a disk that the peer no longer uses.
+    /// Registers a connection that passed its handshake. It replaces any older connection of the same peer and channel,
+    /// which must have broken unnoticed. If the peer has a new disk id, its old bulk connection is closed too.
     void identified(std::shared_ptr<link> l, const hello& who, channel on) {
         std::erase(unidentified_, l);
         replace({who.node, on}, std::move(l));
@@ -86,7 +86,7 @@ private:
     std::vector<node_id> peers_;
     std::vector<std::shared_ptr<link>> unidentified_;
     std::map<way, std::shared_ptr<link>> members_;
-    std::map<node_id, disk_id> control_disks_;  ///< node and disk of the latest control connections
+    std::map<node_id, disk_id> control_disks_;  ///< the disk id that each peer sent on its latest control connection
 };
 
 /// One accepted connection. Held by shared_ptr. Runs on the event loop.
@@ -112,7 +112,7 @@ public:
         timer_.set(hub_->runtime.now() + hub_->options.handshake_timeout, guarded([](accepted_link& l) { l.end(); }));
     }
 
-    /// Precondition: the caller releases this link.
+    /// Closes the connection without notifying the acceptor. The caller must then release this link.
     void close() {
         timer_.stop();
         connection_->close();
@@ -235,7 +235,7 @@ private:
     std::shared_ptr<framed_stream<Stream>> connection_;
     state state_ = state::greeting;
     node_id peer_;                        ///< no_node before the handshake
-    channel channel_ = channel::control;  ///< until the handshake, bytes count as control
+    channel channel_ = channel::control;  ///< traffic before the handshake is counted as control traffic
     time_point heard_at_{};
     bool pong_owed_ = false;
 };

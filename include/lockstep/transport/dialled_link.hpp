@@ -15,7 +15,7 @@
 
 namespace lockstep::framing {
 
-/// Held by shared_ptr. Runs on the event loop.
+/// One outgoing connection. Must be owned by a shared_ptr. Runs on the event loop.
 template <class Runtime, class ByteStreams>
 class dialled_link : public std::enable_shared_from_this<dialled_link<Runtime, ByteStreams>> {
 public:
@@ -90,12 +90,12 @@ private:
     // --- connecting ---
 
     void dial() {
-        // Bulk connects only after control, which identifies this node and shows that the peer is reachable. It waits
-        // without a timer until hurry() is called.
+        // The bulk link connects only after the control link, which identifies this node and shows that the peer is
+        // reachable. Until then the bulk link waits, without a timer, for a call to dial_now().
         if (control_ && !control_->is_up()) return;
         state_ = state::connecting;
         ++attempt_;
-        // This timeout includes the handshake. If the connection is made later, nothing holds it, and so it closes.
+        // The timeout includes the handshake. A connection that completes after the timeout has no owner, so it closes.
         set_timer(hub_->runtime.now() + hub_->options.handshake_timeout, [](dialled_link& l) { l.retry(); });
         streams_.connect(peer_.address, guarded([](dialled_link& l, result<std::shared_ptr<stream>> connected) {
                              if (connected) return l.send_hello(std::move(*connected));
@@ -173,7 +173,7 @@ private:
         hub_->callbacks.connected(from);
     }
 
-    // --- up ---
+    // --- connected ---
 
     /// Writes queued frames. Only one write is in progress at a time; later frames are collected for the next one.
     void write_queued() {
@@ -219,7 +219,7 @@ private:
         set_timer(silent_since_ + o.silence_max, [](dialled_link& l) { l.check_alive(); });
     }
 
-    // --- breaking ---
+    // --- connection failures ---
 
     void malformed() { broken(errc::corrupt); }
 

@@ -52,7 +52,7 @@ private:
 /// returns nothing. After an error the stream cannot be used any more, as the next frame cannot be located.
 class frame_reader {
 public:
-    /// A frame with a longer payload is an error. No memory is allocated for it.
+    /// A payload longer than `payload_max` is an error, and no memory is allocated for it.
     explicit frame_reader(std::size_t payload_max) : payload_max_(payload_max) {}
     void set_payload_max(std::size_t bytes) noexcept { payload_max_ = bytes; }
 

@@ -17,8 +17,8 @@ inline bool is_malformed(const error_code& error) {
     return error == errc::corrupt || error == errc::too_large || error == errc::newer_format;
 }
 
-/// Held by shared_ptr. The owner may release it at any time, even in a callback. There are no callbacks after close().
-/// `Stream` is the `stream` type of a byte_streams. Runs on the event loop.
+/// A framed_stream must be owned by a shared_ptr. The owner may release it at any time, even in a callback. There are
+/// no callbacks after close(). `Stream` is the `stream` type of a byte_streams. Runs on the event loop.
 template <class Stream>
 class framed_stream : public std::enable_shared_from_this<framed_stream<Stream>> {
 public:

@@ -11,8 +11,8 @@
 
 namespace lockstep::framing {
 
-/// Held by all connections, so it outlives their callbacks. After `stopped` is set, no callback of the
-/// transport is called.
+/// All connections share ownership of the hub, so it outlives their callbacks. After `stopped` is set, no callback of
+/// the transport is called.
 template <class Runtime>
 struct hub {
     hub(Runtime& rt, stream_transport_options o) : runtime(rt), options(o) {}

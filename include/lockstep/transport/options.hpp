@@ -8,8 +8,8 @@
 namespace lockstep {
 
 struct stream_transport_options {
-    /// Delay between attempts to reach a peer. It doubles with each attempt; each time, a random part of at
-    /// least half is used.
+    /// Bounds of the back-off between attempts to reach a peer. The back-off doubles with each attempt. The actual
+    /// delay is random, between 50% and 100% of the back-off.
     duration back_off_min = std::chrono::milliseconds(25);
     duration back_off_max = std::chrono::seconds(1);
     /// Time limit for an outgoing connection including its handshake, and for the handshake of an incoming one.
@@ -21,13 +21,13 @@ struct stream_transport_options {
     duration silence_max = std::chrono::seconds(5);
 
     std::size_t frame_bytes_max = 65u << 20;  ///< longer frames are not sent, and close the connection if received
-    std::size_t queue_bytes_max = 96u << 20;  ///< per peer, on control
-    /// Per peer, on bulk. A longer frame is accepted if the queue is empty.
+    std::size_t queue_bytes_max = 96u << 20;  ///< send queue limit per peer on the control channel
+    /// Send queue limit per peer on the bulk channel. A longer frame is accepted if the queue is empty.
     std::size_t bulk_queue_bytes_max = 8u << 20;
     std::size_t queue_frames_max = 8192;  ///< per peer and channel
     std::size_t write_bytes = 1u << 20;   ///< frames are collected into one write up to this size
     std::size_t strangers_max = 32;       ///< accepted connections whose handshake is not complete
-    /// The same problem is reported once per interval. At most `problems_max` different ones are reported in it.
+    /// Each problem is reported at most once per interval, and at most `problems_max` different problems per interval.
     duration problem_interval = std::chrono::minutes(1);
     std::size_t problems_max = 64;
 };

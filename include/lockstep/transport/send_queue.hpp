@@ -42,7 +42,7 @@ public:
         writing_ += next.size();
         return next;
     }
-    /// All removed frames have been written.
+    /// Records that all frames returned by pop() have been written.
     void written() { bytes_ -= std::exchange(writing_, 0); }
 
     /// Removes all frames, and returns how many were still queued. A refusal is still remembered.

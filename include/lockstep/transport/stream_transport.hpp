@@ -21,7 +21,7 @@ namespace lockstep {
 /// Models `transport` (docs/concepts/transport.md). Wire format: docs/formats/frames.md.
 ///
 /// Threads: all calls and callbacks run on the event loop. Lifetime: `rt` and `streams` must outlive the transport. It
-/// may be stopped or destroyed at any time, even in its own callbacks, and then calls nothing back.
+/// may be stopped or destroyed at any time, even in its own callbacks, and runs no callbacks afterwards.
 template <class Runtime, class ByteStreams>
 class stream_transport {
     static_assert(runtime<Runtime>, "Runtime does not model `runtime`: docs/concepts/runtime.md");
@@ -58,7 +58,7 @@ public:
         }));
         hub_->self = self;
         hub_->callbacks = completed(std::move(callbacks));
-        // These are not called after stop(), which the destructor calls.
+        // Capturing `this` is safe: these callbacks never run after stop(), which the destructor calls.
         hub_->reachable = [this](node_id peer) { links_.at({peer, channel::control})->dial_now(); };
         hub_->control_up = [this](node_id peer) { links_.at({peer, channel::bulk})->dial_now(); };
         acceptor_ = std::move(accepts);
@@ -68,7 +68,7 @@ public:
         return {};
     }
 
-    /// Used in handshakes from now on. Existing connections stay.
+    /// Sets the cluster id for later handshakes. Existing connections stay open.
     void set_cluster(cluster_id cluster) { hub_->self.cluster = cluster; }
 
     /// Queues a frame for a peer. Returns false and counts the frame as dropped if the peer is unknown or not

@@ -7,7 +7,7 @@
 namespace lockstep {
 namespace detail {
 
-/// Looked up once and never freed: looking it up by name costs more than hashing a small file.
+/// The algorithm is fetched once and never freed, because a lookup by name costs more than hashing a small file.
 inline const EVP_MD* sha256_algorithm() {
     static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
     LOCKSTEP_ASSERT(algorithm != nullptr);

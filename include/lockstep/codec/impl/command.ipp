@@ -47,7 +47,7 @@ inline result<folder::command> decode_flagged_command(const shared_bytes& bytes)
     auto decoded = decode_all<flagged_command>(bytes, flagged_command_version);
     if (!decoded) return decoded.error();
     const unsigned flags = decoded->flags;
-    // A command that sets both attributes must use an earlier version.
+    // A command that sets both mode and mtime must be encoded in version 1 or 2.
     if (flags > (is_chunked | sets_all) || (flags & sets_all) == sets_all) return make_error_code(errc::corrupt);
     decoded->command.chunked = (flags & is_chunked) != 0;
     decoded->command.sets_mode = (flags & sets_mode) != 0;

@@ -60,7 +60,7 @@ namespace codec {
 
 inline constexpr std::uint8_t envelope_version = 3;
 
-/// The version of a message: the lowest that can represent it. Receivers reject all others.
+/// Returns the lowest format version that can represent the message. Receivers reject the message in any other version.
 inline std::uint8_t version_of(const envelope_body& body) {
     if (std::holds_alternative<barrier_verdict>(body)) return 3;
     if (std::holds_alternative<snapshot_query>(body) || std::holds_alternative<snapshot_answer>(body)) return 2;

@@ -10,7 +10,8 @@
 namespace lockstep::content {
 namespace detail {
 
-/// Ends a piece at one reference in 1024, depending on its hash. So a change of the list affects only nearby pieces.
+/// Whether a piece may end after this reference, which is true for one hash in 1024. Boundaries depend on the hashes,
+/// so a change to the list affects only nearby pieces.
 inline bool ends_piece(const chunk_ref& ref) noexcept {
     return ref.hash.bytes[0] == 0 && (ref.hash.bytes[1] & 3u) == 0;
 }

@@ -166,15 +166,15 @@ private:
         const entry* known = tree_.find(command_.entry);
         if (!known) {
             sometimes(probe::edit_beat_removal);
-            // An edit wins against a removal. The entry returns under its old id, so that the origin need
-            // not learn a new one.
+            // An edit wins against a removal. The entry is restored under its old id, so that the proposing node need
+            // not learn a new id.
             const auto parent = parent_of_place();
             if (!parent) return outcome_kind::invalid;
             return place_entry(new_entry(command_.entry, {*parent, command_.where.name}));
         }
         entry e = *known;
-        // Identical content still becomes a new version. Another file may have been moved here, and a node that did not
-        // know this must not remove its last copy.
+        // Identical content still gets a new version. Another file may have been moved onto this one, and a node that
+        // has not seen the move must not remove that file's last copy.
         const bool same = e.type == command_.type && e.hash == command_.hash && e.size == command_.size;
         if (!same && (e.type != command_.type || e.content_version != command_.content_base || was_merged_unseen(e)))
             return make_conflict_copy(e);
@@ -332,7 +332,7 @@ private:
         return a.type == b.type && a.hash == b.hash && a.size == b.size;
     }
 
-    /// Places a new entry, or one that returns after its removal.
+    /// Inserts a new or restored entry. If its name is taken, merges the entry or makes it a conflict copy.
     outcome_kind place_entry(entry e) {
         out_.entry = e.id;
         const auto there = tree_.child(e.where.parent, e.where.name);
@@ -344,9 +344,9 @@ private:
         if (same_content(occupant, e)) {
             sometimes(probe::same_thing_merged);
             out_.entry = occupant.id;
-            // A new version, so that a node that does not know of this edit cannot remove the file.
+            // Advance the content version, so that a node that has not seen this edit cannot remove the file.
             occupant.content_version = index_;
-            occupant.manifest = e.manifest;  // as in the command at the new version
+            occupant.manifest = e.manifest;  // must match the command at the new content version
             put_with_attributes(occupant);
             return outcome_kind::merged;
         }
@@ -376,8 +376,8 @@ private:
     void merge_into(const entry& from, entry_id into) {
         const std::vector<entry_id> inside = tree_.children(from.id);
         erase(from.id);
-        // A new placement version, so that a node that does not know of the merge cannot remove the entry. The content
-        // version stays: it names the command that has the content.
+        // Advance the placement version, so that a node that does not know of the merge cannot remove the entry. The
+        // content version stays: it names the command that has the content.
         entry merged = *tree_.find(into);
         merged.placement_version = index_;
         put(merged);

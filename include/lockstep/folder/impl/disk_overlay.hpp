@@ -1,4 +1,4 @@
-// The disk as it will be after the planned steps: their changes on top of a view of its present state.
+// Predicts the state of the disk after the planned steps, by overlaying their changes on a view of its current state.
 #pragma once
 
 #include <lockstep/folder/local_entry.hpp>
@@ -54,7 +54,7 @@ public:
         return ids;
     }
 
-    /// Empty if the entry is unknown, parked, or inside a parked directory.
+    /// Returns the path of an entry, or nothing if the entry is unknown, parked, or inside a parked directory.
     std::optional<std::string> path_of(entry_id id) const {
         std::string path;
         while (id != root_entry) {
@@ -71,7 +71,7 @@ public:
         return path;
     }
 
-    /// Whether `id` is below `above`, at any depth. Parked entries are below nothing.
+    /// Whether `id` is below `above`, at any depth. A parked entry has no ancestors.
     bool is_below(entry_id above, entry_id id) const {
         while (id != root_entry) {
             const local_entry* e = find(id);

@@ -1,5 +1,6 @@
 // Searches for an order of steps, with a depth-first walk: each entry comes after the ones that it depends on. Entries
-// that depend on each other in a circle are parked. Described in folder/planner.hpp.
+// that depend on each other in a cycle are parked: moved temporarily to the staging directory. Described in
+// folder/planner.hpp.
 #pragma once
 
 #include <lockstep/folder/apply.hpp>
@@ -51,7 +52,7 @@ private:
     enum class verdict : std::uint8_t {
         done,
         waits,    ///< depends on an entry in progress, or on the next plan
-        blocked,  ///< by an edit that is not committed yet
+        blocked,  ///< blocked by a local edit that is not committed yet
     };
     struct state {
         bool working = false;
@@ -59,7 +60,8 @@ private:
     };
     using kind = action::kind;
 
-    /// The longest chain of entries that occupy each other's names. Beyond it, the next one is parked.
+    /// Limits the recursion along entries that each occupy the name that the previous one needs. At the limit, the next
+    /// entry is parked.
     static constexpr int chain_max = 32;
 
     static void tidy(std::vector<entry_id>& ids) {
@@ -166,7 +168,8 @@ private:
         return verdict::done;
     }
 
-    /// Keeps the present mtime of directories and mode of symlinks: they are not replicated.
+    /// Returns the target state of an entry on disk. A directory keeps its current mtime and a symlink its current
+    /// mode, because those are not replicated.
     local_entry as_wanted(const entry& wanted) const {
         local_entry result;
         if (const local_entry* there = disk_.find(wanted.id)) result = *there;
@@ -185,7 +188,7 @@ private:
 
     // ---- occupied names
 
-    /// Frees a name for `id`. The entry that has it moves to its own place, or is parked if it cannot yet.
+    /// Frees the name `where` for `id`. Its current holder moves to its own target, or is parked if it cannot move yet.
     verdict free_place(const placement& where, entry_id id) {
         auto holder = disk_.child(where);
         if (!holder || *holder == id) return verdict::done;
@@ -231,7 +234,7 @@ private:
         emit(kind::park, path, {}, there);
     }
 
-    // ---- entries that must go
+    // ---- entries that must be removed
 
     verdict remove_entry(entry_id id) {
         const local_entry* found = disk_.find(id);
@@ -390,7 +393,7 @@ private:
     int chain_ = 0;
     std::map<entry_id, state> states_;
     std::vector<entry_id> working_;
-    std::set<entry_id> unfinished_;  ///< parked or put in a temporary place
+    std::set<entry_id> unfinished_;  ///< entries that are parked or in a temporary location
     std::set<entry_id> opened_;      ///< directories whose final mode must still be set
 };
 

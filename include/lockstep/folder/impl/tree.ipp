@@ -11,7 +11,7 @@
 namespace lockstep::folder {
 namespace detail {
 
-/// The bytes that are hashed for the digest. Tags and lengths make them unique for each value.
+/// These functions serialize values for the digest. Tags and lengths ensure that different values give different bytes.
 inline void append_id(byte_buffer& to, entry_id id) {
     append_le(to, id.session.node.value);
     append_le(to, id.session.number);
@@ -110,7 +110,7 @@ LOCKSTEP_DECL void tree::put(const entry& e) {
     const entry* old = find(e.id);
     const bool stays = old && old->where == e.where;
     LOCKSTEP_ASSERT(stays || !by_place_.find(e.where));
-    // Copied before the old entry is released, because `e` may refer to it.
+    // Copy `e` before releasing the old entry, because `e` may refer to the old entry.
     auto fresh = std::make_shared<const entry>(e);
     if (old) {
         account(*old, false);

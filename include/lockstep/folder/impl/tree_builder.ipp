@@ -12,7 +12,7 @@ namespace lockstep::folder {
 namespace detail {
 
 /// Whether every entry is at most depth_max below the root. `parents` holds the position of each parent, or
-/// `parents.size()` for the root. Linear: each walk stops where an earlier one has been.
+/// `parents.size()` for the root. Takes linear time, because each walk stops at the first entry of known depth.
 inline bool all_end_at_the_root(const std::vector<std::size_t>& parents) {
     std::vector<std::uint8_t> depths(parents.size(), 0);  // 0: not known yet
     static_assert(depth_max < 256);

@@ -77,7 +77,8 @@ LOCKSTEP_DECL bool core::check_term(const message& m) {
     // leader, and the leader's followers ignore its vote requests.
     sometimes(probe::former_leader_told, !std::holds_alternative<vote_request>(m.body));
     if (std::holds_alternative<heartbeat>(m.body)) {
-        // Do not repeat the round: the sender may have restarted, lead this term, and use the same round number again.
+        // Do not echo the round number: the sender may have restarted, become leader of this term and
+        // reused the number.
         reply(m, heartbeat_reply{});
     } else if (append != nullptr) {
         reply(m, append_reply{.rejected = true, .rejected_prev = append->prev_index});
@@ -165,8 +166,8 @@ LOCKSTEP_DECL void core::on(const input::wake&) {
             answer(r, false, {});
         }
     if (role_ == role::leader) {
-        // Heartbeat rounds that reads start do not move this deadline. Otherwise a leader with constant reads would not
-        // notice that it lost its quorum.
+        // Heartbeat rounds triggered by reads do not move this deadline. Otherwise a leader with constant reads would
+        // not notice that it lost its quorum.
         if (now_ < heartbeat_deadline_) return;
         heartbeat_deadline_ = now_ + options_.heartbeat_interval;
         const bool disk_hangs = writes_.outstanding() && now_ - writes_.started() >= options_.election_timeout_max;

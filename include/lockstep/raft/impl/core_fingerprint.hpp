@@ -8,8 +8,8 @@
 
 namespace lockstep::raft {
 
-/// Includes peers' progress only on a leader, and ballots only on a candidate. Elsewhere these are leftovers, which
-/// are reset before use.
+/// Includes peers' progress only on a leader, and ballots only on a candidate. In other roles those fields are stale,
+/// and are reset before their next use.
 template <fingerprint_sink Sink>
 void core::fingerprint_into(Sink& sink) const {
     sink.node(self_);

@@ -109,8 +109,8 @@ LOCKSTEP_DECL bool core::leader_is_alive() const {
     return leader_ != no_node && now_ - leader_heard_ < options_.election_timeout_min;
 }
 
-/// With leases, a leader relies on nodes that heard it not to elect another one. This promise also holds after a newer
-/// term and after a restart.
+/// Whether this node must refuse to vote because a leader may hold a lease. By hearing from a leader, a node promises
+/// not to elect another for election_timeout_min. The promise also holds in a newer term and after a restart.
 LOCKSTEP_DECL bool core::has_promised() const {
     return options_.lease_drift_ppm != 0 && now_ - leader_heard_ < options_.election_timeout_min;
 }

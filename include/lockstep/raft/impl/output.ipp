@@ -60,8 +60,8 @@ LOCKSTEP_DECL void core::acknowledge() {
     out_.persist->send_durable.push_back({self_, leader_, hard_.term, append_reply{.index = acked_}});
 }
 
-/// Returns committed entries in order, each once. Waits until they are durable on this node, and while too many
-/// are not applied yet.
+/// Adds committed entries to the output, in order and each once. An entry is held back until it is durable on this
+/// node, and while the unapplied entries fill apply_bytes_max.
 LOCKSTEP_DECL void core::hand_out_committed() {
     const log_index end = std::min(commit_, writes_.durable());
     sometimes(probe::apply_waited_for_own_disk, end < commit_ && handed_out_ == end);

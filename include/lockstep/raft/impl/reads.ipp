@@ -49,8 +49,8 @@ LOCKSTEP_DECL void core::register_read(node_id origin, std::uint64_t id) {
     leader_reads_.add(read);
 }
 
-/// The newest heartbeat round that a quorum answered. It proves all reads that arrived before it started: at that time,
-/// no quorum had followed another leader.
+/// Returns the newest heartbeat round that a quorum answered. No quorum followed another leader when that round
+/// started, so all reads that arrived earlier may be answered.
 LOCKSTEP_DECL std::uint64_t core::proven_round() {
     return majority_reached(voters_, [&](node_id id) {
         if (id == self_) return round_;

@@ -50,7 +50,7 @@ LOCKSTEP_DECL bool core::accept_entries(const append_request& a) {
         sometimes(probe::append_present_already, !a.entries.empty());
         return true;
     }
-    // Invalid: contradicts a committed or verified entry.
+    // Ignore an append that contradicts a committed entry, or an entry known to match this leader's log.
     if (next->index <= std::max(commit_, verified_)) return false;
     log_.trim(options_.window_bytes_max, writes_.durable());
     if (log_.window_bytes() > options_.window_bytes_max) return false;  // the disk is too far behind
@@ -66,8 +66,8 @@ LOCKSTEP_DECL bool core::accept_entries(const append_request& a) {
 
 LOCKSTEP_DECL void core::handle(const message& m, const heartbeat& h) {
     if (!follow_sender(m)) return;
-    // The leader sends no more than this node has acknowledged to it, perhaps before a restart. A node that does not vote
-    // may have lost those entries since, and have others in their place.
+    // h.commit never exceeds the index that this node acknowledged to the leader, perhaps before a restart. A non-voter
+    // may since have lost those entries and hold different ones, so it trusts only verified entries.
     const log_index known = std::min(h.commit, votes_ ? log_.last_index() : verified_);
     verified_ = std::max(verified_, known);
     advance_commit(known);

@@ -12,7 +12,7 @@ namespace lockstep::raft {
 LOCKSTEP_DECL void core::on(const input::snapshot_saved& s) {
     if (s.index > applied_ || s.index < snapshot_.index) return;
     snapshot_ = {s.index, *log_.term_at(s.index)};
-    // Entries that are not durable yet must still be written.
+    // Drop only durable entries: the others must still be written.
     const log_index to = std::min({s.keep_from, s.index, writes_.durable()});
     if (to <= log_.base().index) return;
     log_.drop(to);
@@ -36,7 +36,7 @@ LOCKSTEP_DECL void core::on(const input::snapshot_installed& s) {
         snapshot_ = s.at;
         const bool held = log_.has(s.at);
         LOCKSTEP_ASSERT(held || s.at.index > commit_);
-        // A leader has all committed entries. If this one lacks the position, some peer sent invalid data.
+        // A leader has all committed entries. If a leader lacks the snapshot's position, some peer sent invalid data.
         if (!held && role_ != role::follower) become_follower(hard_.term, no_node);
         advance_commit(s.at.index);
         // The caller skips entries that were returned in output::commit and are covered by the snapshot.
