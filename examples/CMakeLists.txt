@@ -1,8 +1,8 @@
-# The examples of how to use the library are header-only, as a stranger would build them.
+# The library examples use the header-only target, as an outside project would.
 add_executable(lockstep-embed embed/main.cpp)
 target_link_libraries(lockstep-embed PRIVATE lockstep::lockstep lockstep_warnings lockstep_quick_build)
 
-# The examples of how to simulate a state machine, and a policy, of one's own.
+# These examples show how to simulate your own state machine and your own policy.
 add_executable(lockstep-simulate-yours simulate_yours/main.cpp)
 target_link_libraries(lockstep-simulate-yours PRIVATE lockstep_sim_compiled lockstep_warnings lockstep_quick_build)
 add_test(NAME example_simulate_yours COMMAND lockstep-simulate-yours)

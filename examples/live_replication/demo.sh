@@ -1,4 +1,4 @@
-# Functions and settings that the scripts beside it share: where the data is, and how nodes are started and stopped.
+# Settings and functions shared by the scripts in this directory: data locations, and starting and stopping nodes.
 #
 # Environment variables:
 #   LOCKSTEP_DEMO_DATA        directory for the nodes' data (default: data)
@@ -57,7 +57,7 @@ start_node() {
     done
     "$lockstep" "${arguments[@]}" "${@:2}" >>"$(log_file "$id")" 2>&1 &
     echo $! >"$(pid_file "$id")"
-    disown $!   # so that no shell reports how it ends
+    disown $!   # keeps the shell from printing a message when the node is killed
 }
 
 # Stops a node if it runs, and waits until it has ended.
@@ -74,7 +74,7 @@ stop_node() {
 is_alive() {
     local name=${lockstep##*/} states
     [ "$(cat "/proc/$1/comm" 2>/dev/null)" = "${name:0:15}" ] || return 1
-    states=$(cat "/proc/$1/task/"*/status 2>/dev/null)   # fails where a thread has gone meanwhile: others may live
+    states=$(cat "/proc/$1/task/"*/status 2>/dev/null)   # fails if one thread just exited; others may still run
     grep -q '^State:[[:space:]]*[^ZX[:space:]]' <<<"$states"
 }
 

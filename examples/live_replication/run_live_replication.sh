@@ -75,8 +75,8 @@ show_summary() {
     last=$line
 }
 
-# A process of its own shows the summary, and this one only waits: bash 5.2 can misread a trap's text if the signal arrives while a
-# $(...) runs.
+# A background process shows the summary while the main shell only waits. The reason: bash 5.2 can misread a trap's text
+# if the signal arrives while a $(...) runs.
 while :; do
     show_summary
     pause 1

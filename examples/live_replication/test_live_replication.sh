@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Checks on three running nodes what the README promises. Prints one line for each check, and fails if one fails.
+# Checks the README's promises on three running nodes. Prints one line per check, and fails if any check fails.
 #
 #   test_live_replication.sh [--large] [CHECK...]     runs all checks, or those named; --large adds checks of huge files
 #
-# Its nodes have their own data and ports, so the demonstration may run at the same time. They are stopped at the end, and their
-# data is removed unless a check failed.
+# The test nodes have their own data and ports, so the demonstration may run at the same time. They are stopped at the
+# end, and their data is removed unless a check failed.
 set -uo pipefail
 export LC_ALL=C
 here=$(dirname "$(readlink -f "$0")")
@@ -17,10 +17,10 @@ n1=$(node_dir 1) n2=$(node_dir 2) n3=$(node_dir 3)
 work=$data/run/work
 election_ms_max=${LOCKSTEP_DEMO_ELECTION_MS:-2000}
 
-# --- functions that the checks use -------------------------------------------------------------------------------------
+# --- functions that the checks use ------------------------------------------------------------------------------------
 
 fail() { echo "$*"; return 1; }
-note() { echo "$*" | tee -a "$work/notes"; }   # shown though all is well
+note() { echo "$*" | tee -a "$work/notes"; }   # notes are printed even if the check passes
 expect() { [ "$@" ] || fail "not so: $*"; }
 barrier() { "$lockstep" barrier --admin "127.0.0.1:$(admin_port "$1")" --timeout "${2:-30s}"; }
 is_ready() { [ "$(status_of "$1" state)" = ready ]; }
@@ -61,7 +61,7 @@ bytes_sent() {
     local id sum=0 sent
     for id in "${nodes[@]}"; do
         sent=$(status_of "$id" bytes_sent)
-        sum=$((sum + ${sent:-0}))   # none: it is not running
+        sum=$((sum + ${sent:-0}))   # $sent is empty if the node is not running
     done
     echo "$sum"
 }
@@ -72,7 +72,7 @@ no_conflicts() {
     [ -z "$found" ] || fail "conflict copies: $found"
 }
 
-# follower [NOT]: prints a node that is not the leader and not NOT.
+# follower [EXCLUDED]: prints the id of a node that is neither the leader nor EXCLUDED.
 follower() {
     local id lead
     lead=$(leader)
@@ -290,7 +290,7 @@ other_leader_than() {
 restart_of_the_killed_node() {
     local killed
     killed=$(cat "$work/killed")
-    running_pid "$killed" >/dev/null || start_node "$killed"   # it runs already if the check before failed
+    running_pid "$killed" >/dev/null || start_node "$killed"   # it is already running if the previous check failed
     wait_until 20 is_ready "$killed"
     settled "$killed" 1
     expect -e "$(node_dir "$killed")/after_the_kill"
@@ -340,7 +340,7 @@ a_root_that_vanishes_deletes_nothing() {
     wait_until 20 root_is_missing 2 || { mv "$n2.away" "$n2"; fail "status does not say that the root is missing"; }
     grep -q ' error: .*is missing' "$(log_file 2)" || { mv "$n2.away" "$n2"; fail "no error in the log"; }
     echo meanwhile >"$n1/meanwhile"
-    wait_until 10 test -e "$n3/meanwhile" || { mv "$n2.away" "$n2"; fail "the others do not go on"; }
+    wait_until 10 test -e "$n3/meanwhile" || { mv "$n2.away" "$n2"; fail "nodes 1 and 3 stopped syncing"; }
     [ "$(find "$n3" -path "$n3/.lockstep" -prune -o -type f -print | wc -l)" = $((files + 1)) ] ||
         { mv "$n2.away" "$n2"; fail "files were deleted elsewhere"; }
     mv "$n2.away" "$n2"
@@ -490,8 +490,8 @@ a_node_away_is_caught_up_by_a_snapshot() {
     expect "$(status_of 3 installs)" = 1
     expect "$(cat "$n1/moved while away")" = "edited while away"
     sent=$(($(bytes_sent) - sent))
-    [ "$sent" -lt $((16 * MiB)) ] || fail "$sent bytes were sent, of 8 MiB that are new"
-    note "$sent bytes were sent for 8 MiB that are new beside 72 MiB that it had"
+    [ "$sent" -lt $((16 * MiB)) ] || fail "$sent bytes were sent for 8 MiB of new data"
+    note "$sent bytes were sent for 8 MiB of new data; node 3 already had the other 72 MiB"
     for id in "${nodes[@]}"; do stop_node "$id" && start_node "$id"; done
     wait_until 30 all_ready
     rm -r "$n1/new" "$n1/moved" "$n1/moved while away"
@@ -575,8 +575,8 @@ a_4_GiB_file_passes_in_little_memory() {
     settled 2
 }
 
-# small_edits NAME SECONDS [UNTIL...]: writes small files on node 1 until all files UNTIL exist, or 40 files. Prints how long each took
-# to reach node 3, and to standard error how long all took, in microseconds.
+# small_edits NAME SECONDS [UNTIL...]: writes small files on node 1 until all UNTIL files exist (without UNTIL: 40
+# files). Prints the microseconds that each file took to reach node 3, and the total to standard error.
 small_edits() {
     perl -MTime::HiRes=time,usleep -e '
         my ($from, $to, $name, $give_up, @until) = @ARGV;
@@ -596,11 +596,11 @@ small_edits() {
         printf STDERR "%d\n", (time - $began) * 1e6;' "$n1" "$n3" "$@"
 }
 
-# Small edits must not wait for a large transfer. Each has to arrive in less than a quarter of its time, and half of them in less than
-# a twentieth.
+# Small edits must not wait for a large transfer. Each edit must arrive within a quarter of the transfer's duration, and
+# half of them within a twentieth.
 small_edits_flow_during_a_large_transfer() {
     local patience=60s quiet during slowest took count
-    small_edits quiet 60 >"$work/quiet" 2>/dev/null || fail "small edits stop"
+    small_edits quiet 60 >"$work/quiet" 2>/dev/null || fail "a small edit did not arrive"
     random_file "$work/larger" $((512 * MiB))
     settled 1
     mv "$work/larger" "$n1/larger"
@@ -610,7 +610,7 @@ small_edits_flow_during_a_large_transfer() {
     quiet=$(sort -n "$work/quiet" | sed -n 20p)
     during=$(sort -n "$work/during" | sed -n "$(((count + 1) / 2))p")
     slowest=$(sort -n "$work/during" | tail -n 1)
-    note "half of the small edits in $quiet us alone, in $during us during the transfer of $took us; the slowest $slowest us"
+    note "median small edit: $quiet us when idle, $during us during the $took us transfer; slowest: $slowest us"
     [ "$slowest" -lt $((took / 4)) ] || fail "one of $count took $slowest us of $took us"
     [ "$during" -lt $((took / 20)) ] || fail "half of $count took more than $during us of $took us"
     settled 1
@@ -618,8 +618,8 @@ small_edits_flow_during_a_large_transfer() {
     settled 1
 }
 
-# Kills each node in turn in the middle of a transfer from node 1. After the restart the transfer must resume: no node receives much
-# more than the size of the file.
+# Kills each node in turn in the middle of a transfer from node 1. After the restart the transfer must resume: no node
+# receives much more than the size of the file.
 kill_each_node_during_a_large_transfer() {
     local patience=120s size=$((128 * MiB)) victim id received
     for victim in 1 2 3; do
@@ -631,7 +631,7 @@ kill_each_node_during_a_large_transfer() {
         wait_until 60 is_fetching "$id" "$((size / 8))" || fail "nothing was fetched"
         [ "$victim" = 1 ] || before[$id]=$((before[$id] - $(status_of "$id" bytes_received)))
         stop_node "$victim" KILL
-        [ ! -e "$n3/interrupted" ] || fail "it was there before node $victim was killed"
+        [ ! -e "$n3/interrupted" ] || fail "the transfer ended before node $victim was killed"
         start_node "$victim"
         wait_until 30 is_ready "$victim"
         settled 1
@@ -639,8 +639,8 @@ kill_each_node_during_a_large_transfer() {
             received=$(($(status_of "$id" bytes_received) - before[$id]))
             note "node $victim was killed: node $id received $received bytes"
             # The counter of the killed node was read before it was killed, so some received bytes are missing.
-            [ "$id" = "$victim" ] || [ "$received" -gt $((size / 4 * 3)) ] || fail "too little to be true"
-            [ "$received" -lt $((size + size / 8)) ] || fail "much was fetched twice"
+            [ "$id" = "$victim" ] || [ "$received" -gt $((size / 4 * 3)) ] || fail "node $id received too few bytes"
+            [ "$received" -lt $((size + size / 8)) ] || fail "node $id fetched too many bytes twice"
         done
         rm "$n1/interrupted"
         settled 1

@@ -6,7 +6,8 @@
 namespace program {
 namespace {
 
-/// Four numbers up to 255. Anything else made of digits and dots is a mistake, not a name to resolve.
+/// Whether `host` is four numbers up to 255, joined by dots. Any other string of digits and dots is a typo, not a host
+/// name.
 bool is_ipv4(const std::string& host) {
     const char* at = host.data();
     const char* const end = at + host.size();

@@ -70,8 +70,8 @@ answer ask(const address& admin, http::verb verb, const std::string& target, clo
     return out;
 }
 
-/// Edits usually arrive within this time. The status is asked again until then, so that it does not report them as
-/// missing.
+/// Edits usually arrive within this time. `lockstep status` polls for up to this long, so that it does not report edits
+/// in transit as missing.
 constexpr clock::duration catching_up_max = std::chrono::seconds(1);
 
 void wait_for(clock::duration time) {

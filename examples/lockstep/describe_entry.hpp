@@ -1,4 +1,4 @@
-// Log entries in words, for `--log-level debug`.
+// Describes log entries as text, for `--log-level debug`.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
@@ -8,7 +8,8 @@
 
 namespace program {
 
-/// "entry 12: node 2 wrote docs/a.txt". `tree`: after the entry was applied. Empty for entries that change no file.
+/// Returns a line such as "entry 12: node 2 wrote docs/a.txt", or an empty string if the entry holds no valid command.
+/// `tree` is the tree after the entry was applied.
 std::string describe_entry(const lockstep::raft::entry& entry, const lockstep::folder::tree& tree);
 
 }  // namespace program

@@ -18,7 +18,7 @@ namespace {
 
 constexpr int usage = 2;
 
-/// Names other than localhost may resolve to any address.
+/// The only host name that counts as loopback is localhost, because other names may resolve to any address.
 bool is_loopback(const std::string& host) {
     const bool numbers = host.find_first_not_of("0123456789.") == std::string::npos;
     return host == "localhost" || host == "::1" || (numbers && host.rfind("127.", 0) == 0);
@@ -34,7 +34,7 @@ struct run_arguments {
     bool insecure = false, state_moved = false;
 };
 
-/// A node's id: a number from 1 with at most 18 digits, so that it fits into a signed 64-bit integer.
+/// Parses a node id: a positive number of at most 18 digits, so that it fits into a signed 64-bit integer.
 bool parse_id(const std::string& text, lockstep::node_id& id) {
     if (text.empty() || text.size() > 18 || text.find_first_not_of("0123456789") != std::string::npos) return false;
     id = lockstep::node_id(std::stoull(text));
@@ -138,7 +138,7 @@ std::string first_unknown(CLI::App& app, const std::vector<std::string>& argumen
         const auto equals = text.find('=');
         const auto* option = command->get_option_no_throw(text.substr(0, equals));
         if (!option) return text.substr(0, equals);
-        if (equals == std::string::npos && option->get_expected_max() > 0) ++i;  // its value
+        if (equals == std::string::npos && option->get_expected_max() > 0) ++i;  // skip the option's value
     }
     return {};
 }
@@ -200,10 +200,9 @@ int main(int argc, char** argv) {
 
     std::string removal_path;
     auto* accept_command = app.add_subcommand(
-        "accept-removals",
-        "remove files that are missing on this node from all nodes: those that `status` lists as held");
-    auto* restore_command = app.add_subcommand(
-        "restore-removals", "write files that are missing on this node again: those that `status` lists as held");
+        "accept-removals", "remove from all nodes the files that `status` lists as held (missing on this node)");
+    auto* restore_command =
+        app.add_subcommand("restore-removals", "restore the files that `status` lists as held (missing on this node)");
     for (auto* command : {accept_command, restore_command}) {
         add_admin(command);
         command->add_option("PATH", removal_path, "only this path and those below it, as `status` prints it");

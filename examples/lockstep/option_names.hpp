@@ -1,4 +1,4 @@
-// The library names its options as its users write them. This program names its own instead.
+// Replaces the C++ option names in the library's messages with this program's command-line options.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Names of files as a terminal can show them: control characters and bytes that are not UTF-8 as \xNN.
+// Escapes file names for a terminal: control characters and bytes that are not UTF-8 become \xNN.
 #pragma once
 
 #include <string>

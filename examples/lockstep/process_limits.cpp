@@ -8,7 +8,7 @@ namespace program {
 
 void use_process_limits(lockstep::node_options& node) {
     rlimit files{};
-    // The soft limit is low only for programs that use select(), which fails beyond 1024 files.
+    // The default soft limit protects programs that use select(), which fails beyond 1024 files. We can raise it.
     if (::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
         files.rlim_cur = files.rlim_max;
         (void)::setrlimit(RLIMIT_NOFILE, &files);

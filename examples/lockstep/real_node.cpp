@@ -18,7 +18,7 @@ struct observer {
 using policies = lockstep::default_policies<observer>;
 static_assert(lockstep::policies<policies>, "see docs/concepts");
 
-/// The message for a failed start, after the option that caused the error.
+/// The message for a failed start, prefixed with the command-line option that caused the error.
 std::string explain(const lockstep::start_result& result) {
     using option = lockstep::start_option;
     switch (result.option) {

@@ -26,7 +26,7 @@ public:
 
     /// Reports each applied entry of the log, at level debug. Call it before start().
     void report_entries();
-    /// `started` is called once, with an error message of one line, or with an empty text.
+    /// `started` is called once, with a one-line error message, or with an empty string on success.
     void start(lockstep::unique_function<void(std::string)> started);
     void stop();
     std::uint64_t barrier(lockstep::duration timeout, lockstep::unique_function<void(lockstep::barrier_result)> done);

@@ -75,7 +75,7 @@ int run_node(const run_settings& settings, run_log& log) {
 
     lockstep::admin_hooks hooks;
     hooks.status = [&] {
-        node.ask_peers();  // their answers are in the next status
+        node.ask_peers();  // the peers' answers appear in the next status
         return node.status();
     };
     hooks.open_barrier = [&](lockstep::duration timeout,
@@ -116,7 +116,8 @@ int run_node(const run_settings& settings, run_log& log) {
 }  // namespace
 
 int run(run_settings settings) {
-    // Without these signals, such writes fail with an error code, and the node can name the file or peer.
+    // With these signals ignored, a write to a closed connection or past the file size limit returns an error. The node
+    // can then name the peer or file.
     for (const int ignored : {SIGPIPE, SIGXFSZ}) std::signal(ignored, SIG_IGN);
     use_process_limits(settings.node);
     run_log log("node " + std::to_string(settings.node.id.value), settings.log_level);

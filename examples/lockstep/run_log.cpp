@@ -13,7 +13,7 @@
 namespace program {
 namespace {
 
-/// Writes a line with the number of dropped lines in their place.
+/// A sink for standard output that marks each gap in the log with the number of dropped lines.
 class counting_sink final : public spdlog::sinks::stdout_sink_st {
 public:
     explicit counting_sink(spdlog::details::thread_pool& writer) : writer_(writer) {}

@@ -15,7 +15,7 @@ namespace program {
 
 class run_log {
 public:
-    /// Lines that wait to be written. If there are more, the oldest are dropped and counted.
+    /// The maximum number of queued lines. If there are more, the oldest are dropped and counted.
     static constexpr std::size_t lines_max = 1024;
     static constexpr lockstep::duration end_max = std::chrono::seconds(1);
 
@@ -23,7 +23,7 @@ public:
     run_log(const std::string& prefix, const std::string& level);
 
     spdlog::logger& lines() { return *out_; }
-    /// Writes "lockstep: <line>" to standard error. Returns the exit status for it.
+    /// Writes "lockstep: <line>" to standard error. Returns 1, the exit status of a failure.
     int complain(const std::string& line);
 
     /// Waits up to `end_max` until all lines are written, and returns `code`. If some are not written by then, it ends

@@ -26,7 +26,7 @@ milliseconds time_of(const object& from, std::string_view key) {
     return milliseconds(static_cast<std::int64_t>(number_of(from, key)));
 }
 
-/// "12,408"
+/// Formats a number with thousands separators: "12,408".
 std::string grouped(std::uint64_t number) {
     std::string text = std::to_string(number);
     for (std::size_t at = text.size(); at > 3; at -= 3) text.insert(at - 3, ",");
@@ -37,7 +37,8 @@ std::string counted(std::uint64_t count, std::string_view one, std::string_view 
     return grouped(count) + " " + std::string(count == 1 ? one : many);
 }
 
-/// " since 10:32", or with the day if that is longer ago. Nothing if the age is 0: a moment, or unknown.
+/// Returns a text such as " since 10:32", with the date if `age` is 20 hours or more. Returns an empty string if `age`
+/// is 0, which means very recent or unknown.
 std::string since(milliseconds age, wall_time now) {
     if (age <= milliseconds(0)) return {};
     const std::time_t at = std::chrono::system_clock::to_time_t(now - age);
@@ -48,7 +49,7 @@ std::string since(milliseconds age, wall_time now) {
     return {text, std::strftime(text, sizeof text, format, &local)};
 }
 
-/// How long a node has lacked a change; 0 if that is normal for an edit on its way.
+/// How long a node has lacked a change; 0 if the delay is normal for an edit in transit.
 milliseconds delay_of(const object& node) {
     const milliseconds behind = time_of(node, "behind_ms");
     return behind > brief ? behind : milliseconds(0);
@@ -56,20 +57,20 @@ milliseconds delay_of(const object& node) {
 
 std::string name_of(const object& node) { return "node " + text_of(node, "id"); }
 
-// --- one node ---------------------------------------------------------------------------------------------------------
+// --- one node --------------------------------------------------------------------------------------------------------
 
-/// Empty if the key is missing, as in answers of nodes of an earlier release.
+/// The text under `key`. Empty if the key is missing, as in the status of a node of an earlier release.
 std::string reason_of(const object& peer, std::string_view key) {
     return peer.contains(key) ? text_of(peer, key) : std::string();
 }
 
 enum class standing : std::uint8_t {
     in_step,
-    catching_up,  ///< it lacks only recent edits, or has not reported its progress yet
+    catching_up,  ///< the peer lacks only recent edits, or has not reported its progress yet
     behind,
-    waiting,  ///< it does not work, for example because its directory is gone
+    waiting,  ///< the peer cannot replicate, for example because its directory is gone
     unreachable,
-    unknown,  ///< the node that was asked is of an earlier release and does not report it
+    unknown,  ///< the queried node runs an earlier release, which does not report the progress of peers
 };
 
 standing standing_of(const object& peer) {
@@ -112,9 +113,9 @@ struct cluster {
     std::vector<const object*> peers;
 };
 
-// --- the sentence -----------------------------------------------------------------------------------------------------
+// --- the summary line ------------------------------------------------------------------------------------------------
 
-/// "node 3 lacks 14 changes since 10:32"
+/// Returns a text such as "node 3 lacks 14 changes since 10:32".
 std::string lacks_text(const cluster& all, const object& node, wall_time now) {
     return name_of(node) + " lacks " + counted(all.lacks(node), "change", "changes") + since(delay_of(node), now);
 }
@@ -152,7 +153,7 @@ void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::s
     }
 }
 
-/// "3 of 3 nodes hold the same 12,408 files"
+/// Returns a text such as "3 of 3 nodes hold the same 12,408 files".
 std::string file_count_text(const cluster& all, std::size_t nodes) {
     const std::uint64_t count = number_of(all.status, "files");
     const std::string files = count == 0 ? "no files yet" : counted(count, "file", "files");
@@ -191,7 +192,7 @@ std::string sentence(const cluster& all, wall_time now) {
     return in_step > 1 && has_files ? text + "; " + file_count_text(all, in_step) : text;
 }
 
-// --- what needs a person ----------------------------------------------------------------------------------------------
+// --- paths that need the user's attention ----------------------------------------------------------------------------
 
 void add_line(std::string& text, std::string_view title, const std::string& what) {
     text += title;
@@ -199,7 +200,7 @@ void add_line(std::string& text, std::string_view title, const std::string& what
     text += " " + what + "\n";
 }
 
-/// The first `max` paths of a list, and how many more there are.
+/// Appends the first `max` paths of a list, and the number of paths left out.
 void add_paths(std::string& text, const object& status, std::string_view list, std::size_t max, bool with_held = true) {
     std::size_t named = 0;
     const auto is_held = [&](const object& item) {
@@ -233,7 +234,7 @@ void add_conflicts(std::string& text, const object& status, wall_time now) {
     if (all > paths_shown_max) add_line(text, "conflict", "and " + std::to_string(all - paths_shown_max) + " more");
 }
 
-// --- one line a node --------------------------------------------------------------------------------------------------
+// --- one line per node -----------------------------------------------------------------------------------------------
 
 std::string line_of(const cluster& all, const object& peer, wall_time now) {
     switch (standing_of(peer)) {
@@ -279,7 +280,7 @@ void add_transfers(std::string& text, const object& status) {
                      text_of(*one, "bytes") + " bytes");
 }
 
-/// Each key and its value on a line. Scripts read these lines: they stay as they are.
+/// Returns one "key value" line per field. Scripts parse these lines, so their format must not change.
 std::string details_of(const object& status) {
     std::string text;
     for (const char* key :

@@ -1,4 +1,4 @@
-// `lockstep status` for a person, from the JSON of a node's admin port. Nodes of earlier releases leave some keys out.
+// Formats the JSON from a node's admin port as the output of `lockstep status`. Earlier releases omit some keys.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -8,8 +8,8 @@
 
 namespace program {
 
-/// One sentence, then what needs a person, then one line a node. `now`: the time at which the node answered.
-/// `with_details`: each key and its value on a line comes last.
+/// Returns a summary line, the paths that need attention, and one line per node. `now` is the time at which the node
+/// answered. `with_details` appends one "key value" line per field.
 std::string status_text(const boost::json::object& status, std::chrono::system_clock::time_point now,
                         bool with_details = false);
 

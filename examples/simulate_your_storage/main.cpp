@@ -23,7 +23,7 @@ struct my_policies : sim::sim_policies<Observer> {
     using log_storage = one_file_log<sim::sim_runtime, sim::sim_file_system>;
 };
 
-// The conformance suite makes one for each check: an empty log, which reopen() opens again as after a restart.
+// The fixture that the conformance suite creates for each check: an empty log. reopen() simulates a restart.
 struct real_log {
     using storage = one_file_log<lockstep::testing::manual_runtime, lockstep::os::posix_file_system>;
     static inline std::string directory;
@@ -43,7 +43,7 @@ struct real_log {
     std::unique_ptr<storage> log_;
 };
 
-// The same on a simulated disk. reopen() cuts the power first.
+// The fixture for a log on a simulated disk. reopen() cuts the power first.
 struct simulated_log {
     using storage = my_policies<int>::log_storage;
     simulated_log() {

@@ -80,7 +80,7 @@ private:
     };
     struct call {
         lockstep::log_batch batch;
-        std::optional<lockstep::log_position> anew;  // a reset
+        std::optional<lockstep::log_position> anew;  // set by reset(): the new base of the log
         appended_handler done;
     };
 

@@ -7,7 +7,7 @@
 //   POST /accept-removals     200 with the number of held paths that were removed. Body: a path, or empty for all
 //   POST /restore-removals    200 with the number of held paths that were restored. Body: as above
 //
-// A held path is missing on this node, but nobody removed it.
+// A held path is missing on this node although no user is known to have removed it. Its removal awaits a decision.
 //
 // Errors are 400, 404, 405, 413, 431 or 503, with a JSON body {"error": …}.
 #pragma once
@@ -61,7 +61,7 @@ public:
     admin_server& operator=(const admin_server&) = delete;
     ~admin_server() { stop(); }
 
-    /// Errors: as for listen_at().
+    /// Starts accepting connections. Fails with the errors of listen_at().
     result<> listen(const std::string& host, const std::string& port) {
         namespace ip = boost::asio::ip;
         boost::system::error_code error;
@@ -109,7 +109,7 @@ private:
                     });
                     return;
                 }
-                // Detects clients whose machine has failed.
+                // TCP keepalive detects clients whose machine has failed.
                 tune_socket(socket.native_handle(), asio_streams_options{}.unacknowledged_max);
                 if (self->connections < connections_max) std::make_shared<session>(std::move(socket), self)->read();
                 accept(self);
@@ -222,8 +222,8 @@ private:
             stream_.expires_never();
             ++shared_->barriers;
             barrier_open_ = true;
-            // The pending read owns the session, not the barrier. So the connection is freed as soon as the
-            // client disconnects.
+            // The barrier holds only a weak pointer; the pending read keeps the session alive. So the connection is
+            // freed as soon as the client disconnects.
             auto done = [session = this->weak_from_this()](const barrier_result& result) {
                 if (const auto self = session.lock()) self->barrier_ended(result);
             };

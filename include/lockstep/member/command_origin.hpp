@@ -1,5 +1,5 @@
-// The commands that this run of a node proposes: their session, their numbers, and which are undecided. A value with no
-// clock of its own; `replicated` drives it.
+// Tracks the commands that a node has proposed since it started: their session, their numbers, and which are undecided.
+// The class reads no clock: its owner, `replicated`, passes the time in.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -17,11 +17,11 @@ namespace lockstep {
 
 struct command_origin_options {
     node_id self;
-    std::size_t command_bytes_max = 0;   ///< size of one command
-    std::size_t proposals_max = 0;       ///< undecided at a time
-    std::size_t proposal_bytes_max = 0;  ///< size of undecided commands together; a single command may be larger
-    duration resend_after{};             ///< undecided commands are sent again
-    duration resend_lost_after{};        ///< the same, once a command is known to be lost
+    std::size_t command_bytes_max = 0;   ///< maximum size of one command
+    std::size_t proposals_max = 0;       ///< maximum number of undecided commands
+    std::size_t proposal_bytes_max = 0;  ///< maximum total size of undecided commands; a single one may exceed it
+    duration resend_after{};             ///< delay before undecided commands are sent again
+    duration resend_lost_after{};        ///< delay before resending once a command is known to be lost
 };
 
 class command_origin {
@@ -32,7 +32,7 @@ public:
     command_origin(const command_origin_options& options, std::uint64_t run)
         : options_(options), run_(run), outbox_(options.resend_after) {}
 
-    /// The command waits until the session is open. Errors: too_large, would_block.
+    /// Queues a command, which is sent once the session is open. Errors: too_large, would_block.
     result<> add(shared_bytes command, applied_handler applied, time_point now) {
         if (command.size() > options_.command_bytes_max) return make_error_code(errc::too_large);
         // A command larger than the limit is accepted if no other one is undecided. Otherwise it could never be
@@ -81,7 +81,8 @@ public:
         return std::move(mine.mapped().applied);
     }
 
-    /// Call when commands may be lost. Sends all undecided ones again, after a pause or at once.
+    /// Call when commands may be lost. All undecided ones are resent: after a delay by lost(), at once by
+    /// leader_came().
     void lost(time_point now) { outbox_.resend_by(now + options_.resend_lost_after); }
     void leader_came(time_point now) { outbox_.resend_by(now); }
 
@@ -107,11 +108,11 @@ private:
 
     command_origin_options options_;
     std::uint64_t run_;
-    log_index session_;  // 0: not open yet
+    log_index session_;  // 0 until the session is open
     std::uint64_t last_number_ = 0;
     std::map<std::uint64_t, proposal> undecided_;  // by number
-    std::size_t bytes_ = 0;                        // of undecided commands
-    outbox outbox_;                                // the opening of the session has the number 0
+    std::size_t bytes_ = 0;                        // total size of the undecided commands
+    outbox outbox_;                                // number 0 is the command that opens the session
 };
 
 }  // namespace lockstep

@@ -1,5 +1,5 @@
-// Detects divergence: members report a digest of their state at fixed indexes, and a member that a majority contradicts
-// stops.
+// Detects divergence. Members report a digest of their state at fixed indexes. A member stops if its digest differs
+// from the majority's.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -13,14 +13,14 @@ namespace lockstep {
 
 class digest_watch {
 public:
-    static constexpr std::size_t indexes_max = 16;  ///< older reports are dropped
+    static constexpr std::size_t indexes_max = 16;  ///< reports are kept only for this many of the newest indexes
 
     void say(node_id node, const digest_report& report) {
         said_[report.index][node] = report.digest;
         if (said_.size() > indexes_max) said_.erase(said_.begin());
     }
 
-    /// An index at which a majority of `members` agrees on another digest than `self`.
+    /// An index at which a majority of `members` agrees on a digest that differs from that of `self`, if there is one.
     std::optional<log_index> outvoted(node_id self, std::size_t members) const {
         for (const auto& [index, digests] : said_) {
             const auto mine = digests.find(self);

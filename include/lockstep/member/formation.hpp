@@ -1,4 +1,4 @@
-// Decides how the listed nodes become one cluster. That happens once.
+// Decides how the configured nodes form a cluster, which happens once in the cluster's life.
 //
 // Each node has a durable disk id. When all listed nodes have answered that they are empty, the one with the lowest id
 // draws the cluster id and writes the founding record. The others adopt the record if it lists them. A node whose disk
@@ -20,7 +20,7 @@ namespace lockstep {
 enum class membership_standing : std::uint8_t {
     waiting,  ///< no founding record yet
     voter,
-    follower,  ///< the record lists another disk under this node's id, or not this node
+    follower,  ///< the record omits this node, or lists a different disk under its id
 };
 
 class formation {

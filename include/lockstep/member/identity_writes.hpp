@@ -1,4 +1,4 @@
-// Writes the identity of a node, one version after the other. While the disk is full, the writes wait for room. Runs on
+// Writes the versions of a node's identity to disk, one at a time and in order. Retries while the disk is full. Runs on
 // the event loop.
 #pragma once
 
@@ -26,16 +26,16 @@ public:
     identity_writes(Runtime& rt, unique_function<void()> waits) : rt_(rt), waits_(std::move(waits)) {}
 
     void start(writer write) { write_ = std::move(write); }
-    /// No `done` is called after this.
+    /// Stops writing. No `done` callback is called afterwards.
     void stop() {
         alive_.end();
-        write_ = {};  // it may hold the state directory
+        write_ = {};  // the writer may keep the state directory open
     }
 
     bool empty() const noexcept { return queue_.empty(); }
     /// Whether the writes wait because the disk is full.
     bool is_waiting() const noexcept { return is_waiting_; }
-    /// Calls `done` with the result. An error is never no_space.
+    /// Queues a write, and calls `done` with its result. The error is never no_space: such a write is retried.
     void add(node_identity identity, unique_function<void(result<>)> done) {
         queue_.push_back({std::move(identity), std::move(done)});
         if (queue_.size() == 1) write_next();

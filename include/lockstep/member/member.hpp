@@ -27,7 +27,7 @@
 
 namespace lockstep {
 
-/// What a member starts with, once its state directory and its log are open.
+/// The arguments of member::start(), known once the state directory and the log are open.
 struct member_start {
     /// Makes an identity durable. Blocking; runs on a lane.
     using identity_writer = std::function<result<>(const node_identity&)>;
@@ -44,20 +44,21 @@ struct member_options {
     std::string listen;                           ///< "host:port"
     std::vector<peer_address> peers;              ///< the other members
     group_id group;                               ///< the same on all members
-    std::uint8_t log_format = newest_log_format;  ///< the newest that this member reads
+    std::uint8_t log_format = newest_log_format;  ///< the newest log format that this member can read
     raft::options raft;
     duration turn_interval = std::chrono::milliseconds(200);
     std::uint64_t digest_interval = 1024;  ///< entries between comparisons of state
-    std::string state_moved_option;        ///< the option that declares a restored state the newest
+    /// Name of the option that declares a restored state the newest, for messages.
+    std::string state_moved_option;
 };
 
-/// What a member reports to the node that is built on it. All calls come on the event loop. `install`, `message`,
-/// `intercept`, `peer_up`, `peer_down` and `peer_drained` may be empty.
+/// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
+/// `peer_up`, `peer_down` and `peer_drained` may be empty.
 struct member_callbacks {
     /// The cluster is known and the consensus core runs: the member takes proposals from now on.
     unique_function<void()> begun;
-    /// Each committed entry, in order, leaders' empty ones too. An error means that this program cannot read the entry.
-    /// The member then stops: without that entry its state would differ from the others'.
+    /// Called for each committed entry in order, including leaders' empty entries. Returns an error if this program
+    /// cannot read the entry. The member then stops, because skipping the entry would make its state diverge.
     unique_function<result<>(const raft::entry&)> apply;
     /// The digest of the applied state. Members that applied the same entries have the same one.
     unique_function<std::uint64_t()> digest;
@@ -73,14 +74,14 @@ struct member_callbacks {
     unique_function<void(node_id)> peer_drained;  ///< there is room for bulk messages again
     unique_function<void()> leader_elected;
     unique_function<void()> proposals_lost;  ///< commands that were proposed may have to be proposed again
-    /// Called every `turn_interval`, and after turn_soon(). The latter also before start().
+    /// Called every `turn_interval` once started. Also called after turn_soon(), even before start().
     unique_function<void()> turn;
     /// The member failed. The node must stop the member and its own other parts.
     unique_function<void()> failed;
 };
 
-/// Runs on the event loop of one runtime. The system models and the observer outlive it. Destroying it is like a crash
-/// of the process: nothing durable is lost.
+/// Runs on the event loop of one runtime. The runtime, file system, streams and observer must outlive the member.
+/// Destroying the member is like a crash of the process: nothing durable is lost.
 template <member_policies P>
 class member {
     using runtime_type = typename P::runtime;
@@ -112,7 +113,7 @@ public:
         return {};
     }
 
-    // --- starting: begin_start(), open_log(), start(). refuse_start() ends it at any point in between ----------------
+    // --- starting: call begin_start(), open_log(), start(). refuse_start() aborts between any two --------------------
 
     /// `started` is called once, when the start has succeeded or failed.
     void begin_start(started_handler started) {
@@ -156,7 +157,7 @@ public:
         started(std::move(why));
     }
 
-    // --- ending ------------------------------------------------------------------------------------------------------
+    // --- stopping ----------------------------------------------------------------------------------------------------
 
     /// Stops the member. No callback follows. Durable state stays as it is.
     void stop() {
@@ -169,8 +170,8 @@ public:
         identity_writes_.stop();
     }
 
-    /// Stops the node, which then answers no other node. For example, a failed sync leaves it unknown which log entries are
-    /// durable.
+    /// Stops the node after a fatal error, so that it answers no peer. One such error is a failed fsync, which leaves
+    /// it unknown which log entries are durable.
     void fail(std::string why) {
         if (stopped_) return;
         failed_ = true;
@@ -178,7 +179,7 @@ public:
         observe(report::level::fatal, std::move(why));
     }
 
-    /// The same, for a file of the state directory that cannot be written.
+    /// Calls fail() for a file of the state directory that cannot be written.
     void fail_writing(const std::string& file, const error_code& why) {
         fail("writing " + options_.directory + "/" + file + " failed, this node stops (" + why.message() + ")");
     }
@@ -187,7 +188,7 @@ public:
     /// Whether the member stopped because of an error. The observer has received the reason.
     bool failed() const noexcept { return failed_; }
 
-    // --- the consensus core. Before `begun` there is none -----------------------------------------------------------
+    // --- the consensus core, which does not exist until `begun` is called --------------------------------------------
 
     const raft::core* core() const noexcept { return replica_ ? &replica_->core() : nullptr; }
     bool is_leader() const { return replica_ && replica_->core().state_role() == raft::role::leader; }
@@ -221,13 +222,13 @@ public:
 
     // --- the other members -------------------------------------------------------------------------------------------
 
-    /// False: the message was dropped.
+    /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
         return !stopped_ && transport_.send(to, on, encode_envelope(options_.group, message));
     }
     node_id id() const noexcept { return options_.id; }
     const membership& members() const noexcept { return membership_; }
-    /// Empty before the cluster is known.
+    /// The members that the founding record lists. Empty until the cluster is known.
     std::set<node_id> voters() const { return membership_.founded() ? membership_.voters() : std::set<node_id>{}; }
     /// Whether a member is known to be on the disk that the cluster was founded with.
     bool is_proven(node_id node) const { return membership_.proven(node); }
@@ -246,7 +247,7 @@ public:
         const auto heard = heard_.find(peer);
         return rt_.now() - (heard == heard_.end() ? started_at_ : heard->second);
     }
-    /// What this node knows of a peer as its leader; null if it does not lead.
+    /// The leader's record of a peer's replication progress. Null if this node is not the leader.
     const raft::progress* progress_of(node_id peer) const {
         if (!is_leader()) return nullptr;
         const auto& all = replica_->core().peers();
@@ -263,7 +264,7 @@ public:
     std::uint64_t malformed_frames() const noexcept { return malformed_frames_; }
     const typename P::transport& transport() const noexcept { return transport_; }
 
-    // --- its identity ------------------------------------------------------------------------------------------------
+    // --- this node's identity ----------------------------------------------------------------------------------------
 
     const node_identity& identity() const noexcept { return with_.identity; }
     bool is_writing_identity() const noexcept { return !identity_writes_.empty(); }
@@ -290,7 +291,7 @@ public:
         }));
     }
 
-    /// Why no leader can be elected, however long this node waits. Empty if one can.
+    /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible.
     std::string without_majority() const { return membership_.without_majority(options_.state_moved_option); }
 
     /// What the member waits for, for messages. Empty if it takes part in the cluster.
@@ -321,7 +322,7 @@ private:
         hooks.tell = [this](raft::input::peer_standing standing) { step(standing); };
         hooks.fail = [this](std::string why) { fail(std::move(why)); };
         hooks.fresh_cluster = [this] {
-            const std::uint64_t low = rt_.random();  // a statement of its own: fixes the order of the calls
+            const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
             return cluster_id::from(rt_.random(), low);
         };
         return hooks;
@@ -346,7 +347,7 @@ private:
         return hooks;
     }
 
-    /// The cluster is known.
+    /// Starts the consensus core, once the cluster is known.
     void begin() {
         transport_.set_cluster(membership_.cluster());
         if (membership_.follows_only() && !with_.copy_reported)
@@ -373,7 +374,7 @@ private:
         callbacks_.begun();
     }
 
-    // --- what the consensus core says --------------------------------------------------------------------------------
+    // --- output of the consensus core --------------------------------------------------------------------------------
 
     void apply(const raft::entry& e) {
         if (stopped_) return;
@@ -402,7 +403,7 @@ private:
                  ": it stops");
     }
 
-    // --- what other members say --------------------------------------------------------------------------------------
+    // --- messages from other members ---------------------------------------------------------------------------------
 
     void received(node_id from, const shared_bytes& frame) {
         auto envelope = decode_envelope(frame);
@@ -442,7 +443,7 @@ private:
 
     void tick() {
         turn();
-        if (replica_) tell_without_majority();  // not at the first connection: the report names all silent members
+        if (replica_) tell_without_majority();  // on a timer, so that one report names all non-voting members
         tick_ = rt_.schedule(rt_.now() + options_.turn_interval, alive_.guard([this] { tick(); }));
     }
 
@@ -472,7 +473,7 @@ private:
     std::unique_ptr<replica_type> replica_;
     digest_watch digests_;
     rollback_watch rollbacks_;
-    std::map<node_id, time_point> heard_;  ///< when each peer was heard last
+    std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
 
     identity_writes<runtime_type> identity_writes_;
     timer_id tick_ = 0;

@@ -22,7 +22,7 @@
 
 namespace lockstep {
 
-/// "node 1", "nodes 1 2".
+/// Formats node ids for a message: "node 1" or "nodes 1 2".
 template <class Nodes>
 std::string nodes_text(const Nodes& nodes) {
     std::string text = nodes.size() == 1 ? "node" : "nodes";
@@ -38,7 +38,7 @@ struct membership_callbacks {
     unique_function<void()> begin;
     /// Tells the consensus core about a peer. Ignored before the core runs.
     unique_function<void(raft::input::peer_standing)> tell;
-    /// This node cannot take part in the cluster, for this reason.
+    /// Called with the reason if this node cannot take part in the cluster.
     unique_function<void(std::string)> fail;
     /// A random id for a cluster that this node founds.
     unique_function<cluster_id()> fresh_cluster;
@@ -54,8 +54,8 @@ public:
     membership(const membership&) = delete;
     membership& operator=(const membership&) = delete;
 
-    /// Call once the state directory and the log are open. Returns why the start must be refused, or nothing. It is
-    /// refused if its options name other members than the cluster of this state has.
+    /// Call once the state directory and the log are open. Returns why the start must be refused, or an empty string.
+    /// The start is refused if the configured members differ from those in the founding record.
     std::string open(const node_identity& identity, const recovered_log& log) {
         const bool empty = log.last_index == log_index{} && log.term == term{} && !identity.founding;
         formation_.emplace(self_, identity.disk, peers_, empty, identity.founding);
@@ -64,13 +64,13 @@ public:
     bool is_open() const noexcept { return formation_.has_value(); }
     const std::set<node_id>& peers() const noexcept { return peers_; }
 
-    /// False before open(), too.
+    /// Whether this node has a founding record. False before open().
     bool founded() const { return formation_ && formation_->record().has_value(); }
 
-    // Once open:
+    // Requires is_open().
     std::string waiting_for() const { return "an answer from " + nodes_text(opened().missing()); }
 
-    // Once founded:
+    // The next four functions require founded().
     cluster_id cluster() const { return record().cluster; }
     std::set<node_id> voters() const {
         std::set<node_id> nodes;
@@ -78,7 +78,7 @@ public:
         return nodes;
     }
     std::size_t voter_count() const { return record().members.size(); }
-    /// This node does not vote, because its disk is not the one that the cluster was founded with.
+    /// Whether this node follows without voting, because its disk is not the one that the cluster was founded with.
     bool follows_only() const { return opened().standing() == membership_standing::follower; }
 
     /// Whether a peer's disk is the one that the cluster was founded with. True while its disk is unknown.
@@ -95,8 +95,8 @@ public:
         return disk != disks_.end() && formation_->lists(node, disk->second);
     }
 
-    /// Why no leader can be elected, however long this node waits. Empty if one can. `option` is what an administrator
-    /// sets to declare a restored state the newest.
+    /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible. `option` names
+    /// the option with which an administrator declares a restored state the newest.
     std::string without_majority(std::string_view option) const {
         std::set<node_id> non_voting;
         for (const node_id node : voters())
@@ -107,8 +107,8 @@ public:
                "states are the newest, start these nodes with " + std::string(option);
     }
 
-    /// The newest log format that every member reads; this one reads `own`. A member that has not connected since this
-    /// start counts as reading only the first format.
+    /// The newest log format that every member can read. `own` is the newest that this node can read. A peer that has
+    /// not connected since this node started counts as reading only the first format.
     std::uint8_t log_format(std::uint8_t own) const {
         for (const node_id peer : peers_) {
             const auto said = log_formats_.find(peer);
@@ -117,7 +117,7 @@ public:
         return own;
     }
 
-    /// What the consensus core starts from. `snapshot`: the position of the state that this node begins with.
+    /// The initial state of the consensus core. `snapshot` is the position of the snapshot that this node starts from.
     /// Precondition: founded().
     raft::initial_state initial(const recovered_log& log, log_position snapshot, std::uint64_t seed) const {
         raft::initial_state initial;
@@ -149,8 +149,8 @@ public:
         callbacks_.tell({peer.node, opened().lists(peer.node, peer.disk), another_disk});
         if (!founded()) callbacks_.send(peer.node, founding_query{});
     }
-    /// Call when a peer belongs to another cluster. If so many do that no majority is left, this node was started with
-    /// the state of another cluster. It fails then, because waiting would not help.
+    /// Call when a peer belongs to another cluster. If the remaining members are not a majority, this node was started
+    /// with the wrong state directory. The node then fails, because waiting would not help.
     void met_another_cluster(node_id peer) {
         foreign_.insert(peer);
         if (!founded() || worked_) return;
@@ -217,7 +217,7 @@ private:
     const node_id self_;
     const std::string state_;
     std::set<node_id> peers_;
-    std::optional<formation> formation_;  ///< once open
+    std::optional<formation> formation_;  ///< set by open()
     std::map<node_id, disk_id> disks_;
     std::map<node_id, std::uint8_t> log_formats_;
     std::set<node_id> foreign_;  ///< nodes that belong to another cluster

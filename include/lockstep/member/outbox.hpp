@@ -1,7 +1,7 @@
-// The undecided commands of this run. New ones are sent at the end of the current turn of the event loop. All are sent
-// again if none was decided for some time, or if a new leader is elected. The pause doubles until all are decided,
-// because repeated commands cost bandwidth and log space in a cluster that may already be slow. A value with no clock
-// of its own.
+// Holds the undecided commands that this process has proposed. New ones are sent at the end of the current turn of the
+// event loop. All are sent again if none was decided for some time, or if a new leader is elected. The pause doubles
+// until all are decided, because repeated commands cost bandwidth and log space in a cluster that may already be slow.
+// The class reads no clock: callers pass the time in.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -20,13 +20,14 @@ public:
     using piece = std::vector<shared_bytes>;
     static constexpr std::size_t piece_bytes = 8 << 20;  ///< approximate size of one message to the leader
 
-    /// The longest pause, unless `resend_after` is longer. A leader that drops a command relies on the repetition.
+    /// The longest pause between resends, unless `resend_after` is longer. A leader that drops a command relies on its
+    /// being resent.
     static constexpr duration patience_max = std::chrono::seconds(5);
 
     explicit outbox(duration resend_after) : resend_after_(resend_after), patience_(resend_after) {}
 
-    /// Returns true for the first new command of this turn of the loop. Then call take_leaving() at the end of the
-    /// turn.
+    /// Queues a command. Returns true if it is the first since take_leaving(). The caller must then call take_leaving()
+    /// at the end of this turn of the event loop.
     bool add(std::uint64_t sequence, shared_bytes bytes, time_point now) {
         undecided_[sequence] = bytes;
         if (resend_at_ == never) wait(now);
@@ -39,13 +40,13 @@ public:
         heard(now);
     }
 
-    /// All commands up to `last` are decided.
+    /// Call when all commands up to `last` are decided.
     void decided_up_to(std::uint64_t last, time_point now) {
         undecided_.erase(undecided_.begin(), undecided_.upper_bound(last));
         heard(now);
     }
 
-    /// Commands may be lost: sends all of them again at `at` or earlier.
+    /// Call when commands may be lost. Schedules a resend of all undecided commands no later than `at`.
     void resend_by(time_point at) {
         if (!undecided_.empty()) resend_at_ = std::min(resend_at_, at);
     }
@@ -86,7 +87,7 @@ private:
     }
 
     duration resend_after_;
-    duration patience_;                                ///< the current pause
+    duration patience_;                                ///< the current pause between resends
     std::map<std::uint64_t, shared_bytes> undecided_;  // by sequence
     piece leaving_;
     time_point resend_at_ = never;

@@ -19,16 +19,16 @@ namespace lockstep {
 
 struct replica_hooks {
     unique_function<void(const raft::message&)> send;
-    /// Each committed entry, in order, once in a run of the process. Includes the empty entries of leaders.
+    /// Called for each committed entry, in order, once per run of the process. Includes the empty entries of leaders.
     unique_function<void(const raft::entry&)> apply;
-    /// Fetch and install this snapshot, instead of one that was requested before. Then call snapshot_installed() or
-    /// install_failed(). Give up once the log has brought all entries that the snapshot covers. If this hook is empty,
-    /// a node cannot catch up after the others have cut their logs.
+    /// Fetch and install this snapshot, abandoning any earlier request. Then call snapshot_installed() or
+    /// install_failed(). Give up once all entries that the snapshot covers have arrived through the log. If this hook
+    /// is empty, a node cannot catch up after the others have compacted their logs.
     unique_function<void(const raft::install_request&)> install;
     unique_function<void(const raft::event&)> event;
-    /// Writing the log failed, so what is durable is unknown. The replica has stopped.
+    /// Writing the log failed, so it is unknown which entries are durable. The replica has stopped.
     unique_function<void(const storage_error&)> fatal;
-    /// The log could not be read twice: it is damaged. The replica has stopped.
+    /// A read of the log failed twice in a row, so the log is damaged. The replica has stopped.
     unique_function<void(const storage_error&)> damaged;
     /// Whether commands are numbered, so that no two have the same bytes. A leader then ignores a repeated command
     /// while the first copy is in its log and not applied yet.
@@ -42,8 +42,8 @@ inline raft::entry to_entry(log_record r) {
     return {r.index, r.term, static_cast<raft::entry_kind>(r.kind), std::move(r.data)};
 }
 
-/// Runs on the event loop of `runtime`, which like `log` must outlive it. Inputs of one turn of the loop are one batch.
-/// After its destruction, none of its pending callbacks is called.
+/// Runs on the event loop of `rt`. Both `rt` and `log` must outlive the replica. The inputs of one turn of the loop
+/// form one batch. Destroying the replica drops its pending callbacks.
 template <runtime Runtime, log_storage LogStorage>
 class replica {
 public:
@@ -72,8 +72,8 @@ public:
     /// `keep_from`.
     void snapshot_saved(log_index index, log_index keep_from) { step(raft::input::snapshot_saved{index, keep_from}); }
 
-    /// Call once the requested snapshot is durable and has replaced the applied state. The log is cut with its next
-    /// write, or after a crash with the first. Entries that the snapshot covers are no longer applied.
+    /// Call once the requested snapshot is durable and has replaced the applied state. The next write to the log
+    /// truncates it, even if a crash comes first. Entries that the snapshot covers are no longer applied.
     void snapshot_installed(log_position at) { step(raft::input::snapshot_installed{at}); }
     void install_failed(const raft::install_request& what) { step(raft::input::install_failed{what}); }
 
@@ -92,7 +92,8 @@ public:
     }
 
 private:
-    /// Returns false if all commands of the input were repetitions.
+    /// On a leader, removes proposed commands that are already in the log but not yet applied. Returns false if that
+    /// removed all commands of the input.
     bool leave_out_repeated(raft::input_value& in) {
         if (!hooks_.numbered || core_.state_role() != raft::role::leader) return true;
         std::vector<shared_bytes>* commands = nullptr;
@@ -136,7 +137,7 @@ private:
 
     void persist(raft::persist_request request) {
         if (request.begin_anew) {
-            // The append that follows reports the same failure.
+            // The result can be ignored: if the reset fails, the append below fails too.
             log_.reset(*request.begin_anew, request.hard.term, request.hard.voted_for, [](const storage_error&) {});
         }
         if (hooks_.numbered) undecided_.appended(request.entries);
@@ -166,8 +167,8 @@ private:
         std::size_t bytes_max = 0;
     };
 
-    /// Retries a failed read once, because it may have been read wrong. Then the replica stops: an unreadable log could
-    /// block peers on entries that only this node holds.
+    /// Retries a failed read once, because the error may be transient. A second failure stops the replica: an
+    /// unreadable log could block peers on entries that only this node holds.
     void read(extent wanted, bool again, unique_function<void(std::vector<raft::entry>)> done) {
         auto answered = [this, wanted, again, done = std::move(done)](std::vector<log_record> records,
                                                                       const storage_error& error) mutable {
@@ -219,7 +220,7 @@ private:
     LogStorage& log_;
     raft::core core_;
     replica_hooks hooks_;
-    undecided_commands undecided_;  // where commands are numbered
+    undecided_commands undecided_;  // used only if hooks_.numbered is set
     std::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
     std::multimap<log_index, unique_function<void(bool, log_index)>> confirmed_;
     std::uint64_t next_read_ = 0;

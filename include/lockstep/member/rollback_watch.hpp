@@ -12,7 +12,7 @@ namespace lockstep {
 
 class rollback_watch {
 public:
-    /// A follower answered an append; the leader's core has not seen the answer yet. Returns true once for each loss.
+    /// Call with a follower's reply to an append, before the leader's core sees it. Returns true once for each loss.
     bool lost_entries(node_id peer, const raft::append_reply& answer, const raft::progress& known) {
         if (!known.counts || !answer.rejected) {
             refusals_.erase(peer);
@@ -27,7 +27,7 @@ public:
     }
 
 private:
-    /// A single refusal may be older than the acknowledgement.
+    /// The number of refusals that proves a loss. A single refusal may have been sent before the acknowledgement.
     static constexpr unsigned refusals_believed = 3;
 
     std::map<node_id, unsigned> refusals_;  ///< consecutive refusals of acknowledged entries

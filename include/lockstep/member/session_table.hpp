@@ -1,5 +1,6 @@
 // Ensures that each command is applied exactly once, even if its node sends it again. A node numbers its commands
-// within a session. The log index at which a session was opened is its name. Pure. Format: docs/formats/replicated.md.
+// within a session. A session is identified by the log index that opened it. This code does no I/O. Format:
+// docs/formats/replicated.md.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>
@@ -22,7 +23,7 @@ struct numbered_command {
     node_id origin;
     log_index session;         ///< command: its session. open: the session that it replaces, 0 if there is none
     std::uint64_t number = 0;  ///< command: 1, 2, … in its session. open: random, drawn by this run of the origin
-    shared_bytes payload;      ///< command: what the state machine gets
+    shared_bytes payload;      ///< command: the bytes passed to the state machine
     friend bool operator==(const numbered_command&, const numbered_command&) = default;
 };
 
@@ -67,10 +68,10 @@ class session_table {
 public:
     enum class outcome : std::uint8_t {
         opened,     ///< the node's session is now the one that this index opened
-        refused,    ///< the session that it would replace is not the node's current one
+        refused,    ///< the command would replace a session that is not the node's current one
         next,       ///< the state machine must apply the command
         duplicate,  ///< the command was applied before
-        gap,        ///< an earlier command was lost; the node sends all of them again
+        gap,        ///< an earlier command was lost; the node resends all its undecided commands
         fenced,     ///< the command belongs to a replaced session, or its node is not a member
     };
 

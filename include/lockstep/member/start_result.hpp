@@ -1,4 +1,4 @@
-// How the start of a node ended.
+// The result of starting a node.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -8,15 +8,15 @@
 
 namespace lockstep {
 
-/// The option that a failed start is about. A program names it in its own words.
+/// The option that caused a start to fail. A program can map it to the name of its own command-line option.
 enum class start_option : std::uint8_t { none, directory, state_directory, listen, peers, watcher };
 
-/// Ends the message of a start that fails because the state directory has lost a part.
+/// Advice appended to the message when a start fails because part of the state directory is missing.
 inline constexpr const char* lost_state_advice = ". (To start a new node, use an empty state directory)";
 
 struct start_result {
     error_code code;
-    std::string text;  ///< one line for a person; empty on success
+    std::string text;  ///< a one-line error message; empty on success
     start_option option = start_option::none;
 };
 

@@ -1,6 +1,6 @@
 // Tells a leader which commands are in its log and not applied yet, so that it does not append them again. Nodes send a
 // command again if it is not decided for some time. In a slow cluster, such repeated commands would fill most of the
-// log. A value with no clock of its own.
+// log. The class reads no clock.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

@@ -54,7 +54,7 @@ private:
 }  // namespace detail
 
 /// Models `runtime` (docs/concepts/runtime.md). Construct, use and destroy it in the thread that calls run().
-/// Exceptions thrown by callbacks leave run().
+/// Exceptions thrown by callbacks propagate out of run().
 class asio_runtime {
 public:
     /// Starts the threads of the lanes. Throws std::system_error if the system cannot create them.

@@ -67,8 +67,8 @@ struct asio_streams_options {
     duration unacknowledged_max = std::chrono::seconds(20);  ///< value of TCP_USER_TIMEOUT
 };
 
-/// Models `byte_streams` (docs/concepts/byte_streams.md). The runtime must outlive it. Destroying it drops its
-/// callbacks; its streams stay usable.
+/// Models `byte_streams` (docs/concepts/byte_streams.md). The runtime must outlive this object. The destructor drops
+/// pending callbacks, but existing streams stay usable.
 class asio_streams {
 public:
     using stream = asio_stream;

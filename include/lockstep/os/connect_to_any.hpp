@@ -44,12 +44,12 @@ private:
     std::list<socket> sockets_;  ///< one per address tried so far
     std::size_t failed_ = 0;
     error_code error_;
-    unique_function<void(result<socket>)> done_;  ///< empty after the call
+    unique_function<void(result<socket>)> done_;  ///< empty once called or cancelled
 };
 
 /// Checks that a new connection is usable. Connecting to an unused port of the ephemeral range can connect a socket to
 /// itself (TCP simultaneous open). That would block the port for the node that should listen there. Errors:
-/// connection_refused (in that case), connection_lost (already closed).
+/// connection_refused (connected to itself), connection_lost (already closed).
 LOCKSTEP_DECL error_code check_connected(const boost::asio::ip::tcp::socket& socket);
 
 /// Converts a network error to `errc`.

@@ -24,7 +24,7 @@ inline error_code file_error(int error) noexcept {
         case EMFILE:
         case ENFILE: return errc::too_many_open_files;
         case ENAMETOOLONG: return errc::name_too_long;
-        case EBUSY: return errc::mounted;  // rename, unlink and rmdir fail so only for mount points
+        case EBUSY: return errc::mounted;  // rename, unlink and rmdir return EBUSY only for mount points
         case EAGAIN:
         case ETXTBSY: return errc::busy;
         case EXDEV: return errc::cross_device;

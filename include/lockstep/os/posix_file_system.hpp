@@ -12,7 +12,7 @@ namespace lockstep::os {
 
 /// How open_directory_at ensures that it stays beneath its directory.
 enum class path_resolution : std::uint8_t {
-    kernel,      ///< with openat2; with `components` if the kernel does not support it
+    kernel,      ///< uses openat2, and falls back to `components` if the kernel lacks it
     components,  ///< opens one component after the other
 };
 
@@ -77,12 +77,13 @@ public:
     LOCKSTEP_DECL result<> set_symlink_mtime(const directory& dir, std::string_view name, std::int64_t ns);
     LOCKSTEP_DECL result<std::uint64_t> available_bytes(const directory& dir);
     LOCKSTEP_DECL std::string sharing(const directory& dir) const;
-    /// Whether the name is the `lost+found` at the top of a mounted file system, where fsck stores recovered files.
+    /// Whether the file system itself owns this name. That applies to fsck's `lost+found` at the top of a mount, and to
+    /// the names under which FUSE and NFS keep removed files that are still open.
     LOCKSTEP_DECL bool is_own_name(const directory& dir, std::string_view name) const;
     LOCKSTEP_DECL bool ignores_case(const directory& dir, std::string_view name) const;
     LOCKSTEP_DECL bool is_subvolume(const directory& dir) const;
     LOCKSTEP_DECL std::uint64_t subvolume_number(const directory& dir) const;
-    /// Read from /proc. Empty if /proc is not mounted.
+    /// The mount points below `dir`, read from /proc. Empty if /proc is not mounted.
     LOCKSTEP_DECL std::vector<std::string> mounts_below(const directory& dir) const;
     /// Disk space used by a file, without its holes.
     LOCKSTEP_DECL result<std::uint64_t> allocated_bytes_at(const directory& dir, std::string_view name);
@@ -91,7 +92,7 @@ public:
                                                            const directory& to, std::string_view new_name);
     LOCKSTEP_DECL result<attributes_given> inherit_attributes(const directory& parent, const directory& to,
                                                               std::string_view new_name);
-    /// Read from /proc. Empty if /proc is not mounted.
+    /// The kernel's id of the current boot, read from /proc. Empty if /proc is not mounted.
     LOCKSTEP_DECL std::string boot_id() const;
     LOCKSTEP_DECL std::int64_t clock_ns() const noexcept;
     LOCKSTEP_DECL result<lock> lock_file(const directory& dir, std::string_view name);
@@ -110,8 +111,8 @@ public:
     LOCKSTEP_DECL result<> sync_file(file& f);
     LOCKSTEP_DECL result<> set_mode(file& f, std::uint32_t mode);
     LOCKSTEP_DECL result<> set_mtime(file& f, std::int64_t ns);
-    /// Checks by requesting a read lease. Needs a file that was opened with open_mode::read, and a process that owns
-    /// the file or has CAP_LEASE. Otherwise fails with `unsupported`.
+    /// Detects writers by requesting a read lease. The file must be open with open_mode::read, and the process must own
+    /// it or have CAP_LEASE. Otherwise fails with `unsupported`.
     LOCKSTEP_DECL result<bool> has_writers(const file& f);
     LOCKSTEP_DECL std::uint32_t generation(const file& f) const;
 

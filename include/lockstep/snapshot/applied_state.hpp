@@ -17,18 +17,18 @@
 
 namespace lockstep {
 
-/// `Member` is a member. Runs on the event loop.
+/// `Member` is a lockstep::member. Runs on the event loop.
 template <class Member, runtime Runtime>
 class applied_state {
 public:
-    /// Makes durable which snapshot the next start begins with. Blocking; runs on a lane.
+    /// Durably records the snapshot that the next start loads. Blocking; runs on a lane.
     using record_writer = std::function<result<>(const snapshot_record&)>;
 
     applied_state(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
     applied_state(const applied_state&) = delete;
     applied_state& operator=(const applied_state&) = delete;
 
-    /// Starts with the tree of `snapshot`. Its position is 0 if there is none.
+    /// Initializes the applied tree from `snapshot`. A node without a snapshot passes an empty one at position 0.
     void begin(tree_snapshot snapshot, record_writer write) {
         write_ = std::move(write);
         newest_ = std::move(snapshot);

@@ -1,7 +1,7 @@
-// Installs the tree of another member if the logs no longer contain all entries that this node lacks. Fetches the tree
-// and every content that it names, and then replaces the applied state in one step. Does not fetch what this node has
-// in its chunk store, its log or its directory. A newer request replaces an earlier one, and uses what that has
-// fetched.
+// Installs another member's snapshot if the logs no longer contain all entries that this node lacks. Fetches the tree
+// and all file contents that it references, and then replaces the applied state in one step. Contents found in this
+// node's chunk store, log or directory are not fetched. A newer request replaces an earlier one, and reuses the chunks
+// fetched so far.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -22,7 +22,7 @@
 
 namespace lockstep {
 
-/// `Member` is a member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
+/// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
 template <class Member, class State, runtime Runtime, file_system FileSystem, class Exchange>
 class catch_up {
     using source_type = sync::local_source<FileSystem>;
@@ -46,7 +46,7 @@ public:
     catch_up& operator=(const catch_up&) = delete;
 
     void begin(const raft::install_request& wanted) {
-        // The new request begins once the contents at hand are durable. On a full disk, that may take long.
+        // Defer the new request until the current job's writes are durable. On a full disk, that may take long.
         if (job_ && (job_->storing || job_->keeping)) {
             sometimes(probe::newer_snapshot_wanted_meanwhile);
             job_->next = wanted;
@@ -61,7 +61,7 @@ public:
     void handle(node_id from, const snapshot_answer& a) {
         if (!job_ || job_->asked_at == never || from != job_->wanted.from || a.at != job_->wanted.at) return;
         job_->asked_at = never;
-        // The other member has replaced that snapshot since.
+        // An answer without a valid manifest means that the peer has replaced the requested snapshot.
         if (!content::decode_manifest(a.manifest.view())) {
             sometimes(probe::snapshot_gone_at_source);
             return fail();
@@ -71,7 +71,7 @@ public:
     }
 
     void turn() {
-        // A newer request may wait until contents are stored. It must not be dropped with this one.
+        // Keep a job that is writing: dropping it would also drop the deferred request in `next`.
         if (!job_ || job_->storing || job_->keeping) return;
         if (state_.applied().index >= job_->wanted.at.index) return drop();
         if (job_->asked_at != never && rt_.now() - job_->asked_at >= ask_again_after) ask();
@@ -86,14 +86,14 @@ private:
 
     struct job {
         raft::install_request wanted;
-        time_point asked_at = never;  ///< no answer since
+        time_point asked_at = never;  ///< when the snapshot query was last sent; `never` once it is answered
         tree_snapshot snapshot;
         std::set<content_hash> manifests;        ///< manifests of large contents; their missing chunks are fetched
         std::vector<content::chunk_ref> chunks;  ///< missing small contents, which are fetched
         std::set<typename Exchange::id> waiting;
-        bool storing = false;                       ///< contents that are on this node already are copied to the store
+        bool storing = false;                       ///< local contents are being copied to the chunk store
         bool keeping = false;                       ///< the snapshot is being made durable, which cannot be undone
-        std::optional<raft::install_request> next;  ///< a newer request, which waits
+        std::optional<raft::install_request> next;  ///< a newer request, deferred until the writes have finished
     };
 
     /// Wraps a callback so that it does nothing once another job has begun.
@@ -188,7 +188,7 @@ private:
             }));
     }
 
-    /// Fetches the rest from other members.
+    /// Fetches the contents that were not found locally from other members.
     void fetch() {
         job_->storing = false;
         if (const auto next = job_->next) return begin(*next);

@@ -1,5 +1,5 @@
 // Keeps the log short. Once the log is long enough, the committed tree is saved and the entries before it are dropped,
-// except for a tail that serves slow followers. Nothing waits for that.
+// except for a tail that serves slow followers. Compaction runs in the background and blocks nothing.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -16,19 +16,20 @@
 namespace lockstep {
 
 struct compaction_options {
-    std::uint64_t log_bytes_max = 64 << 20;   ///< size of entries applied since the last cut
+    std::uint64_t log_bytes_max = 64 << 20;   ///< compact once the applied entries in the log reach this size
     std::uint64_t log_tail_bytes = 16 << 20;  ///< size of entries that stay for slow followers
     duration retry_after = std::chrono::seconds(1);
-    duration hurry_pause = std::chrono::seconds(10);  ///< between snapshots that hurry() or doubt_newest() asked for
+    /// Minimum time between snapshots requested by hurry() or doubt_newest().
+    duration hurry_pause = std::chrono::seconds(10);
 };
 
-/// `Member` is a member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
+/// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
 template <class Member, class State, runtime Runtime, class Exchange>
 class compaction {
 public:
     using contents_type = log_contents<Member, State, Runtime, Exchange>;
 
-    /// Calls `failed` with the reason if the log could not be cut. The next turns try again.
+    /// Calls `failed` with the reason if a compaction fails. A later turn() retries.
     compaction(Member& member, State& state, Runtime& rt, Exchange& exchange, tree_store<Runtime, Exchange>& trees,
                contents_type& contents, compaction_options options, unique_function<void(const std::string&)> failed)
         : member_(member), state_(state), rt_(rt), exchange_(exchange), trees_(trees), contents_(contents),
@@ -41,7 +42,7 @@ public:
     /// Call when a snapshot of another member has replaced the applied state.
     void installed(log_index index) { extent_.cut(index); }
 
-    /// Begins a compaction if it is time to.
+    /// Begins a compaction if one is due.
     void turn() {
         if (under_way_ || rt_.now() < not_before_) return;
         if (!hurried_ && !doubtful_ && extent_.bytes() < options_.log_bytes_max) return;
@@ -56,8 +57,8 @@ public:
     /// saves the tree again, however short the log is. A running compaction does not suffice, because it may rely on
     /// damaged chunks.
     void doubt_newest() noexcept { doubtful_ = true; }
-    /// A follower installing our snapshot requested a chunk that we lack. If that goes on, the chunk was damaged, and
-    /// the run that found the damage ended before it saved the tree again.
+    /// Call when a follower installing our snapshot requests a chunk that we lack. After `lacking_max` of such
+    /// requests, the tree is saved again: an earlier run found the chunk damaged, but ended before it could do so.
     void newest_lacks_something() {
         const log_index newest = state_.newest_snapshot().at.index;
         if (std::exchange(lacking_, newest) != newest) lacking_since_ = rt_.now();
@@ -67,14 +68,14 @@ public:
         }
     }
     bool under_way() const noexcept { return under_way_; }
-    /// How often the log was cut.
+    /// The number of completed compactions.
     std::uint64_t count() const noexcept { return count_; }
     /// The snapshot that is being saved.
     const tree_snapshot& saving() const noexcept { return saving_; }
 
 private:
     static constexpr std::size_t entry_overhead = 32;
-    /// Until then, the follower may only be requesting chunks of an older snapshot.
+    /// How long requests for missing chunks are tolerated: the follower may still be fetching an older snapshot.
     static constexpr duration lacking_max = std::chrono::seconds(5);
 
     void begin() {
@@ -142,7 +143,7 @@ private:
     compaction_options options_;
     unique_function<void(const std::string&)> failed_;
     log_extent extent_;
-    log_index lacking_;  ///< the snapshot of which a chunk was missing
+    log_index lacking_;  ///< index of our snapshot when a follower last requested a missing chunk
     time_point lacking_since_{};
     tree_snapshot saving_;
     time_point not_before_{};

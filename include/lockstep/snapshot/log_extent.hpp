@@ -11,7 +11,7 @@ namespace lockstep {
 
 class log_extent {
 public:
-    /// `grain`: the distance of marks in bytes. A cut may be that much too early.
+    /// `grain` is the distance between marks in bytes. A cut may keep that many bytes more than requested.
     explicit log_extent(std::uint64_t grain = 16 << 10) : grain_(grain) {}
 
     /// Call when an entry was applied. Precondition: indexes increase from call to call.

@@ -36,7 +36,7 @@ struct replicated_tree_options {
     collection_options collection;
 };
 
-/// `Member` is a member. Runs on the event loop.
+/// `Member` is a lockstep::member. Runs on the event loop.
 template <class Member, runtime Runtime, file_system FileSystem>
 class replicated_tree {
     using store_type = storage::chunk_store<Runtime, FileSystem>;
@@ -54,7 +54,7 @@ public:
         unique_function<void(content_roots&)> add_roots;
         /// The tree of another member has replaced the applied one. `changed` are the entries that differ.
         unique_function<void(std::vector<entry_id> changed, log_position)> installed;
-        /// Chunks are damaged. Nobody knows to which files they belong.
+        /// Called when damaged chunks were found. It is not known which files they belong to.
         unique_function<void()> damaged;
         unique_function<void(report)> observe;
     };
@@ -154,7 +154,7 @@ public:
     /// Call in each turn once the consensus core runs.
     void turn(time_point now) {
         if (exchange_.is_full() && member_.is_leader() && yield_again_at_ <= now) {
-            // A full leader would block large contents: they are committed only after the leader has them.
+            // Large contents are committed only after the leader has them, so a leader with a full disk blocks them.
             yield_again_at_ = now + yield_pause;
             member_.yield_leadership();
         }
@@ -175,9 +175,9 @@ public:
     bool is_catching_up() const noexcept { return catch_up_.under_way(); }
 
     struct counters {
-        std::uint64_t compactions = 0;  ///< the log was cut behind a new snapshot
-        std::uint64_t installs = 0;     ///< the tree of another member was installed
-        std::uint64_t collections = 0;  ///< chunks that nothing needs were removed
+        std::uint64_t compactions = 0;  ///< times the log was compacted after a new snapshot
+        std::uint64_t installs = 0;     ///< snapshots installed from other members
+        std::uint64_t collections = 0;  ///< completed garbage collections of the chunk store
     };
     counters count() const noexcept { return {compaction_.count(), installs_, collections_}; }
 
@@ -259,7 +259,7 @@ private:
         callbacks_.installed(std::move(changed), at);
     }
 
-    /// Adds everything that the chunk store must keep, except what the log names.
+    /// Adds all contents that the chunk store must keep, except those referenced by log entries.
     void add_roots(content_roots& roots) {
         roots.add(committed());
         roots.add_saved(state_.newest_snapshot());
@@ -276,7 +276,7 @@ private:
         member_.fail("writing the chunk store failed, this node stops (" + error.detail + ": " + error.code.message() +
                      ")");
     }
-    /// The next collection fetches from other members what is needed of the damaged chunks.
+    /// Starts the repair of damaged chunks. The next collection fetches those still needed from other members.
     void damaged() {
         collection_.hurry();
         blocked_leader_.doubt();

@@ -207,7 +207,7 @@ private:
     void write_to_closed() {
         if (!connect()) return;
         accepted_ = nullptr;
-        // The first writes may succeed, because the connection does not know yet.
+        // The first writes may succeed, because this end has not yet noticed that the peer closed the connection.
         for (int i = 0; i < 100; ++i) {
             const auto w = write(dialled_, {pattern(100'000, 5)});
             if (!expect(wait([&] { return w->has_value(); }), "a write did not finish")) return;

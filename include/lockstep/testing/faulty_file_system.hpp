@@ -48,9 +48,9 @@ public:
         error_ = error;
         torn_ = torn;
     }
-    /// All writes and resizes fail with `error` from now on. An empty error ends this.
+    /// Makes all later writes and resizes fail with `error`. Pass an empty error code to let them succeed again.
     void fail_writes(error_code error) noexcept { write_error_ = error; }
-    /// As above, for syncs.
+    /// Makes all later syncs fail with `error`. Pass an empty error code to let them succeed again.
     void fail_syncs(error_code error) noexcept { sync_error_ = error; }
 
     /// has_writers() fails with `unsupported`, as in most containers.

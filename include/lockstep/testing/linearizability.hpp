@@ -1,5 +1,5 @@
-// Checks whether a history of concurrent operations is linearizable. It is, if each operation can be assigned one
-// moment between its call and its return, so that executing all of them in this order gives the same results.
+// Checks whether a history of concurrent operations is linearizable. In such a history, each operation can be assigned
+// one moment between its call and its return. Executing the operations in that order gives the recorded results.
 //
 // The algorithm is the search of Wing and Gong with Lowe's cache of visited states (J. Wing, C. Gong: "Testing and
 // verifying concurrent objects", 1993; G. Lowe: "Testing for linearizability", 2017). It runs separately for each part
@@ -31,7 +31,7 @@ template <class Input, class Output>
 struct operation {
     std::uint64_t client = 0;
     std::int64_t called = 0;
-    /// Empty if the client got no answer: the operation may have been executed, may be later, or never.
+    /// Empty if the client got no answer. The operation may then take effect at any time after its call, or never.
     std::optional<std::int64_t> returned;
     Input input{};
     Output output{};  ///< valid if `returned` is set
@@ -48,7 +48,7 @@ concept sequential_model = std::copyable<typename M::state> && std::equality_com
     { M::step(s, in, out) } -> std::same_as<std::optional<typename M::state>>;
     /// The part of the state that the operation uses. Operations on different parts must be independent.
     { M::part(in) } -> std::totally_ordered;
-    /// A hash of the state. States with two equal hashes (for different seeds) are treated as equal.
+    /// A hash of the state. Two states count as equal if their hashes match for each of two seeds.
     { M::digest(s, seed) } -> std::same_as<std::uint64_t>;
 };
 /// Optional: `static bool only_reads(const input&)` returns true for operations that never change any state. This
@@ -68,7 +68,7 @@ struct check_result {
     /// After a violation: the longest sequence of operations of one part that could be executed, as
     /// indices into the history.
     std::vector<std::size_t> longest;
-    /// After a violation: an operation that had returned by then but cannot be executed anywhere.
+    /// After a violation: an operation that had returned by the end of `longest`, but fits nowhere in the order.
     std::optional<std::size_t> misfit;
 };
 
@@ -96,8 +96,8 @@ class tried_positions {
 public:
     using key = std::pair<std::uint64_t, std::uint64_t>;
 
-    /// Returns true if the same state was visited with fewer or the same unanswered operations. Then everything that is
-    /// possible from here was possible from there. Adds the number of compared entries to `steps`.
+    /// Returns true if the same state was visited with a subset of these unanswered operations. That visit covered
+    /// every continuation of this one. Adds the number of compared entries to `steps`.
     bool covers(key k, const unanswered_set& done, std::size_t chain, std::uint64_t& steps) const {
         if (slots_.empty()) return false;
         std::size_t at = slots_[place_of(k)].first;
@@ -229,7 +229,7 @@ private:
         std::vector<chain> chains;
         std::size_t now = 0;    ///< index of the current chain
         std::size_t at;         ///< the next operation to try
-        bool others = false;    ///< trying the operations that fit most states
+        bool others = false;    ///< second pass: tries the operations that are not marked in is_choosy_
         bool has_read = false;  ///< a read-only operation was executed, so no other needs to be tried first
     };
 
@@ -312,7 +312,7 @@ private:
             return Model::only_reads(in);
         else return false;
     }
-    /// No other operation needs to be tried at this point.
+    /// Call when a read-only operation fits. Skips the other candidates at this point, which need not be tried.
     void note_read(point& here) {
         here.has_read = true;
         while (!nodes_[here.at].is_return) here.at = nodes_[here.at].after;

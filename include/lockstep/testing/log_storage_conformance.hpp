@@ -315,7 +315,7 @@ private:
                "reading a dropped record returned neither the record nor not_found");
         if (!append(batch(4, {record(8, 4, "in place of two")}))) return;
         reopen_and_compare();
-        drop(8);  // all of it
+        drop(8);  // drops every record
         if (!append(batch(4, {record(9, 4, "behind all")}))) return;
         reopen_and_compare();
         drop(9);

@@ -42,11 +42,11 @@ public:
     void cut() {
         for (const auto& c : live()) cut(c);
     }
-    /// Breaks the oldest or the newest connection. Precondition: there is one.
+    /// Breaks the oldest or the newest connection. Precondition: an unbroken connection exists.
     void cut_first() { cut(uncut().front()); }
     void cut_last() { cut(uncut().back()); }
     /// Stalls the whole network: no data arrive, no connection is made or refused, and no errors are reported.
-    /// `false` ends this.
+    /// Pass false to resume.
     void stall(bool stalled) {
         stalled_ = stalled;
         for (const auto& c : live()) wake(c);

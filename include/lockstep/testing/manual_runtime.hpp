@@ -41,7 +41,7 @@ public:
 
     // --- for tests ---
 
-    /// Stops running jobs of a lane, or continues.
+    /// Pauses the jobs of a lane, or resumes them if `held` is false.
     void hold(lane l, bool held = true) noexcept { held_[at(l)] = held; }
     std::size_t jobs_waiting(lane l) const noexcept { return jobs_[at(l)].size(); }
 

@@ -91,8 +91,8 @@ private:
         return {node_id(id), disk_id::from(id, 77), cluster ? cluster_id::from(cluster, cluster) : cluster_id()};
     }
 
-    /// Starts a node on its machine. `peers` are node ids. Each has its own address, unless
-    /// `elsewhere` has another one.
+    /// Starts a node on its machine. `peers` are node ids. Their addresses come from the fixture, unless `elsewhere`
+    /// overrides them.
     machine& start(std::uint64_t id, std::vector<std::uint64_t> peers, std::uint64_t cluster = 0,
                    std::map<std::uint64_t, std::string> elsewhere = {}) {
         machine& m = machines_[id];
@@ -125,7 +125,7 @@ private:
                       "the connection was not made");
     }
 
-    /// Connects bulk: the first frame is refused and starts the connection.
+    /// Connects the bulk channel: the first frame is refused and starts the connection.
     bool bulk_connected(std::uint64_t from, std::uint64_t to) {
         machine& m = machines_[from];
         const std::size_t before = m.drained;
@@ -291,7 +291,7 @@ private:
         pass(moment);
         expect(!a.link->is_connected(node_id(2), control), "connected to the wrong node");
         expect(a.problems.size() == 1, "the problem was reported more than once");
-        expect(a.link->counters().rejected > 0, "a counter is wrong");
+        expect(a.link->counters().rejected > 0, "the rejected connection was not counted");
     }
 
     void other_cluster() {
@@ -317,7 +317,7 @@ private:
         pass(moment);
         expect(!a.link->is_connected(node_id(2), control) && b.hellos.empty(),
                "accepted a connection from a node that is not a peer");
-        expect(b.link->counters().rejected > 0, "a counter is wrong");
+        expect(b.link->counters().rejected > 0, "the rejected connection was not counted");
     }
 
     void back_again() {
@@ -327,7 +327,7 @@ private:
             if (!connected(1, 2) || !connected(2, 1)) return;
             a.link->send(node_id(2), control, numbered(round, 100));
             expect(wait([&] { return !machines_[2].frames.empty(); }), "the frame did not arrive");
-            // Bulk reconnects by itself if the sender waits for room.
+            // The bulk channel reconnects by itself while the sender waits for `drained`.
             if (round == 1 && !bulk_connected(1, 2)) return;
             expect(wait([&] { return a.drained == round; }), "`drained` was not called");
             expect(a.link->send(node_id(2), bulk, numbered(round, 200)), "bulk did not reconnect");
@@ -340,7 +340,7 @@ private:
             start(2, {1});
         }
         if (!connected(1, 2)) return;
-        expect(a.link->counters().connects >= 4, "a counter is wrong");
+        expect(a.link->counters().connects >= 4, "not all connections were counted");
     }
 
     void address_in_use() {

@@ -1,5 +1,5 @@
-// Lets another member lead if this one holds up the cluster. After damage to its disk, a leader may lack a content that
-// an entry of its log names and that nobody else has. Then no other member can take that entry, nor any after it.
+// Makes a leader step down if it blocks the cluster. After disk damage, a leader's log entry may reference a content
+// that no member has. No follower can then accept that entry, or any later one.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -16,7 +16,7 @@
 
 namespace lockstep {
 
-/// `Member` is a member, `Exchange` a content_exchange. Runs on the event loop.
+/// `Member` is a lockstep::member, `Exchange` a content_exchange. Runs on the event loop.
 template <class Member, class Exchange>
 class blocked_leader {
 public:
@@ -42,7 +42,7 @@ public:
     }
 
 private:
-    static constexpr duration patience = std::chrono::seconds(5);  ///< with a leader that commits nothing
+    static constexpr duration patience = std::chrono::seconds(5);  ///< interval between checks for commit progress
     static constexpr std::size_t read_bytes_max = 4 << 20;         ///< only the first entries matter
 
     /// Asks other members for the contents of these entries that are missing here.
@@ -70,7 +70,8 @@ private:
     bool doubtful_ = false;
     time_point check_at_{};
     log_index commit_;
-    std::map<log_index, typename Exchange::id> missing_;  ///< requested since the last check
+    /// Pending content requests since the last check, by log index.
+    std::map<log_index, typename Exchange::id> missing_;
     std::uint64_t lifetime_ = 0;  ///< generation of the requests; an answer to an earlier one is ignored
 };
 

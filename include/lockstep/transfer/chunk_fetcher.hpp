@@ -1,4 +1,4 @@
-// Fetches chunks from other members. content/pull_plan decides which member to ask for what.
+// Fetches chunks from other members. content/pull_plan decides which member to ask for each chunk.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -19,8 +19,8 @@
 
 namespace lockstep {
 
-/// `Member` is a member, `Store` a storage::chunk_store. `Reader` and `Writer` are its content_reader and chunk_writer.
-/// Runs on the event loop.
+/// `Member` is a lockstep::member, `Store` a storage::chunk_store. `Reader` and `Writer` are its content_reader and
+/// chunk_writer. Runs on the event loop.
 template <class Member, runtime Runtime, class Store, class Reader, class Writer>
 class chunk_fetcher {
 public:
@@ -32,8 +32,7 @@ public:
           last_(rt.random() >> 1) {}
 
     /// Calls `done` once the manifest and every chunk that it lists are durable here. `source` probably has them, and
-    /// is asked first. The fetcher asks until then, or until cancel(). Precondition: the bytes are a well-formed
-    /// manifest.
+    /// is asked first. Retries until success or cancel(). Precondition: the bytes are a well-formed manifest.
     id ensure(const shared_bytes& manifest, node_id source, unique_function<void()> done) {
         const auto list = content::decode_manifest(manifest.view());
         LOCKSTEP_ASSERT(list.has_value());
@@ -51,7 +50,7 @@ public:
         member_.turn_soon();
         return ticket;
     }
-    /// The same for a manifest of which only the hash is known.
+    /// Fetches the manifest with this hash and every chunk that it lists. Calls `done` once all are durable here.
     id ensure(const content_hash& manifest, node_id source, unique_function<void()> done) {
         const id ticket = begin(source, std::move(done));
         wishes_.at(ticket).manifest = manifest;
@@ -59,7 +58,7 @@ public:
         member_.turn_soon();
         return ticket;
     }
-    /// The same for single chunks.
+    /// Fetches individual chunks. Calls `done` once all are durable here.
     id ensure(std::vector<content::chunk_ref> chunks, node_id source, unique_function<void()> done) {
         const id ticket = begin(source, std::move(done));
         wish& w = wishes_.at(ticket);
@@ -72,7 +71,7 @@ public:
     void cancel(id ticket) {
         const auto at = wishes_.find(ticket);
         if (at == wishes_.end()) return;
-        // A manifest that came with the request is being stored. The plan does not know of it.
+        // A manifest passed to ensure() is stored, not fetched, so the plan has no entry to release for it.
         const bool asked = at->second.now != stage::manifest || !at->second.list;
         for (const auto& hash : at->second.awaited) {
             if (asked) plan_.release(hash);
@@ -85,7 +84,7 @@ public:
     /// Call when chunks are damaged. Contents that counted as complete are checked again.
     void doubt() { complete_.clear(); }
 
-    /// A number that no other request of this run has, and probably none of an earlier run.
+    /// Returns a request id that is unique in this run, and unlikely to match one of an earlier run.
     id next_id() noexcept { return ++last_; }
 
     /// Whether a chunk is being fetched or stored.
@@ -123,19 +122,19 @@ public:
         for (auto& query : plan_.take_queries(rt_.now()))
             member_.send(query.to, chunk_query{query.id, std::move(query.chunks)});
     }
-    /// When turn() has something to do.
+    /// The time at which turn() must be called next.
     time_point deadline() const { return is_overrun() ? never : plan_.deadline(); }
 
     std::uint64_t bytes_missing() const noexcept { return plan_.bytes(); }
 
 private:
-    static constexpr std::size_t unstored_bytes_max = 16 << 20;  ///< arrived, and not durable yet
+    static constexpr std::size_t unstored_bytes_max = 16 << 20;  ///< limit for received bytes that are not durable yet
     static constexpr std::size_t complete_max = 1 << 16;
 
     enum class stage : std::uint8_t { manifest, pieces, chunks };
     struct wish {
-        std::optional<content_hash> manifest;   ///< none: single chunks are wanted
-        std::optional<content::manifest> list;  ///< none: the manifest has to be fetched first
+        std::optional<content_hash> manifest;   ///< empty if the request is for individual chunks
+        std::optional<content::manifest> list;  ///< the decoded manifest; empty until it is fetched
         stage now = stage::manifest;            ///< what is being fetched
         node_id source;
         std::set<content_hash> awaited;
@@ -266,9 +265,9 @@ private:
     content::pull_plan plan_;
     std::map<id, wish> wishes_;
     std::map<content_hash, std::set<id>> awaiting_;
-    std::set<content_hash> complete_;  ///< manifests whose chunks are all here. Emptied now and then, and checked again
+    std::set<content_hash> complete_;  ///< cache of manifests whose chunks are all stored; may be cleared at any time
     std::size_t unstored_bytes_ = 0;
-    id last_;  ///< begins at random, so that no answer to an earlier run matches a query of this one
+    id last_;  ///< the last request id; starts at random, so that answers to an earlier run match no query
     lifetime alive_;
 };
 

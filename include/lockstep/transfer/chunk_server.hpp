@@ -13,13 +13,14 @@
 
 namespace lockstep {
 
-/// `Member` is a member, `Store` a storage::chunk_store and `Reader` the content_reader of it. Runs on the event loop.
+/// `Member` is a lockstep::member, `Store` a storage::chunk_store and `Reader` its content_reader.
+/// Runs on the event loop.
 template <class Member, class Store, class Reader>
 class chunk_server {
 public:
     chunk_server(Member& member, Store& store, Reader& reader) : member_(member), store_(store), reader_(reader) {}
 
-    /// A query beyond the bounds is dropped: the peer asks again.
+    /// Answers a query. Drops it if it exceeds `chunks_max` or `serving_max`; the peer then retries.
     void handle(node_id from, const chunk_query& q) {
         if (q.chunks.size() > chunks_max || serving_[from] >= serving_max) return;
         std::vector<content_hash> here;
@@ -49,21 +50,21 @@ public:
         }
     }
 
-    /// Drops answers that wait: the peer asks again.
+    /// Drops the answers queued for the peer, which will repeat its queries.
     void unreachable(node_id peer) {
         serving_[peer] -= answers_[peer].size();
         answers_[peer].clear();
     }
 
 private:
-    static constexpr std::size_t chunks_max = 256;  ///< chunks of one query
-    static constexpr std::size_t serving_max = 8;   ///< answers to one peer at a time
+    static constexpr std::size_t chunks_max = 256;  ///< maximum number of chunks in one query
+    static constexpr std::size_t serving_max = 8;   ///< maximum number of pending answers per peer
 
     Member& member_;
     Store& store_;
     Reader& reader_;
-    std::map<node_id, std::size_t> serving_;               ///< answers that are being read, or wait for room
-    std::map<node_id, std::deque<chunk_answer>> answers_;  ///< those that wait
+    std::map<node_id, std::size_t> serving_;               ///< number of answers being read or queued, per peer
+    std::map<node_id, std::deque<chunk_answer>> answers_;  ///< answers queued until the bulk channel has room
 };
 
 }  // namespace lockstep

@@ -1,4 +1,4 @@
-// Makes chunks durable. On a full disk they wait for room.
+// Makes chunks durable. While the disk is full, writes are queued and retried.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -19,20 +19,21 @@
 namespace lockstep {
 
 struct chunk_writer_callbacks {
-    unique_function<void(const storage_error&)> failed;  ///< what is durable is unknown: the node must stop
-    unique_function<void(bool)> room;   ///< false: the disk has no room for chunks. True: it has room again
+    /// A write failed, leaving durability unknown: the node must stop.
+    unique_function<void(const storage_error&)> failed;
+    unique_function<void(bool)> room;   ///< called with false when the disk is full, and true when it has room again
     unique_function<void()> turn_soon;  ///< call turn() in the next round of the loop
 };
 
-/// `Store` is a storage::chunk_store, opened. Runs on the event loop.
+/// `Store` is an open storage::chunk_store. Runs on the event loop.
 template <runtime Runtime, class Store>
 class chunk_writer {
 public:
     chunk_writer(Runtime& rt, Store& store, chunk_writer_callbacks callbacks)
         : rt_(rt), store_(store), callbacks_(std::move(callbacks)) {}
 
-    /// Calls `done` once the chunks are durable. Calls `wanted` now and then while they wait for room. If it returns
-    /// false, they are dropped and `done` is not called. Callers must limit how many bytes wait.
+    /// Calls `done` once the chunks are durable. While the disk is full, polls `wanted`: if it returns false, the
+    /// chunks are dropped and `done` is not called. Callers must limit how many bytes they queue.
     void store(std::vector<content::named_chunk> chunks, unique_function<void()> done, unique_function<bool()> wanted) {
         // On a full disk, small requests are still tried. Otherwise the tree could not be saved, which must happen
         // before chunks can be removed.
@@ -44,7 +45,7 @@ public:
 
     /// Whether chunks wait for room on the disk.
     bool is_full() const noexcept { return full_; }
-    /// The last error for want of room: no_space or too_many_open_files.
+    /// The error that last made a write wait: no_space or too_many_open_files.
     error_code why_full() const noexcept { return why_full_; }
 
     void turn() {
@@ -52,7 +53,7 @@ public:
         std::erase_if(without_room_, [](stored& waiting) { return !waiting.wanted(); });
         try_for_room();
     }
-    /// When turn() has something to do.
+    /// The time at which turn() must be called next.
     time_point deadline() const noexcept { return room_again_at_; }
 
 private:
@@ -88,11 +89,11 @@ private:
         callbacks_.turn_soon();
     }
 
-    /// Stores the chunks that wait, one request after the other. The first that finds no room makes all wait again.
+    /// Retries the queued writes one at a time. If the disk is still full, all of them wait for the next retry.
     void try_for_room() {
         room_again_at_ = never;
         if (without_room_.empty()) {
-            if (being_stored_ != 0) return;  // a request that found no room is being tried again
+            if (being_stored_ != 0) return;  // a retry is still in progress, and may fail again
             sometimes(probe::chunk_store_has_room_again);
             full_ = false;
             return callbacks_.room(true);

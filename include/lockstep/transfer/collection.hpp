@@ -1,9 +1,9 @@
-// Removes chunks that nothing needs any more. Needed are the applied tree, snapshots, entries of the local log,
-// undecided commands, and contents on their way. Finding them takes a while. The chunk store itself keeps what is
-// stored or looked up meanwhile.
+// Garbage collection of the chunk store. A chunk is kept if the applied tree, a snapshot, a local log entry, an
+// undecided command or a transfer needs it. Finding these chunks takes a while, so the store also keeps every chunk
+// that is stored or looked up meanwhile.
 //
-// A needed chunk that is missing was damaged, and is fetched from other members. While a needed list is missing nothing
-// is removed, because nobody knows what it lists.
+// A needed chunk that is missing was lost to damage, and is fetched from other members. While a needed chunk list is
+// missing, nothing is removed, because the chunks that it references are unknown.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -28,22 +28,23 @@
 namespace lockstep {
 
 struct collection_options {
-    std::uint64_t grown_bytes = 256 << 20;  ///< growth since the last collection; a quarter, too
-    std::size_t piece_bytes = 1 << 20;      ///< size of the log, read in one go
+    /// A collection is due once the store has grown by this much, and by at least a quarter, since the last one.
+    std::uint64_t grown_bytes = 256 << 20;
+    std::size_t piece_bytes = 1 << 20;  ///< bytes of the log to read at a time
     duration retry_after = std::chrono::seconds(30);
-    duration hurry_pause = std::chrono::seconds(10);  ///< between collections that hurry() asked for
-    /// After a start, before a collection that is not urgent. Contents arrive before the command that names them: until
-    /// their origin asks again, nothing needs those that arrived in the last run.
+    duration hurry_pause = std::chrono::seconds(10);  ///< minimum time between collections requested by hurry()
+    /// The delay between a start and the first collection that is not urgent. Contents arrive before the command that
+    /// references them. Those received before a restart look unused until their proposer asks again.
     duration first_after = std::chrono::seconds(60);
 };
 
-/// What a collection keeps: chunks, and everything that manifests list.
+/// The roots of a collection: it keeps these chunks, these manifests, and every chunk that the manifests list.
 struct content_roots {
     std::vector<content_hash> manifests;
     std::vector<content_hash> chunks;
     std::vector<content::chunk_ref> stored;  ///< chunks that exist only in the store
 
-    /// The snapshot that a start begins with. The log before it is gone, so its small contents are in the store.
+    /// Adds the snapshot that the next start loads. The log before it is gone, so its small contents are in the store.
     void add_saved(const tree_snapshot& snapshot) {
         add(snapshot);
         snapshot.tree.for_each([this](const folder::entry& e) {
@@ -60,7 +61,7 @@ struct content_roots {
         if (!snapshot.manifest.empty()) manifests.push_back(sha256(snapshot.manifest.view()));
         add(snapshot.tree);
     }
-    /// Sorts, and removes repetitions.
+    /// Sorts the hashes and removes duplicates.
     static void tidy(std::vector<content_hash>& names) {
         std::sort(names.begin(), names.end());
         names.erase(std::unique(names.begin(), names.end()), names.end());
@@ -70,10 +71,11 @@ struct content_roots {
 struct collection_callbacks {
     unique_function<void(content_roots&)> add_roots;  ///< adds the contents to keep, besides those in the log
     unique_function<void(const storage::collection_report&)> collected;
-    unique_function<void(const storage_error&)> failed;  ///< what is durable is unknown: the node must stop
+    /// A write failed, leaving durability unknown: the node must stop.
+    unique_function<void(const storage_error&)> failed;
 };
 
-/// `Member` is a member, `Exchange` a content_exchange and `Store` its chunk store. Runs on the event loop.
+/// `Member` is a lockstep::member, `Exchange` a content_exchange and `Store` its chunk store. Runs on the event loop.
 template <class Member, runtime Runtime, class Exchange, class Store>
 class collection {
 public:
@@ -84,14 +86,14 @@ public:
     collection(const collection&) = delete;
     collection& operator=(const collection&) = delete;
 
-    /// Continues a collection, or begins one if it is time to.
+    /// Continues a collection, or begins one if one is due.
     void turn() {
         if (!first_turn_) see_if_in_need();
         if (now_ == stage::idle && is_due()) return begin();
         if (now_ == stage::syncing_log && member_.log_durable() >= std::min(log_end_, member_.log_end()))
             return read_log(member_.log_base() + 1);
     }
-    /// The next turn begins a collection even if the store has not grown: the disk is full, or chunks are damaged.
+    /// Call when the disk is full or chunks are damaged. Requests a collection even if the store has not grown.
     void hurry() noexcept { hurried_ = true; }
     bool under_way() const noexcept { return now_ != stage::idle; }
 
@@ -108,7 +110,8 @@ private:
         return hurried_ || (has_grown() && rt_.now() >= *first_turn_ + options_.first_after);
     }
 
-    /// A start without room for the node's own records would fail before `first_after` has passed.
+    /// Collects right after a start if disk space is low. Without room for its own records, the node would fail before
+    /// `first_after` has passed.
     void see_if_in_need() {
         first_turn_ = rt_.now();
         if (options_.first_after == duration::zero() || !has_grown()) return;
@@ -121,7 +124,7 @@ private:
         return store_.status().bytes >= bytes_after_ + std::max(options_.grown_bytes, bytes_after_ / 4);
     }
 
-    /// From here on the store keeps whatever is stored or looked up.
+    /// Begins a collection. Until it ends, the store keeps every chunk that is stored or looked up.
     void begin() {
         if (!store_.begin_collection()) return;
         if (std::exchange(hurried_, false)) not_before_ = rt_.now() + options_.hurry_pause;
@@ -154,7 +157,8 @@ private:
                          }));
     }
 
-    /// Entries that left the log meanwhile are covered by the trees, or needed no more.
+    /// Adds the roots again after reading the log. Contents of entries compacted meanwhile are either in the current
+    /// trees or no longer needed.
     void end_log() {
         callbacks_.add_roots(roots_);
         content_roots::tidy(roots_.manifests);
@@ -202,7 +206,7 @@ private:
             }));
     }
 
-    /// A needed list names these chunks. One that is missing, and not being fetched, was damaged.
+    /// Marks these chunks as needed. A chunk that is neither stored nor being fetched counts as lost to damage.
     void needs(const std::vector<content::chunk_ref>& refs) {
         for (const auto& ref : refs) {
             roots_.chunks.push_back(ref.hash);
@@ -210,7 +214,8 @@ private:
         }
     }
 
-    /// Fetches everything that was lost, until the next collection. The requests themselves keep what they bring.
+    /// Requests all lost chunks from other members. The requests protect the chunks that they fetch, and stay open
+    /// until the next collection.
     void mend() {
         for (const auto& ref : roots_.stored)
             if (!store_.holds(ref.hash) && !exchange_.awaits(ref.hash)) lost_.chunks.push_back(ref);
@@ -237,7 +242,7 @@ private:
         for (const auto id : std::exchange(mending_, {})) exchange_.cancel(id);
     }
 
-    /// Whether all lists that are here could be read. The chunks of an unread list are needed, but unknown.
+    /// Whether every stored chunk list in `names` was read. An unread list hides chunks that must be kept.
     bool are_read(const std::vector<content_hash>& names, const std::vector<std::optional<shared_bytes>>& read) const {
         for (std::size_t i = 0; i < names.size(); ++i)
             if (!read[i] && exchange_.has(names[i])) return false;
@@ -265,7 +270,7 @@ private:
         }));
     }
 
-    /// Something could not be read: tries again later. Until then all chunks stay.
+    /// Abandons the collection after a failed read, and schedules a retry. No chunk is removed until then.
     void give_up() {
         sometimes(probe::collection_given_up);
         not_before_ = rt_.now() + options_.retry_after;
@@ -288,7 +293,7 @@ private:
     };
     stage now_ = stage::idle;
     content_roots roots_;
-    lost lost_;  ///< needed, but damaged
+    lost lost_;  ///< needed chunks that were lost to damage
     std::set<typename Exchange::id> mending_;
     log_index log_end_;
     std::uint64_t bytes_after_ = 0;  ///< size of the store, when the last collection ended

@@ -13,7 +13,7 @@
 
 namespace lockstep {
 
-/// `Member` is a member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
+/// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
 template <class Member, class State, class Exchange>
 class committed_contents {
 public:
@@ -42,7 +42,7 @@ public:
     const content_cache& cache() const noexcept { return cache_; }
 
 private:
-    /// A damaged chunk is fetched from other members first.
+    /// Reads a content from the chunk store. If damage removed the chunk, starts fetching it for a later read.
     void read_stored(const content::chunk_ref& content, unique_function<void(std::optional<shared_bytes>)> done) {
         if (!exchange_.has(content.hash) && !exchange_.awaits(content.hash))
             exchange_.ensure(std::vector{content}, no_node, [] {});

@@ -1,5 +1,5 @@
-// Keeps contents of recently committed commands in memory, by log index and within a bound. What is written to the disk
-// next is nearly always among them. Older contents are read back from the log.
+// A size-limited memory cache for the contents of recently committed commands, by log index. It nearly always holds the
+// next file to be written to disk. Older contents are read back from the log.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

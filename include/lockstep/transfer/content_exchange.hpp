@@ -19,12 +19,13 @@
 namespace lockstep {
 
 struct exchange_callbacks {
-    unique_function<void(const storage_error&)> failed;  ///< what is durable is unknown: the node must stop
-    unique_function<void()> damaged;                     ///< a stored chunk is damaged, and was removed
-    unique_function<void(bool)> room;  ///< false: the disk has no room for chunks. True: it has room again
+    /// A write failed, leaving durability unknown: the node must stop.
+    unique_function<void(const storage_error&)> failed;
+    unique_function<void()> damaged;   ///< a stored chunk is damaged, and was removed
+    unique_function<void(bool)> room;  ///< called with false when the disk is full, and true when it has room again
 };
 
-/// `Member` is a member and `Store` a storage::chunk_store, opened. Runs on the event loop.
+/// `Member` is a lockstep::member and `Store` an open storage::chunk_store. Runs on the event loop.
 template <class Member, runtime Runtime, file_system FileSystem, class Store>
 class content_exchange {
     using reader = content_reader<Runtime, FileSystem, Store>;
@@ -44,10 +45,10 @@ public:
     content_exchange(const content_exchange&) = delete;
     content_exchange& operator=(const content_exchange&) = delete;
 
-    // --- chunks that are here ---------------------------------------------------------------------------------------
+    // --- local chunks ------------------------------------------------------------------------------------------------
 
     bool has(const content_hash& chunk) { return store_.has(chunk); }
-    /// Chunks that cannot be read are empty elements of the result.
+    /// Reads chunks from the store. `done` gets nullopt for each chunk that cannot be read.
     void read_chunks(std::vector<content_hash> hashes,
                      unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
         reader_.read(std::move(hashes), std::move(done));
@@ -120,7 +121,7 @@ public:
         preparer_.turn();
         writer_.turn();
     }
-    /// When turn() has something to do.
+    /// The time at which turn() must be called next.
     time_point deadline() const { return std::min({fetcher_.deadline(), preparer_.deadline(), writer_.deadline()}); }
 
 private:

@@ -1,4 +1,4 @@
-// Has a majority fetch the chunks of a large content before the content is proposed.
+// Ensures that a majority of the members has the chunks of a large content before the content is proposed.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -19,7 +19,7 @@
 
 namespace lockstep {
 
-/// `Member` is a member and `Fetcher` a chunk_fetcher. Runs on the event loop.
+/// `Member` is a lockstep::member and `Fetcher` a chunk_fetcher. Runs on the event loop.
 template <class Member, runtime Runtime, class Fetcher>
 class content_preparer {
 public:
@@ -94,21 +94,24 @@ public:
             }
         }
     }
-    /// When turn() has something to do.
+    /// The time at which turn() must be called next.
     time_point deadline() const { return std::min(preparations_.empty() ? never : ask_again_at_, forget_peers_at_); }
     std::size_t preparing() const noexcept { return preparations_.size(); }
 
 private:
     static constexpr std::size_t pins_max = 1 << 16;
     static constexpr duration ask_again_after = std::chrono::seconds(1);
-    static constexpr duration pinned_for = std::chrono::seconds(60);   ///< after it was fetched for a peer
-    static constexpr duration fetched_for = std::chrono::seconds(60);  ///< after the peer asked last
-    static constexpr duration stale_after = std::chrono::seconds(5);   ///< the same on a full disk
+    /// How long a content that was fetched for a peer is protected from garbage collection.
+    static constexpr duration pinned_for = std::chrono::seconds(60);
+    /// How long fetching a content continues after the peer's last request for it.
+    static constexpr duration fetched_for = std::chrono::seconds(60);
+    /// Replaces `fetched_for` while the disk is full.
+    static constexpr duration stale_after = std::chrono::seconds(5);
 
     struct peer_wish {
         id ticket{};
         time_point until;
-        std::set<id> questions;  ///< numbers of the peer's queries, to be answered
+        std::set<id> questions;  ///< ids of the peer's unanswered queries
     };
     struct preparation {
         shared_bytes manifest;
@@ -164,7 +167,7 @@ private:
     Fetcher& fetcher_;
     std::map<id, preparation> preparations_;
     std::map<content_hash, time_point> pins_;  ///< manifests prepared for peers, and until when they are kept
-    std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< on their way here
+    std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     time_point forget_peers_at_ = never;
     time_point ask_again_at_ = never;
 };

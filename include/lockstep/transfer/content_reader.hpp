@@ -14,7 +14,7 @@
 
 namespace lockstep {
 
-/// `Store` is a storage::chunk_store, opened. Runs on the event loop.
+/// `Store` is an open storage::chunk_store. Call all functions on the event loop.
 template <runtime Runtime, file_system FileSystem, class Store>
 class content_reader {
 public:
@@ -22,7 +22,7 @@ public:
     content_reader(Runtime& rt, FileSystem& fs, Store& store, unique_function<void()> damaged)
         : rt_(rt), fs_(fs), store_(store), damaged_(std::move(damaged)) {}
 
-    /// Chunks that cannot be read are empty elements of the result.
+    /// Reads chunks from the store. `done` gets nullopt for each chunk that cannot be read.
     void read(std::vector<content_hash> hashes, unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
         struct outcome {
             std::vector<std::optional<shared_bytes>> read;

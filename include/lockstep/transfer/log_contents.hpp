@@ -1,5 +1,5 @@
-// Copies contents from the log into the chunk store. That is needed before the log is cut, and when another member asks
-// for a content that only our log has: it cut its own log, and its stored copy is damaged.
+// Copies contents from the log into the chunk store, before a compaction or when a peer requests a content that only
+// our log has. A peer does so if it has compacted its own log and its stored copy is damaged.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -20,14 +20,14 @@
 
 namespace lockstep {
 
-/// The contents of an entry that the chunk store keeps as one chunk under their own hash.
+/// Calls `f` with the entry's content if it is inline. The store keeps such a content as one chunk under its own hash.
 template <class F>
 void for_each_inline_content(const folder::entry& e, F f) {
     if (e.type != folder::entry_type::directory && e.size != 0 && e.manifest == content_hash{})
         f(content::chunk_ref{e.hash, static_cast<std::uint32_t>(e.size)});
 }
 
-/// `Member` is a member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
+/// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
 template <class Member, class State, runtime Runtime, class Exchange>
 class log_contents {
 public:
@@ -38,8 +38,8 @@ public:
 
     using done_handler = unique_function<void(std::set<content_hash> missing)>;
 
-    /// Copies the wanted contents of the entries from `from` to `to` to the store. Then calls `done` with those that it
-    /// did not find.
+    /// Copies the `wanted` contents from the log entries in [from, to] to the store. Then calls `done` with the hashes
+    /// that were not found.
     void keep(std::set<content_hash> wanted, log_index from, log_index to, done_handler done) {
         auto p = std::make_shared<pass>();
         p->wanted = std::move(wanted);
@@ -49,17 +49,16 @@ public:
         resume(std::move(p));
     }
 
-    /// Call when another member requests these chunks. Copies those that only the log has to the store, and then calls
-    /// `done`. The search compares the applied tree with the newest snapshot, and may take long. So after each search,
-    /// the next one waits nine times as long as that took. Until then `done` is called at once, and the member asks
-    /// again.
+    /// Call when a peer requests these chunks. Copies those that only the log has to the store, and then calls `done`.
+    /// The search compares the applied tree with the newest snapshot, and may take long. So each search is followed by
+    /// a pause of nine times its duration. During the pause `done` is called at once, and the peer retries.
     void keep_asked_for(const std::vector<content::chunk_ref>& chunks, unique_function<void()> done) {
         std::set<content_hash> asked;
         for (const auto& ref : chunks)
             if (!exchange_.has(ref.hash)) asked.insert(ref.hash);
         const time_point now = rt_.now();
         if (asked.empty() || exchange_.is_full() || now < search_again_at_) return done();
-        search_again_at_ = never;  // not before this one has ended
+        search_again_at_ = never;  // only one search runs at a time
         offload(
             rt_, lane::reads,
             [asked = std::move(asked), before = state_.newest_snapshot().tree, after = state_.committed()] {
@@ -97,7 +96,7 @@ private:
         return found;
     }
 
-    struct pass {  // owned by a job while one is under way
+    struct pass {  // while a background job runs, only that job may access this state
         /// The wanted contents of these entries, if they match their hashes.
         std::vector<content::named_chunk> take(const std::vector<raft::entry>& entries) {
             std::vector<content::named_chunk> found;

@@ -1,4 +1,4 @@
-// Finds commands that are newer than what a node reads. The node must stop at them: without them its tree would differ.
+// Finds commands in a format too new for this node. The node must stop, since skipping one would make its tree diverge.
 #pragma once
 
 #include <lockstep/codec/command.hpp>
@@ -11,8 +11,8 @@
 
 namespace lockstep {
 
-/// The first entry of an append whose command is newer than `log_format`. The log must not take it: the command may
-/// name contents that have to be here first.
+/// The first entry of an append whose command is newer than `log_format`. The entry must not be appended: its command
+/// may reference contents that have to be fetched first.
 inline std::optional<log_index> newer_entry_in(const raft::message& m, std::uint8_t log_format) {
     const auto* append = std::get_if<raft::append_request>(&m.body);
     if (!append) return std::nullopt;

@@ -22,7 +22,7 @@ namespace lockstep {
 template <class Exchange>
 class payload_gate {
 public:
-    /// Further appends are dropped, as if the network had lost them.
+    /// The size limit for held appends. Further appends are dropped, as if the network had lost them.
     static constexpr std::size_t waiting_bytes_max = 64 << 20;
 
     /// `let_through`: gives the consensus core a message whose contents are here.
@@ -64,8 +64,8 @@ public:
         release(from);
     }
 
-    /// A full disk cannot take the contents of large files, and the removals that would make room may come later in the
-    /// log. A committed entry is on a majority of disks already, so it need not wait for this one.
+    /// Releases committed entries without their contents. A full disk cannot store those, and the removals that would
+    /// make room may come later in the log. This is safe because a majority already stores each committed entry.
     void let_committed_pass(log_index commit) {
         for (auto& [from, queue] : queues_) {
             for (const auto& w : queue)
@@ -111,7 +111,7 @@ public:
 
 private:
     struct missing_content {
-        log_index index;  ///< index of the entry that names it
+        log_index index;  ///< index of the log entry that references the content
         shared_bytes manifest;
         typename Exchange::id wish = {};
         bool here = false;
@@ -132,9 +132,9 @@ private:
         return missing;
     }
 
-    /// Drops proposals from the first one whose content is missing: later ones would leave a gap in their session.
-    /// Their origin sends them again. All missing contents are fetched now. Otherwise each repetition would bring only
-    /// one command further.
+    /// Truncates a proposal at the first command whose content is missing: later commands would leave a gap in their
+    /// session. The proposer resends them. All missing contents are fetched now; otherwise each resend would advance by
+    /// only one command.
     void pass_proposal(raft::message& m, raft::forwarded_proposal& proposal) {
         std::size_t whole = proposal.commands.size();
         for (std::size_t i = 0; i < proposal.commands.size(); ++i) {
@@ -148,7 +148,7 @@ private:
         if (!proposal.commands.empty()) let_through_(std::move(m));
     }
 
-    /// Drops held appends of earlier terms. The new leader sends what it has.
+    /// Drops held appends of earlier terms. The new leader sends the entries of its own log.
     void forget_before(term now) {
         for (auto& [from, queue] : queues_)
             while (!queue.empty() && queue.front()->message.term < now) {

@@ -23,7 +23,7 @@ struct tree_snapshot {
     folder::tree tree;
 };
 
-/// `Exchange` is a content_exchange. Runs on the event loop of `rt`; the work itself is done in pieces apart from it.
+/// `Exchange` is a content_exchange. Runs on the event loop of `rt`; background jobs encode and decode piece by piece.
 template <runtime Runtime, class Exchange>
 class tree_store {
 public:
@@ -45,7 +45,7 @@ public:
         for (const auto& ref : refs_) chunks.push_back(ref.hash);
     }
 
-    /// Reads a tree whose chunks are here. Errors: corrupt if they cannot be read or are no tree, newer_format.
+    /// Reads a tree from the local store. Errors: corrupt (unreadable chunks or invalid encoding), newer_format.
     void read(const shared_bytes& manifest, unique_function<void(result<folder::tree>)> done) {
         exchange_.list_chunks(sha256(manifest.view()),
                               alive_.guard([this, done = std::move(done)](auto chunks) mutable {
@@ -58,7 +58,7 @@ public:
     }
 
 private:
-    struct writing {  // owned by a job while one is under way
+    struct writing {  // while a background job runs, only that job may access this state
         writing(folder::tree tree, content::chunking cuts) : encoder(std::move(tree)), cut(cuts) {}
         tree_encoder encoder;
         content::cutter cut;
@@ -70,7 +70,7 @@ private:
     struct reading {
         std::vector<content::chunk_ref> chunks;
         std::size_t next = 0;
-        tree_decoder decoder;  // owned by a job while one is under way
+        tree_decoder decoder;  // while a background job runs, only that job may access the decoder
         unique_function<void(result<folder::tree>)> done;
     };
 
@@ -156,7 +156,7 @@ private:
     content::chunking cuts_;
     std::size_t piece_bytes_;
     std::shared_ptr<writing> writing_;
-    std::vector<content::chunk_ref> refs_;  ///< written so far
+    std::vector<content::chunk_ref> refs_;  ///< the chunks of the current tree that were written so far
     unique_function<void(std::optional<shared_bytes>)> written_;
     lifetime alive_;
 };

@@ -1,5 +1,5 @@
-// Keeps track of the files that are watched themselves, in addition to their directories, and their paths. A watch
-// reports only one event. This class only keeps the list: the watcher creates and removes the watches.
+// Maps watches on individual files to their paths. Such a watch is in addition to the directory's, and reports only one
+// event. This class only keeps the list: the watcher creates and removes the watches.
 #pragma once
 
 #include <lockstep/concepts/kernel_events.hpp>

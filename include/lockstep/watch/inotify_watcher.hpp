@@ -89,7 +89,7 @@ public:
             if (files_.is_full()) return file_watch::refused;
             const auto watch = kernel_.add_file(parent, name);
             if (!watch && watch.error() == errc::not_found)
-                return file_watch::known;  // the watch of its directory reports what happened to it
+                return file_watch::known;  // the parent directory's watch reports the removal or rename
             if (!watch) return file_watch::refused;
             files_.put(*watch, path, inode);
             return file_watch::added;
@@ -167,7 +167,7 @@ private:
         if (auto opened = fs_.open_directory_at(dir, "")) root_.emplace(std::move(*opened));
     }
 
-    /// Whether `dir` is now at this path too. A directory that was renamed is not; one that is mounted there is.
+    /// Whether `path` still leads to `dir`. That is true for a bind mount, and false after a rename.
     bool is_mounted_at(const std::string& path, const directory& dir) {
         const auto there = root_ ? fs_.open_directory_at(*root_, path) : result<directory>(errc::not_found);
         const auto found = there ? fs_.status(*there) : result<file_status>(there.error());
@@ -194,7 +194,7 @@ private:
         std::vector<hint> hints;
         std::map<std::pair<std::string, hint::kind>, std::size_t> positions;  // positions in `hints`
         std::vector<std::uint64_t> reached;
-        // Returns one hint per path. Its `open_for_write` is that of the last event.
+        // Merges hints of the same path and kind. The last event decides `open_for_write`.
         const auto add_hint = [&](hint h) {
             const auto [at, fresh] = positions.try_emplace({h.path, h.what}, hints.size());
             if (fresh) return hints.push_back(std::move(h));
@@ -213,7 +213,7 @@ private:
                 }
                 if (event.kind == event_kind::broken) give_up_watching();
                 for (const auto& file : files_.take_all())
-                    add_hint(from_file_watch(file));  // their only event may be lost
+                    add_hint(from_file_watch(file));  // the single event of this file's watch may be lost
                 add_hint(hint{});
                 // The events of marker files may be lost too. The full scan that starts now covers
                 // all changes before it.
@@ -232,7 +232,7 @@ private:
         for (std::uint64_t number : reached) finish(number, false);
     }
 
-    /// The watch of a file itself has reported an event and ended.
+    /// The hint for a file whose own watch has ended, normally by reporting its single event.
     static hint from_file_watch(const std::string& path, bool open_for_write = false) {
         hint h{hint::kind::name, path, open_for_write};
         h.by_file = true;
@@ -258,7 +258,7 @@ private:
         add_hint(to_hint(event, path->second));
     }
 
-    /// What an event of a directory at this path means.
+    /// Converts an event of the watched directory at `path` to a hint.
     static hint to_hint(const kernel_event& event, const std::string& path) {
         if (event.name.empty()) return hint{hint::kind::directory, path};
         const std::string name = path.empty() ? event.name : path + "/" + event.name;
@@ -347,12 +347,12 @@ private:
     watcher_counters counters_;
     std::optional<directory> marks_;
     watch_id marks_watch_ = -1;
-    std::optional<directory> root_;  ///< what is replicated
+    std::optional<directory> root_;  ///< the replicated directory
     std::map<watch_id, std::string> paths_;
     std::map<watch_id, std::set<std::string>> other_paths_;  ///< where the directory is mounted as well (mount --bind)
     std::map<std::string, watch_id> watches_;
     file_watches files_;
-    bool no_files_ = false;  ///< the watches were needed for directories
+    bool no_files_ = false;  ///< file watches are disabled, because directories need all available watches
     std::map<std::uint64_t, pending_flush> flushes_;
     std::uint64_t last_mark_ = 0;
     bool told_shared_ = false;

@@ -13,8 +13,8 @@
 
 namespace lockstep {
 
-/// automatic: uses kernel events, and polls if they are not available (problem() reports that). inotify:
-/// start() fails instead.
+/// If kernel events are not available, watcher_choice::automatic falls back to polling and reports that through
+/// problem(). With watcher_choice::inotify, start() fails instead.
 template <runtime Runtime, file_system FileSystem, class KernelEvents>
 class selected_watcher {
     using directory = typename FileSystem::directory;

@@ -80,7 +80,7 @@ LOCKSTEP_DECL void asio_stream::read(std::span<std::byte> into, unique_function<
         boost::asio::buffer(into.data(), into.size()),
         [s = state_, done = std::move(done)](const error_code& error, std::size_t count) mutable {
             if (s->closed) return;
-            // On an existing connection, a timeout means that it is lost.
+            // A timeout on an established connection means that the connection is lost.
             if (error == boost::asio::error::timed_out) done(error_code(errc::connection_lost));
             else if (error) done(network_error(error));
             else done(count);
@@ -135,8 +135,8 @@ LOCKSTEP_DECL result<> listen_at(boost::asio::ip::tcp::acceptor& acceptor,
         if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
         if (!error) acceptor.bind(endpoint, error);
         if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
-        // Skip only addresses of other machines. If a port of this machine is in use, peers would connect
-        // to the other program.
+        // Try the next address only if this one is not local. Skipping a local address whose port is in use would let
+        // peers connect to the program that holds the port.
         if (error = network_error(error); error != errc::address_unavailable) break;
     }
     if (error) return error;
@@ -212,7 +212,7 @@ struct asio_streams::attempt {
     std::shared_ptr<connect_to_any> connecting;  ///< set once the addresses are resolved
     std::shared_ptr<bool> alive;
     duration unacknowledged_max{};
-    unique_function<void(result<std::shared_ptr<stream>>)> connected;  ///< empty after the call
+    unique_function<void(result<std::shared_ptr<stream>>)> connected;  ///< empty once it was called
 };
 
 LOCKSTEP_DECL void asio_streams::connect(const std::string& address,

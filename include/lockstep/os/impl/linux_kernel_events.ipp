@@ -117,7 +117,7 @@ LOCKSTEP_DECL void linux_kernel_events::wait() {
                                 if (!self || error == boost::asio::error::operation_aborted) return;
                                 self->waits = false;
                                 self->wait_failed = bool(error);
-                                self->notify();  // the callee then calls read(), which reports the error
+                                self->notify();  // the `ready` callback calls read(), which reports any error
                             });
 }
 
@@ -134,14 +134,14 @@ LOCKSTEP_DECL result<watch_id> linux_kernel_events::add(const os::posix_file_sys
 
 LOCKSTEP_DECL result<watch_id> linux_kernel_events::add_file(const os::posix_file_system::directory& dir,
                                                              std::string_view name) {
-    // Each write also causes an event for the directory. Alternating events of file and directory would not be merged
-    // and could fill the queue, so the file watch reports only one event.
+    // Each write also causes an event for the directory. The kernel cannot merge alternating file and directory events,
+    // so they could fill its queue. IN_ONESHOT limits the file watch to one event.
     static constexpr std::uint32_t mask = IN_MODIFY | IN_CLOSE_WRITE | IN_ATTRIB | IN_ONESHOT;
     if (!descriptor_) return make_error_code(errc::halted);
     const std::string text(name);
     const os::descriptor file(::openat(dir.native_handle(), text.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
     if (!file) return make_error_code(detail::watch_error(errno));
-    // Adding a watch would replace that of a directory with this name.
+    // Watch only regular files. If the name is now a directory, this watch would replace the directory's own.
     struct stat found {};
     if (::fstat(file.get(), &found) != 0 || !S_ISREG(found.st_mode)) return make_error_code(errc::not_found);
     const std::string path = "/proc/self/fd/" + std::to_string(file.get());

@@ -31,8 +31,8 @@ inline std::string path_through_proc(int dir, const char* name) {
     return "/proc/self/fd/" + std::to_string(dir) + "/" + (*name == '\0' ? "." : name);
 }
 
-/// Calls `read(size)`, which reads an extended attribute or a list of them, with a small size first. The kernel clears as
-/// much memory as the caller has room for.
+/// Calls `read(size)`, which reads an extended attribute or a list of them. Tries a small size first, because the
+/// kernel zeroes a buffer of the full requested size.
 template <class Read>
 ssize_t read_attribute(std::size_t size_max, Read read) {
     constexpr std::size_t usual_size = 256;
@@ -43,7 +43,7 @@ ssize_t read_attribute(std::size_t size_max, Read read) {
 /// The ACL of a file in the kernel's format.
 class access_list {
 public:
-    /// Reads the ACL of `name` in `dir`. If `name` is empty, of the open file or directory `dir` itself.
+    /// Reads the ACL of `name` in `dir`. If `name` is empty, reads the ACL of the open file or directory `dir` itself.
     static access_list of(int dir, const char* name) noexcept {
         access_list list;
         list.size_ = read_attribute(list.bytes_.size(), [&](std::size_t size) {
@@ -60,9 +60,9 @@ public:
         return list;
     }
 
-    /// False if the permission bits say everything.
+    /// Whether the ACL has a mask entry. Without one, the permission bits describe all rights.
     bool has_mask() const noexcept { return find(mask_tag) != 0; }
-    /// The most that listed users and groups get. Like all of these, three bits. Precondition: has_mask().
+    /// The upper limit of the rights of listed users and groups. All rights are rwx bits. Precondition: has_mask().
     std::uint32_t mask() const noexcept { return rights(find(mask_tag)); }
     /// The rights of the owning group, before the mask limits them.
     std::uint32_t group() const noexcept { return rights(find(group_tag)); }

@@ -92,7 +92,7 @@ inline result<bool> remove_other_attributes(const owned_thing& of, const std::ve
     return changed;
 }
 
-/// Must be the last change: afterwards, this process may not be allowed to change the file.
+/// Sets owner and group. Call it last: afterwards, this process may not be allowed to change the file.
 inline result<> give_owner(const owned_thing& to, uid_t owner, gid_t group) {
     constexpr uid_t same_owner = static_cast<uid_t>(-1);
     constexpr gid_t same_group = static_cast<gid_t>(-1);
@@ -108,8 +108,8 @@ inline bool has_owner(const owned_thing& thing, uid_t owner, gid_t group) noexce
     return thing.status.st_uid == owner && thing.status.st_gid == group;
 }
 
-/// Times outside the range of int64 nanoseconds are stored as the nearest valid time. If the new file got such a time,
-/// sets the original time of the old file.
+/// Lockstep clamps times to the range of int64 nanoseconds. If `to` has the clamped mtime of `from`, gives it the
+/// original mtime. Returns whether `to` changed.
 inline result<bool> restore_far_time(const owned_thing& from, const owned_thing& to) {
     const timespec &real = from.status.st_mtim, &known = to.status.st_mtim;
     const bool is_known_as = nanoseconds(real.tv_sec, real.tv_nsec) == nanoseconds(known.tv_sec, known.tv_nsec);
@@ -145,7 +145,8 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
     const auto removed = detail::remove_other_attributes(*fresh, names);
     if (!removed) return removed.error();
     given.changed = *removed;
-    // Setting a user attribute needs write permission, even for the owner. The ACL takes it away again, so it comes last.
+    // Setting a user attribute needs write permission, even for the owner. Copying the ACL removes that permission
+    // again, so the ACL is copied last.
     if (!names.empty() && (fresh->mode & S_IWUSR) == 0) {
         LOCKSTEP_TRY(detail::restore_mode(*fresh, S_IWUSR));
         given.changed = true;

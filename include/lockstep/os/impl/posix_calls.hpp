@@ -128,7 +128,7 @@ inline std::string_view sharing_of(int fd) {
 }
 
 /// The status of `name` in `dir`, without following symlinks. If `name` is empty, the status of `dir` itself.
-/// `known`: an earlier status of the file. It has the same permissions if its ctime is the same.
+/// `known` is an earlier status of the file. If the ctime is unchanged, its mode is reused without reading the ACL.
 inline result<file_status> status_of(int dir, const char* name, const file_status* known = nullptr) {
     struct statx found {};
     // Without AT_STATX_FORCE_SYNC, a network file system answers from its cache and hides edits of other clients.
@@ -174,13 +174,13 @@ inline std::array<timespec, 2> modified_at(std::int64_t ns) noexcept {
     return times;
 }
 
-/// Sets the modification time by `set(times)`, a form of futimens. `status(stat&)` is a form of fstat.
+/// Sets the modification time. `set(times)` wraps futimens or utimensat, and `status(stat&)` wraps fstat or fstatat.
 template <class Set, class Status>
 result<> set_modified(std::int64_t ns, Set set, Status status) {
     auto times = modified_at(ns);
     if (set(times.data()) != 0) return file_error(errno);
     // File systems that use libfuse 2 ignore a modification time that comes without an access time.
-    constexpr std::uint64_t coarsest_step = 2'000'000'000;  // of FAT
+    constexpr std::uint64_t coarsest_step = 2'000'000'000;  // FAT stores times in steps of 2 seconds
     struct stat found {};
     if (status(found) != 0) return {};
     const std::int64_t now = nanoseconds(found.st_mtim.tv_sec, found.st_mtim.tv_nsec);

@@ -258,7 +258,7 @@ LOCKSTEP_DECL std::string posix_file_system::sharing(const directory& dir) const
 }
 
 LOCKSTEP_DECL bool posix_file_system::is_own_name(const directory& dir, std::string_view name) const {
-    // FUSE and NFS keep a removed file under such a name while a program has it open.
+    // FUSE and NFS rename a removed file to .fuse_hidden<hex> or .nfs<hex> while a program has it open.
     const auto is_numbered = [&](std::string_view stem, std::size_t digits) {
         return name.starts_with(stem) && name.size() == stem.size() + digits &&
                name.find_first_not_of("0123456789abcdef", stem.size()) == name.npos;
@@ -298,7 +298,7 @@ LOCKSTEP_DECL bool posix_file_system::is_subvolume(const directory& dir) const {
 LOCKSTEP_DECL std::uint64_t posix_file_system::subvolume_number(const directory& dir) const {
     struct statfs found {};
     if (detail::retry_interrupted([&] { return ::fstatfs(dir.native_handle(), &found); }) != 0) return 0;
-    // Other file systems may return another f_fsid after a reboot.
+    // Use f_fsid only on btrfs. On other file systems it may change after a reboot.
     if (static_cast<std::uint32_t>(found.f_type) != detail::btrfs_type) return 0;
     std::uint64_t number = 0;
     static_assert(sizeof found.f_fsid == sizeof number);

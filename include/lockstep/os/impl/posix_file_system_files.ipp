@@ -151,7 +151,7 @@ LOCKSTEP_DECL result<> posix_file_system::set_mtime(file& f, std::int64_t ns) {
 }
 
 LOCKSTEP_DECL result<bool> posix_file_system::has_writers(const file& f) {
-    // Written out, because an error code would convert to bool.
+    // in_place_error is needed because an error code would otherwise convert to the bool value.
     const auto failed = [](error_code error) { return result<bool>(boost::system::in_place_error, error); };
     // A writable descriptor would count as a writer itself.
     if (f.writable_) return failed(errc::unsupported);
@@ -161,7 +161,8 @@ LOCKSTEP_DECL result<bool> posix_file_system::has_writers(const file& f) {
     if (::fcntl(fd, F_SETSIG, SIGURG) != 0) return failed(errc::unsupported);
     if (::fcntl(fd, F_SETLEASE, F_RDLCK) == 0) {
         ::fcntl(fd, F_SETLEASE, F_UNLCK);
-        // The kernel knows nothing of other clients. FUSE does not even count writers that opened another hard link.
+        // On a shared file system, a lease misses writers on other machines. FUSE also misses local writers that opened
+        // another hard link.
         if (!detail::sharing_of(fd).empty()) return failed(errc::unsupported);
         return false;
     }

@@ -9,8 +9,8 @@
 namespace lockstep::os::detail {
 
 /// Creates a hard link with the new name, which never replaces a file, and then removes the old name.
-/// Directories cannot have hard links. They are renamed after a check, which can only replace an empty directory
-/// created in between.
+/// Directories cannot have hard links, so they are renamed after checking that the new name is free. At worst, that
+/// replaces an empty directory created after the check.
 inline result<> rename_in_steps(int from, const char* name, int to, const char* new_name, bool is_directory) {
     if (is_directory) {
         const auto there = status_of(to, new_name);
