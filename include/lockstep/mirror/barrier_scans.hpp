@@ -61,7 +61,7 @@ private:
         return found.disk.type == file_type::directory && folder::split_last(found.path).second == "lost+found";
     }
 
-    /// Forgets the paths that were scanned. The result adds those again that still belong here.
+    /// Forgets the paths that were scanned. scanned() adds back those that are still unreadable or unwatched.
     template <class Directory>
     void forget(const std::vector<sync::scan_target>& targets, const sync::scan_result<Directory>& result) {
         std::set<std::string> not_yet;

@@ -42,7 +42,7 @@ namespace lockstep {
 ///     std::string unwritable_at(log_index)
 ///         the paths of edits up to the index that this node cannot write until a user acts
 ///     std::string left_at(log_index)
-///         the same, but empty while other edits up to the index are still being written
+///         like unwritable_at(), but empty while other edits up to the index are still being written
 ///     void retry_writes()
 ///         tries at once to write these paths, since a user may have acted
 ///     left_out edits_left_out()
@@ -150,7 +150,7 @@ private:
         time_point ask_at{};
     };
     using open_map = std::map<std::uint64_t, open_barrier>;
-    /// A leader's question that this disk is not far enough to answer.
+    /// A query of the leader that waits until this disk has reached `index`.
     struct waiting_report {
         log_index index;
         std::optional<time_point> retried_at;
@@ -277,8 +277,8 @@ private:
         else host_.send(to, synced_report{number, synced, unwritable});
     }
 
-    /// The paths that this node cannot write, once it has tried them again for this barrier. A user may have removed the
-    /// cause just before.
+    /// The paths that this node cannot write, once it has tried them again for this barrier. A user may have removed
+    /// the cause just before.
     std::string still_unwritable(const report_key& key, log_index index) {
         waiting_report& waiting = waiting_reports_[key];
         waiting.index = index;

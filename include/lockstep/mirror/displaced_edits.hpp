@@ -118,11 +118,11 @@ public:
         file->returning = known;
         file->returning->parked = true;
     }
-    /// The cluster refused the content of a displaced file.
+    /// Call when the cluster refused the content of a displaced file.
     void refuse(const std::string& staged) { give_up(staged, never); }
 
-    /// A barrier begins, which waits for scans up to this generation. All files that programs may have written to are
-    /// checked again.
+    /// Call when a barrier begins that waits for scans up to this generation. All files that programs may have written
+    /// to are checked again.
     void barrier_begins(std::uint64_t generation) {
         files_.check_open_ones(rt_.now());
         kept_.ask(generation, rt_.now());
@@ -160,7 +160,7 @@ public:
 
 private:
     static constexpr std::size_t checks_max = 4096;  ///< kept files that one job checks
-    /// Kept files take at most this fraction of the space that would be free without them.
+    /// Kept files take at most 1/kept_part of the space that would be free without them.
     static constexpr std::uint64_t kept_part = 4;
 
     sync::displaced_item located(sync::displaced_item item) const {
@@ -192,8 +192,8 @@ private:
         using state = sync::displaced_result::state;
         if (result.root_error) return hooks_.root_trouble(result.root_error);
         sync::displaced_file& file = *files_.find(staged);
-        // If another barrier began during the check, programs may have closed the file since. Barriers from before have
-        // their answer.
+        // If another barrier began during the check, programs may have closed the file since. For earlier barriers,
+        // this check is sufficient.
         const bool asked_again = began != hooks_.generation();
         if (result.what == state::open || result.what == state::stuck)
             file.generation = std::max(file.generation, began);

@@ -159,9 +159,9 @@ public:
     std::optional<log_index> first_behind() const { return writer_.first_behind(); }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return writer_.unwritable_at(index); }
-    /// The same, but empty while other edits up to `index` are still being written.
+    /// Like unwritable_at(), but empty while other edits up to `index` are still being written.
     std::string left_at(log_index index) const { return writer_.left_at(index); }
-    /// Tries these paths again at once.
+    /// Retries the unwritable paths at once.
     void retry_writes() {
         reader_.scan_for_barrier();
         writer_.retry_now();

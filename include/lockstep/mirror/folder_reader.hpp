@@ -104,8 +104,8 @@ public:
         request_scan(there, host_.generation());
     }
 
-    /// Finds changes that caused no event, and then calls `done`. One pass over the files at a time answers all callers
-    /// from before its start.
+    /// Finds changes that caused no event, and then calls `done`. Only one pass over the files runs at a time. It
+    /// serves all calls that were made before it began.
     void find_unseen_changes(unique_function<void()> done) {
         unseen_.push_back(std::move(done));
         if (!finds_unseen_) begin_unseen_pass();
@@ -153,8 +153,8 @@ public:
         const std::size_t names_max = std::clamp<std::size_t>(host_.room_for_proposals(), 64, 512);
         auto batch = queue_.take(names_max);
         const bool in_background = batch.generation == sync::scan_queue::background;
-        // No barrier waits for a scan of the whole directory. But each barrier that may have needed a finding waits for
-        // that.
+        // No barrier waits for a background scan itself. But its findings may be edits from before an open barrier, so
+        // barriers wait for the findings.
         if (in_background) batch.generation = host_.flushes().oldest().value_or(host_.generation());
         for (auto target : batch.targets) {
             if (target.names_only) continue;
@@ -329,7 +329,7 @@ private:
         host_.ended();
     }
 
-    /// Something changed in the directory at `path`.
+    /// Schedules a new listing of the directory at `path`, because something changed in it.
     void list_later(const std::string& path) {
         if (listings_.contains(path)) return;
         const auto id = tracker_.local().resolve(path);
@@ -370,7 +370,7 @@ private:
         const bool hurried = hurry && generation <= *hurry && found.changing <= options_.unsettled_looks_max;
         const time_point now = rt_.now();  // read only once, since the clock advances
         if (open_files_.due(found, now) > now && !hurried) {
-            // Otherwise, the next scan of the whole directory finds it.
+            // A background scan needs no retry: the next scan of the whole directory finds the file again.
             if (!in_background) tracker_.read_later(found, generation);
             return;
         }

@@ -40,14 +40,14 @@ namespace lockstep {
 ///     folder_mirror_hooks& hooks()
 ///     void collect()                     carries out the new requests of the edit tracker
 ///     void recorded(entry_id)            the disk holds the committed state of the entry, and the records say so
-///     void request_scan(scan_target)             scans a place where the disk may differ from the local tree
-///     void scan_moved(scan_target)    like request_scan(), but open barriers wait for this scan, which may find an edit
+///     void request_scan(scan_target)     scans a place where the disk may differ from the local tree
+///     void scan_moved(scan_target)       like request_scan(), but open barriers wait, since it may find an edit
 ///     void scan_written(scan_target, bool changed)
 ///                                        scans a file as rarely as an open one, because a program may have it open.
 ///                                        `changed`: the file was written since it was last read
 ///     void scan_once_trusted(scan_target, const file_status&)
 ///                                        scans a file later, because its time stamps cannot reveal an edit yet
-///     void add_displaced(displaced_item)     takes over a file in staging that was not expected or may be open
+///     void add_displaced(displaced_item) takes over a file in staging that was not expected or may be open
 ///     bool is_returning(entry_id)        whether such a file becomes this entry, so that no other may be written
 ///     std::uint64_t room_for_kept()      bytes of replaced files that may still be kept because programs may use them
 ///     void begun(), void written()       called before and after each batch. No other disk work runs in between
@@ -123,8 +123,8 @@ public:
     std::optional<log_index> first_behind() const { return obstacles_.first_behind(); }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return obstacles_.paths_at(index); }
-    /// The same, but empty while other edits up to `index` are still being written. Does not wait for them if the disk
-    /// is full or failing, since it accepts no other edits either.
+    /// Like unwritable_at(), but empty while other edits up to `index` are still being written. Does not wait for them
+    /// if the disk is full or failing, since it accepts no other edits either.
     std::string left_at(log_index index) const {
         std::string left = is_retrying() ? std::string{} : unwritable_at(index);
         if (left.empty() || unwritable_.disk()) return left;
@@ -275,7 +275,7 @@ private:
             is_writing_ = false;
             return host_.written();
         }
-        // scan_records records complete listings, once all edits are recorded.
+        // Complete listings are left to scan_records, which writes them once all edits are recorded.
         for (auto& action : actions) action.record.listed_ns = 0;
         sync::disk_request request{root_, std::move(actions), nonce_++, host_.room_for_kept(), volumes_.volume()};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);

@@ -1,4 +1,4 @@
-// What the mirror asks of the node that it is a part of. All calls come on the event loop.
+// Callbacks from the mirror to the node that owns it. All are called on the event loop.
 #pragma once
 
 #include <lockstep/base/unique_function.hpp>

@@ -62,7 +62,7 @@ private:
     }
 
     std::map<std::string, time_point> missed_;
-    std::set<std::string> scanned_;   ///< by the last scan
+    std::set<std::string> scanned_;   ///< the targets of the last scan
     std::vector<std::string> whole_;  ///< directories that the last scan listed with all that is below them
 };
 

@@ -78,7 +78,7 @@ public:
         start_waiting();
         return std::nullopt;
     }
-    /// The file is no longer needed.
+    /// Cancels the build of an entry's file and deletes it from staging, because it is no longer needed.
     void forget(entry_id entry) {
         const auto at = buildings_.find(entry);
         if (at == buildings_.end()) return;

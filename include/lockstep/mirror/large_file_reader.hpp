@@ -24,7 +24,7 @@ namespace lockstep {
 
 struct large_files_options {
     std::size_t piece_bytes = 4 << 20;  ///< bytes that are read, stored or written at a time
-    /// Number of files read at the same time, and the same number built; others wait.
+    /// Most files read at a time, and most files built at a time; others wait.
     std::size_t at_once = 4;
     content::chunking cuts;
 };
@@ -97,8 +97,8 @@ public:
         checksums_.insert_or_assign(hash, *checksum);
     }
 
-    /// Some stored chunks are damaged. A user's edit may exist nowhere else yet, so a file that lost chunks is read
-    /// once more. Otherwise the nodes that were asked to fetch these chunks would request them forever.
+    /// Call when stored chunks are damaged. A user's edit may exist nowhere else yet, so a file that lost chunks is
+    /// read once more. Otherwise the nodes that were asked to fetch these chunks would request them forever.
     void damaged() {
         std::vector<key> lost;
         for (const auto& [k, r] : readings_)
@@ -111,7 +111,7 @@ public:
 
     /// Whether an edit of this entry is being read. No other node has the edit yet, so its file must not be replaced.
     bool is_read(entry_id entry) const { return entry != root_entry && read_entries_.contains(entry); }
-    /// Whether f holds for the status of any file that is being read, or is the next one at such a path.
+    /// Whether f holds for the status of any file that is being read, or that will be read next at the same path.
     template <class F>
     bool any_read(F f) const {
         return std::ranges::any_of(

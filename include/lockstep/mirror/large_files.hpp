@@ -12,7 +12,7 @@
 
 namespace lockstep {
 
-/// The hooks of the reader and the builder, which describe them.
+/// Each hook is documented in large_file_reader_hooks or large_file_builder_hooks.
 struct large_files_hooks {
     decltype(large_file_reader_hooks::is_change) is_change;
     decltype(large_file_reader_hooks::found) found;

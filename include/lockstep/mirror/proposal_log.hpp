@@ -66,8 +66,8 @@ private:
             [journal = journal_, records = std::exchange(records_, {}), none_open = open_.empty()] {
                 if constexpr (requires { journal->clear(); })
                     if (none_open) return journal->clear();
-                // An error of the disk may not come again. Without the records, the next save after the process ended
-                // would be in conflict with these proposals.
+                // Retry once, since a disk error may be transient. Without the records, the next save after a restart
+                // would conflict with these proposals.
                 const result<> written = journal->append(records, /*sync=*/false);
                 return written || written.error() == errc::halted ? written : journal->append(records, /*sync=*/false);
             },

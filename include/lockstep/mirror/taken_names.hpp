@@ -41,7 +41,8 @@ public:
     void free(const sync::local_tree& local, F f) {
         free_if([&](const item& i) { return !i.taken_by.empty() && !local.child(i.where.parent, i.taken_by); }, f);
     }
-    /// The same for names that unknown files have. Only another attempt can show whether they are free.
+    /// Like free(), for all entries whose names are taken by unknown files. Only another attempt can show whether those
+    /// names are free.
     template <class F>
     void free_unknown(F f) {
         free_if([](const item& i) { return i.taken_by.empty(); }, f);

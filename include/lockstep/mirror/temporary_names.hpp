@@ -16,12 +16,12 @@ namespace lockstep {
 
 class temporary_names {
 public:
-    /// How long a node waits before it renames an entry that it gave the name itself.
+    /// How long a node waits before it renames an entry whose temporary name it proposed itself.
     static constexpr duration own_wait = std::chrono::seconds(3);
-    /// The same for the names of other nodes. They may wait longer for large files, so this is longer than
-    /// waiting_links::large_wait_max.
+    /// How long a node waits if another node proposed the temporary name. That node may be waiting for large files, so
+    /// this exceeds waiting_links::large_wait_max.
     static constexpr duration wait = std::chrono::seconds(70);
-    /// Nodes with higher numbers wait longer, so that normally one of them renames the entry.
+    /// Nodes with higher ids wait longer, so that normally only one node renames the entry.
     static constexpr duration wait_by_number = std::chrono::seconds(2);
 
     /// Call after each change of an entry of the cluster. `now_there` is null if it was removed.

@@ -28,9 +28,9 @@ public:
         error_code why;
         bool by_disk = false;  ///< the node's own disk is the cause
     };
-    /// Paths named in the log at a time.
+    /// The log names at most this many unwritable paths at a time.
     static constexpr std::size_t named_max = 100;
-    /// the longest wait between two attempts, as a multiple of the first
+    /// The longest wait between two attempts, as a multiple of the first wait.
     static constexpr int pause_max = 4;
 
     /// Call when an entry could not be written. Returns a message for the log, if there is a new one. `on_own_disk` is

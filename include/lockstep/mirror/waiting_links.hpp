@@ -22,7 +22,8 @@ public:
     static constexpr duration pause = std::chrono::milliseconds(5);
 
     static constexpr duration wait_max = std::chrono::seconds(2);
-    /// The same if large files are being read. In some directories, a large file is always being written.
+    /// The longest wait of a link while large files at its target are being read. A limit is needed because in some
+    /// directories a large file is always being written.
     static constexpr duration large_wait_max = std::chrono::seconds(60);
 
     /// Lifetime: both arguments must outlive this object.
@@ -72,7 +73,7 @@ private:
         sync::link_way old_way{};
     };
 
-    /// Empty if the finding has no new target.
+    /// The paths that the link's new target resolves through. Empty if the finding has no new target.
     sync::link_way way_of(const sync::finding& link) {
         if (link.content.empty()) return {};
         targets_.remember(as_text(link.content.view()));
@@ -86,7 +87,7 @@ private:
         return {all.begin(), all.end()};
     }
 
-    /// A link that was not found for this long counts as a new one.
+    /// Forgets links that no scan has found for `wait_max`. If such a link is found again, its wait starts anew.
     void forget_old(time_point now) {
         std::erase_if(waiting_, [now](const auto& known) { return now - known.second.seen > wait_max; });
     }

@@ -1,5 +1,5 @@
 // Recognises a copied state directory, and decides whether its node may still vote. The identity file contains its own
-// birth time, which only a snapshot preserves, and its Btrfs subvolume. For every kind of node.
+// birth time, which only a snapshot preserves, and its Btrfs subvolume. Used by every kind of node.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -23,7 +23,7 @@ std::uint64_t subvolume_of(FileSystem& fs, typename FileSystem::directory& direc
     return 0;
 }
 
-/// What stands for the birth time of a file on a file system without birth times. Negative, or 0 if unknown.
+/// A substitute for the birth time on file systems without one: the negated inode generation, or 0 if unknown.
 template <file_system FileSystem>
 std::int64_t birth_substitute(FileSystem& fs, const typename FileSystem::file& file) {
     if constexpr (tells_generations<FileSystem>) return -std::int64_t{fs.generation(file)};

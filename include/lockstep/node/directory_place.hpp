@@ -15,7 +15,7 @@ namespace lockstep {
 
 inline constexpr std::string_view place_file_name = "place";
 
-/// Replaces the file. From then on, earlier copies of the directory can be recognised.
+/// Replaces the file `.lockstep/place`. From then on, earlier copies of the directory can be recognised.
 template <file_system FileSystem>
 result<> write_place(FileSystem& fs, typename FileSystem::directory& control) {
     return storage::replace_file_durably_with(

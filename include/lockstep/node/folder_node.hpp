@@ -56,7 +56,7 @@ public:
     /// starts to replicate by itself once its cluster has a leader.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
-        // In its own statement, so that the order of the two calls does not depend on the compiler.
+        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
         const std::uint64_t hi = rt_.random();
         barriers_.number_from(hi);
         offload(

@@ -55,9 +55,9 @@ public:
         const auto last = committed.session(command.session.node);
         if (last && command.session.number > last->number) ended_sessions_[last->number] = last->last;
     }
-    /// Call after applying a command. Notes this node's own edits, since the records may lack the last ones. If the state
-    /// was restored from a backup, notes the version that the command made: the directory may be newer than the backup,
-    /// and hold that version already.
+    /// Call after applying a command. Notes this node's own edits, since the records may lack the last ones. If the
+    /// state was restored from a backup, notes the version that the command made: the directory may be newer than the
+    /// backup, and hold that version already.
     void after(log_index index, const folder::command& command, const folder::outcome& outcome) {
         if (!is_done_ && command.what == folder::operation::write && command.session.node == state_->identity().node)
             own_edits_[command.entry] = index;
@@ -103,7 +103,7 @@ public:
 
     /// Why the last attempt failed, if it did.
     error_code error() const noexcept { return error_; }
-    /// The same as text for a message. Precondition: there is an error.
+    /// Returns error() as text for a message. Precondition: there is an error.
     std::string explain() const { return explain(error_); }
 
 private:

@@ -29,11 +29,11 @@ enum class command_standing : std::uint8_t {
 
 struct folder_session_options {
     duration resend_after{};       ///< time before undecided commands are sent again
-    duration resend_lost_after{};  ///< the same once a command is known to be lost
+    duration resend_lost_after{};  ///< replaces resend_after once a command is known to be lost
     std::uint8_t log_format = 0;   ///< the newest log format that this node writes
 };
 
-/// `Member` is a member. Runs on the event loop.
+/// `Member` is a lockstep::member. Runs on the event loop.
 template <class Member, runtime Runtime, file_system FileSystem>
 class folder_session {
 public:
@@ -53,7 +53,7 @@ public:
             begin_again_at_ = rt_.now() + options_.resend_lost_after;
         });
     }
-    /// Tries again some time after an attempt without a leader.
+    /// Retries begin() if its last attempt found no leader and the pause has passed.
     void begin_again(time_point now) {
         if (begin_again_at_ > now) return;
         begin_again_at_ = never;

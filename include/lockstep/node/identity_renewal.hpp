@@ -16,7 +16,7 @@
 
 namespace lockstep {
 
-/// `Member` is a member, `State` a state_directory. Runs on the event loop.
+/// `Member` is a lockstep::member, and `State` is a state_directory. Runs on the event loop.
 template <class Member, runtime Runtime, class State>
 class identity_renewal {
 public:

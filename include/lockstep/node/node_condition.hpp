@@ -11,7 +11,7 @@
 
 namespace lockstep {
 
-/// A view of the parts of a node. Lifetime: they outlive it.
+/// A view of the parts of a node. Lifetime: the parts must outlive the view.
 template <class Member, class Tree, class Recovery, class Mirror>
 struct node_condition {
     const node_options& options;
@@ -73,7 +73,7 @@ struct node_condition {
         const error_code why = recovery.error();
         return is_disk_trouble(why) ? state_path(options) + ": " + why.message() : std::string{};
     }
-    /// The same, but empty while other edits up to `index` are still being written.
+    /// Like unwritable_at(), but empty while other edits up to `index` are still being written.
     std::string left_at(log_index index) const {
         return mirror && !tree.is_full() ? mirror->left_at(index) : unwritable_at(index);
     }

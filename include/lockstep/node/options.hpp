@@ -55,10 +55,10 @@ struct node_options {
     std::uint64_t log_bytes_max = 64 << 20;          ///< log size at which the tree is saved and the log is cut
     std::uint64_t log_tail_bytes = 16 << 20;         ///< log entries that remain for slow followers
     std::uint64_t pack_bytes = 64 << 20;             ///< size of a file of the chunk store
-    std::uint64_t collect_after_bytes = 256 << 20;   ///< new chunks after which unneeded ones are removed
+    std::uint64_t collect_after_bytes = 256 << 20;   ///< bytes of new chunks that trigger a collection
     std::uint64_t journal_bytes_min = 4 << 20;       ///< a journal below this size is not rewritten
     std::uint64_t digest_interval = 1024;            ///< entries between comparisons of state digests
-    duration racy = std::chrono::milliseconds(60);   ///< age from which on time stamps are trusted
+    duration racy = std::chrono::milliseconds(60);   ///< minimum age of a trusted time stamp
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
     unsigned unsettled_looks_max = 5;                ///< scans that wait for a file to stop changing
     std::size_t large_files_at_once = 4;             ///< number of large files read at a time, and of those written

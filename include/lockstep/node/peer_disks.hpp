@@ -1,5 +1,4 @@
-// Records how far each node's disk is, according to its own answers, and for how long it has lacked changes. Decides
-// only.
+// Records the log index that each node reports for its disk, and how long that disk has lacked changes. Does no I/O.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

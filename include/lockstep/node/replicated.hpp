@@ -44,7 +44,7 @@ public:
     /// cluster forms by itself once all its members were started. Precondition: called once.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
-        // In its own statement, so that the order of the two calls does not depend on the compiler.
+        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
         const std::uint64_t low = rt_.random();
         offload(
             rt_, lane::files,

@@ -54,7 +54,7 @@ public:
         };
         auto root = fs.open_directory(options.directory);
         if (!root) return failed(s.about_root(root.error()));
-        // Before anything is created. Once more below, since another node may start at the same time.
+        // Check before anything is created. The check is repeated below, since another node may start meanwhile.
         if (auto why = s.refuse_if_nested(); why.code) return failed(std::move(why));
         auto control = s.subdirectory(*root, sync::control_directory);
         if (!control) return failed(s.about_root(control.error(), ": .lockstep cannot be created: "));
@@ -131,7 +131,7 @@ public:
 
     directory& marks() const noexcept { return *marks_; }
     std::shared_ptr<journal_type> journal() const noexcept { return journal_; }
-    /// Null if the file cannot be used.
+    /// The journal of stored proposals, or null if its file cannot be used.
     std::shared_ptr<journal_type> proposals() const noexcept { return proposals_; }
 
 private:
@@ -177,8 +177,8 @@ private:
         return subdirectory(*above, slash == std::string::npos ? trimmed : trimmed.substr(slash + 1));
     }
 
-    /// For state that is kept outside the replicated directory. Returns whether the replicated directory was restored
-    /// from a copy.
+    /// Call only if the state is kept outside the replicated directory. Returns whether the replicated directory was
+    /// restored from a copy.
     bool find_place(directory& root) {
         auto control = fs_.open_directory_at(root, sync::control_directory);
         if (!control) return false;
@@ -320,7 +320,8 @@ private:
         if (staging) disk = sync::relocated_records<FileSystem>(fs_, root, *staging).run(std::move(disk));
     }
 
-    /// For a journal that is new, older than the directory, or damaged. Returns a warning if there are such files.
+    /// Preserves staged files that the journal does not account for, because it is new, older than the directory, or
+    /// damaged. Returns a warning if there are such files.
     std::string keep_strays(directory& root, const sync::journal_state& disk) {
         std::string places;
         for (const std::string& path : sync::keep_stray_files(fs_, root, disk))

@@ -18,7 +18,8 @@ namespace lockstep {
 class status_changes {
 public:
     static constexpr duration begins_after = std::chrono::seconds(2);  ///< shorter problems are not reported
-    /// Longer than the moment for which a scan of a skipped file hides it.
+    /// A problem is over once it has been absent for this long. A rescan briefly drops a skipped file from the status,
+    /// so this must be longer than that gap.
     static constexpr duration ends_after = std::chrono::seconds(3);
     /// A node that is silent for longer counts as unreachable.
     static constexpr duration silence_max = std::chrono::seconds(5);
@@ -56,7 +57,7 @@ private:
                 see("skipped " + skipped.path, now,
                     {report::level::warning, skipped.path + " is not replicated: " + skipped.why},
                     skipped.path + " is replicated now, or was removed");
-        // The node has already reported why each of them cannot be written.
+        // The node has already reported why each unwritable path cannot be written.
         if (!status.works()) return;
         for (const skipped_path& waiting : status.unwritable.first)
             see("unwritable " + waiting.path, now, {}, waiting.path + " is written now, or was removed");

@@ -24,14 +24,14 @@ public:
         ready_.emplace(at->second, id);
     }
 
-    /// Planning the entry again waits for ready_all().
+    /// Keeps the entry from being planned until the next ready_all().
     void defer(entry_id id) {
         const auto at = since_.find(id);
         if (at == since_.end()) return;
         ready_.erase({at->second, id});
         deferred_.insert(id);
     }
-    /// Planning the entry again waits for the next add().
+    /// Keeps the entry from being planned until the next add().
     void suspend(entry_id id) {
         const auto at = since_.find(id);
         if (at != since_.end()) ready_.erase({at->second, id});
@@ -41,7 +41,7 @@ public:
         deferred_.clear();
     }
 
-    /// The disk holds the committed state of the entry.
+    /// Call when the disk holds the committed state of the entry.
     void done(entry_id id) {
         const auto at = since_.find(id);
         if (at == since_.end()) return;
@@ -51,7 +51,7 @@ public:
         since_.erase(at);
     }
 
-    /// The disk holds all changes of the entry up to `index`, but maybe not the later ones.
+    /// Call when the disk holds all changes of the entry up to `index`, but maybe not the later ones.
     void reached(entry_id id, log_index index) {
         const auto at = since_.find(id);
         if (at == since_.end() || at->second > index) return;

@@ -1,6 +1,6 @@
-// Carries the local attributes of an entry (local_attributes.hpp) over a move that is done by removing the entry and
-// writing it again. In between, an empty file or directory in `.lockstep/carried` has them. Like mv, the move goes on
-// if the attributes cannot be kept. Blocking.
+// Preserves the local attributes of an entry (local_attributes.hpp) when a move removes the entry and writes it again.
+// In between, an empty file or directory in `.lockstep/carried` holds the attributes. As with mv, the move continues if
+// they cannot be preserved. Blocking.
 #pragma once
 
 #include <lockstep/sync/local_attributes.hpp>
@@ -13,7 +13,7 @@
 
 namespace lockstep::sync {
 
-/// For one batch.
+/// Each object serves one batch of the materialiser.
 template <file_system FileSystem>
 class carried_attributes {
 public:

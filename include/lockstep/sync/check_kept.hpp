@@ -21,7 +21,7 @@ struct kept_checks {
     std::optional<std::uint64_t> available_bytes;  ///< free space on the root's disk
 };
 
-/// `Journal` as for the materialiser.
+/// `Journal` has the same requirements as in materialiser.hpp.
 template <file_system FileSystem, class Journal>
 class kept_examiner {
     using directory = typename FileSystem::directory;

@@ -19,7 +19,7 @@ struct committed_move {
     bool maybe_done = false;  ///< an earlier run of this node had the command in its log
 };
 
-/// How recorded entries differ from the committed tree. In no order.
+/// How recorded entries differ from the committed tree. The lists are unordered.
 struct committed_changes {
     std::vector<committed_move> moved;
     std::vector<entry_id> removed;

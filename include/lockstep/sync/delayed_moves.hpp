@@ -1,6 +1,6 @@
-// Moves of directories that are not proposed yet. Edits in the directory come first, since other nodes would show it
-// without them. A move that frees a name waits for another directory to take that name. Decides which moves go together
-// and in which order.
+// Holds directory moves that are not proposed yet, and decides which are proposed together and in which order. Edits
+// inside a directory are proposed before its move, or other nodes would show the moved directory without them. A move
+// that frees a name waits for another directory to take that name.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -57,7 +57,7 @@ public:
         for (const auto& [id, m] : moves_) oldest = std::min(oldest.value_or(m.generation), m.generation);
         return oldest;
     }
-    /// The earliest end of a wait that is after `now`.
+    /// The earliest time after `now` at which a move stops waiting.
     time_point next_due(time_point now) const {
         time_point next = never;
         for (const auto& [id, m] : moves_)
@@ -93,7 +93,7 @@ public:
     /// Such moves form a group, and wait until all of the group are complete.
     template <class F>
     std::vector<step> ready(const local_tree& local, F is_complete) {
-        std::map<entry_id, entry_id> leaders;  // each entry leads to another one of its group, and the leader to itself
+        std::map<entry_id, entry_id> leaders;  // union-find of the groups; each leader maps to itself
         for (const auto& [id, m] : moves_) leaders.emplace(id, id);
         const auto leader = [&](entry_id id) {
             while (leaders.at(id) != id) id = leaders.at(id);

@@ -84,8 +84,8 @@ public:
         return !std::exchange(file->told, true);
     }
 
-    /// A barrier begins. Programs may have closed files since the last check, so all files that were open are checked
-    /// again.
+    /// Call when a barrier begins. Programs may have closed files since the last check, so all files that were open are
+    /// checked again.
     void check_open_ones(time_point now) {
         for (auto& file : files_) {
             if (!file.open || file.check_at == never) continue;

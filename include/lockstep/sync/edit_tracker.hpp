@@ -1,5 +1,5 @@
-// Turns findings of the scanner into commands, and decided commands into new records of what this disk holds. Decides
-// only: its callers pass in findings and outcomes, and take out commands and requests for scans.
+// Turns findings of the scanner into commands, and decided commands into new records of what this disk holds. Does no
+// I/O: its callers pass in findings and outcomes, and take out commands and requests for scans.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -34,7 +34,7 @@ struct requested_scan {
 struct tracker_options {
     duration settle = std::chrono::milliseconds(30);
     duration open_file_interval = std::chrono::seconds(1);
-    duration racy = std::chrono::milliseconds(60);   ///< age from which on time stamps are trusted
+    duration racy = std::chrono::milliseconds(60);   ///< minimum age of a trusted time stamp
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
     /// After this number of scans, a file that is still being written is read as it is.
     unsigned unsettled_looks_max = 5;
@@ -86,8 +86,8 @@ public:
         local_ = std::move(local);
         local_.for_each_marked([this](const local_record& record, const std::string& path) {
             if (record.held != hold::none) held_[record.id] = {record.held, path, files_below(record.id), {}};
-            // The mount may need a number. Also, records of older versions do not say which Btrfs directories are
-            // subvolumes.
+            // The mount may need a volume number. Also, records of older versions do not say which Btrfs directories
+            // are subvolumes.
             else if (record.volume == 0 || (record.disk.inode == btrfs_top_inode && !record.subvolume))
                 unconfirmed_.insert(record.id);
         });
@@ -96,11 +96,11 @@ public:
     session_id session() const noexcept { return session_; }
     const local_tree& local() const noexcept { return local_; }
 
-    /// Takes a difference between the disk and local().
+    /// Handles one difference that a scan found between the disk and local().
     LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation);
     /// Recognises an unrecorded file that equals the committed entry at its path. The file is recorded as that entry,
     /// without a proposal. A proposal would create a new version, and edits of the previous one would conflict with it.
-    /// For the first scan of a node that lost its records. Returns false if the file differs.
+    /// Used in the first scan of a node that lost its records. Returns false if the file differs.
     LOCKSTEP_DECL bool recognise(const finding& found, std::uint64_t generation, const folder::tree& committed);
     /// Delays reading a large file that is open for writing. It is then read as it is, unless it is closed before.
     void read_later(const finding& found, std::uint64_t generation) {
@@ -122,8 +122,8 @@ public:
     /// Proposes delayed moves of directories whose content is proposed by now. `wait_max(path)` returns how long a move
     /// may wait in total for edits below this path that are still to be found; zero if there are none.
     LOCKSTEP_DECL void propose_moves(time_point now, const std::function<duration(const std::string&)>& wait_max);
-    /// Proposes to give an entry back the name that it had before a temporary one (temporary_name()). Does nothing while the
-    /// entry is being edited, or is not on this disk under its temporary name.
+    /// Proposes to give an entry back the name that it had before a temporary one (temporary_name()). Does nothing
+    /// while the entry is being edited, or is not on this disk under its temporary name.
     LOCKSTEP_DECL void restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation);
     const delayed_moves& delayed() const noexcept { return delayed_; }
     /// Call when the cluster removed a directory and created a new one at its path. The directory on the disk is
@@ -180,7 +180,7 @@ public:
     const std::map<std::string, skip_reason>& skipped() const noexcept { return skipped_; }
     /// Lists a file as skipped if a program keeps overwriting it, so that no scan could read it without a change.
     LOCKSTEP_DECL void name_if_written_without_end(const std::string& path, unsigned changing);
-    /// Text that names the first such file, for a barrier that waits for it. Empty if there is none.
+    /// Names the first file that is skipped as always changing, for a barrier's message. Empty if there is none.
     LOCKSTEP_DECL std::string written_without_end() const;
     /// Paths with users' edits that cannot be proposed. They must not be overwritten.
     const std::map<entry_id, std::string>& blocked() const noexcept { return blocked_; }
@@ -231,10 +231,10 @@ public:
     std::vector<std::string> take_refused() { return std::exchange(refused_, {}); }
     /// Entries whose records must be written again without an edit, for example because their stamps are trusted now.
     std::vector<entry_id> take_rerecorded() { return std::exchange(rerecorded_, {}); }
-    /// Directories in which all recorded entries were found, maybe with the root. Record them only while no edit is
+    /// Directories in which all recorded entries were found; may include the root. Record them only while no edit is
     /// undecided or unrecorded. Only then have all entries that left a directory been recorded.
     std::set<entry_id> take_listed() { return std::exchange(listed_, {}); }
-    /// Directories that something was put in since the last call.
+    /// Directories that gained an entry since the last call.
     std::set<entry_id> take_filled() { return std::exchange(filled_, {}); }
     std::vector<held_entry> take_newly_held() { return std::exchange(newly_held_, {}); }
     std::vector<held_entry> take_found_again() { return std::exchange(found_again_, {}); }
@@ -325,7 +325,7 @@ private:
     /// A directory that is at a path where another one is recorded.
     struct arriving_directory {
         entry_id waits_for;
-        bool scanned = false;  ///< by the current scan, after the decision
+        bool scanned = false;  ///< the current scan covers the path, and began after the decision
     };
     LOCKSTEP_DECL bool scan_new_path_first(const finding& found, std::uint64_t generation);
     static LOCKSTEP_DECL bool believed(const finding& found, const absence& gone);
@@ -350,7 +350,7 @@ private:
 
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;
-    // Inode and generation of files whose other names were all requested.
+    // Inode and scan generation of files whose other hard links already have scan requests.
     std::set<std::pair<std::uint64_t, std::uint64_t>> asked_by_name_;
     std::set<entry_id> stale_;
     std::set<entry_id> unconfirmed_;

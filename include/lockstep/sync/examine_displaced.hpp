@@ -38,7 +38,7 @@ struct displaced_request {
 /// A program that has not written for this long is not in the middle of a save.
 inline constexpr std::int64_t displaced_quiet_ns = 500'000'000;
 
-/// `Journal` as for the materialiser. Does not read files larger than `bytes_max`.
+/// `Journal` has the same requirements as in materialiser.hpp. Does not read files larger than `bytes_max`.
 template <file_system FileSystem, class Journal>
 displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_location& where,
                                    const displaced_request& request, std::uint64_t bytes_max) {

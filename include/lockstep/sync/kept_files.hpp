@@ -27,7 +27,7 @@ struct kept_request {
 struct kept_check {
     enum class state : std::uint8_t {
         unchanged,
-        changed,  ///< or it needs a check by examine_displaced()
+        changed,  ///< changed, or in need of a check by examine_displaced()
         gone,     ///< deleted, because it was unchanged and closed
         later,    ///< not checked, because this job has read enough
         away,     ///< its disk is not mounted, so no program writes to it
@@ -36,7 +36,7 @@ struct kept_check {
     displaced_item item;      ///< with its new status
     bool closed = false;      ///< no program can have it open any more
     std::uint64_t bytes = 0;  ///< disk space that the file takes
-    std::int64_t age_ns = 0;  ///< since its last change
+    std::int64_t age_ns = 0;  ///< time since the file last changed
 };
 
 class kept_files {
@@ -57,7 +57,7 @@ public:
         schedule(f, name, waited_for ? now : now + pause_min);
     }
 
-    /// A barrier of this generation begins. It waits until every file was checked once more.
+    /// Call when a barrier of this generation begins. The barrier waits until every file was checked once more.
     void ask(std::uint64_t generation, time_point now) {
         asked_last_ = generation;
         for (auto& [name, f] : files_) {

@@ -1,6 +1,6 @@
 // Reads and builds large files piece by piece. file_cutter cuts a file of the directory into chunks, and file_builder
 // builds a file in staging from chunks. Blocking: each call is one job on a lane, one at a time for each file. Memory
-// use is one piece a file.
+// use is one piece per file.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -184,8 +184,8 @@ private:
         return std::exchange(written_over_, over) && over;
     }
 
-    /// Called when the file is read up to its known size: is that all of it? An open file may have grown, and is then
-    /// read on. Its first bytes alone may never have been the whole content, if they were overwritten before the rest
+    /// Returns whether the file ends at its known size, once that much is read. If an open file has grown, reading
+    /// continues. Its first bytes alone may never have been the whole content, if they were overwritten before the rest
     /// was appended.
     bool ended(cut_progress& out) {
         const auto now = fs_.status(*file_);

@@ -17,7 +17,8 @@
 
 namespace lockstep::sync {
 
-/// The paths that a link needs: the links on its way, and its goal. The empty path stands for an unknown goal.
+/// The paths that a link depends on: the intermediate links and the final target. An empty path means that the target
+/// is unknown.
 using link_way = std::vector<std::string>;
 
 inline bool leads_to(const link_way& way, std::string_view path) {
@@ -34,11 +35,11 @@ public:
         recent_.try_emplace(sha256(as_bytes(target)), target);
     }
 
-    /// The way of a link at `path` whose target has this hash. `Tree` is a folder::tree or a local_tree.
+    /// Resolves the link at `path`, whose target has this hash. `Tree` is a folder::tree or a local_tree.
     template <class Tree>
     link_way way(const Tree& tree, std::string path, content_hash hash) const {
         link_way found;
-        std::string rest;  // the names behind the link that is being followed
+        std::string rest;  // the path components after the link that is being followed
         while (found.size() < links_max) {
             const std::string* const target = find(hash);
             if (!target) return {""};
@@ -55,7 +56,7 @@ public:
 
 private:
     static constexpr std::size_t recent_max = 4096;
-    static constexpr std::size_t links_max = 8;  ///< followed in a row; links may form a loop
+    static constexpr std::size_t links_max = 8;  ///< most links followed in a row, since links may form a loop
 
     const std::string* find(const content_hash& hash) const {
         for (const auto* targets : {&recent_, &older_})
@@ -63,7 +64,7 @@ private:
         return nullptr;
     }
 
-    /// The first link on a path, and the length of its own path. Otherwise null, and the whole length.
+    /// Returns the first link in `path` and the length of the link's own path. Without a link: null and path.size().
     template <class Tree>
     static auto first_link(const Tree& tree, const std::string& path)
         -> std::pair<decltype(tree.find(root_entry)), std::size_t> {

@@ -25,10 +25,10 @@ enum class hold : std::uint8_t {
     unexplained,  ///< the directory no longer lists the entry, but has not changed since it did
 };
 
-/// A local entry with the status of its file on the disk. If `stamps_trusted`, the stamps in `disk` are trusted: any later
-/// write changes them. Otherwise the file was written within the clock's resolution of the scan, and the next scan
-/// hashes it again. `doubted` means that the power failed since: if the content differs under the same stamps, it may
-/// be damage instead of an edit.
+/// A local entry with the status of its file on the disk. If `stamps_trusted`, the stamps in `disk` are trusted: any
+/// later write changes them. Otherwise the file was written within the clock's resolution of the scan, and the next
+/// scan hashes it again. `doubted` means that the power failed since: if the content differs under the same stamps, it
+/// may be damage instead of an edit.
 struct local_record : folder::local_entry {
     file_status disk;
     bool stamps_trusted = true;
@@ -64,7 +64,7 @@ inline bool same_state(const file_status& a, const file_status& b) noexcept {
     return same_state_but_ctime(a, b) && a.ctime_ns == b.ctime_ns;
 }
 
-/// Whether the same file may be at another path too: by a hard link, or as it is mounted over several files.
+/// Whether the same file may be at another path too: by a hard link, or because it is mounted over several files.
 inline bool may_have_more_names(const file_status& disk) noexcept {
     return disk.links > 1 || (disk.type == file_type::regular && disk.mount == mount_point::yes);
 }
@@ -90,7 +90,7 @@ inline folder::entry_type entry_type_of(file_type type) noexcept {
                                         : folder::entry_type::file;
 }
 
-/// The status of the replicated directory itself, which is no entry. The fields are those of local_record.
+/// The status of the replicated directory itself, which is not an entry. The fields are those of local_record.
 struct root_status {
     file_status disk;
     std::int64_t listed_ns = 0;
@@ -165,8 +165,8 @@ public:
     }
     const local_record* find_inode(const file_status& status) const { return find_inode(status, root_entry); }
 
-    /// Another entry recorded with the same inode. Unless the inode has hard links or is mounted over several files, one
-    /// of the two entries has moved or was removed. A scan will show which.
+    /// Another entry recorded with the same inode. Unless the inode has hard links or is mounted over several files,
+    /// one of the two entries has moved or was removed. A scan will show which.
     const local_record* rival(const local_record& record) const {
         if (may_have_more_names(record.disk)) return nullptr;
         return claimant(record.disk, [&](const local_record& r) {
@@ -290,7 +290,7 @@ private:
     persistent_map<entry_id, std::shared_ptr<const local_record>> by_id_;
     persistent_map<folder::placement, entry_id> children_;
     persistent_map<std::pair<std::uint64_t, entry_id>, bool> by_inode_;  // a set; the values are unused
-    persistent_map<entry_id, bool> marked_;                              // the same
+    persistent_map<entry_id, bool> marked_;                              // a set of the entries that are is_marked()
 };
 
 }  // namespace lockstep::sync

@@ -106,8 +106,8 @@ private:
         for (disk_step& step : steps_)
             if (!changes_nothing(step.action)) step.fail(why);
     }
-    /// Whether the file system of a mounted disk supports what the steps need. The replicated directory's own one was
-    /// probed at the start of the node. Of the others, only shared file systems may lack something.
+    /// Whether the file system of a mounted disk supports what the steps need. The root's file system was probed when
+    /// the node started. Of the others, only shared file systems may lack something.
     bool is_usable() {
         if constexpr (tells_sharing<FileSystem>) {
             if (request_.volume.empty() || fs_.sharing(*batch_.staging).empty()) return true;

@@ -1,6 +1,6 @@
 // Limits how often a large file is read while a program keeps it open for writing. Each read costs every node time in
 // proportion to the file's size, however little was written. So the pause between two reads grows with the size. A
-// closed file is read at once. A value without a clock of its own.
+// closed file is read at once. The caller passes in the time.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -15,11 +15,11 @@ namespace lockstep::sync {
 
 class open_file_pace {
 public:
-    /// `rate`: bytes a second, not 0.
+    /// `rate` is in bytes per second, and must not be 0.
     explicit open_file_pace(std::uint64_t rate) : rate_(rate) {}
 
-    /// The time from which on the file may be read. An open file that was never read may be read at once if nobody is
-    /// writing to it. Otherwise it is probably being copied, and will be closed soon.
+    /// The earliest time at which the file may be read. An open file that was never read may be read at once if nobody
+    /// is writing to it. Otherwise it is probably being copied, and will be closed soon.
     time_point due(const finding& found, time_point now) {
         if (!found.has_writer) {
             files_.erase(found.path);

@@ -38,7 +38,7 @@ public:
         const folder::entry* const e = committed_.find(id);
         if (e && (is_link(*e) || (is_renamed_directory(*e) && e->placement_version == index))) waiting_[id] = {index};
     }
-    /// The same for changes whose order is unknown, after a start or a snapshot.
+    /// Like add(), for changes whose order is unknown, after a start or a snapshot.
     void add_unordered(entry_id id, log_index index) {
         const folder::entry* const e = committed_.find(id);
         if (!e || !(is_link(*e) || is_renamed_directory(*e)) || !is_change(*e)) return;
@@ -87,7 +87,7 @@ private:
         return !here || here->where != wanted.where || here->hash != wanted.hash;
     }
 
-    /// The entries that a link or a directory shows.
+    /// The entries that readers reach through `entry`: a directory itself, or the entries that a link resolves to.
     template <class Tree, class Entry>
     std::vector<entry_id> shown_by(const Tree& tree, const Entry& entry) const {
         if (entry.type == folder::entry_type::directory) return {entry.id};
@@ -97,7 +97,7 @@ private:
         return ids;
     }
 
-    /// Takes a change out of `next` if it must wait. Returns false once it needs no more attention.
+    /// Takes a change out of `next` if it must wait. Returns false once the change need not be tracked any more.
     template <class F>
     bool delay(folder::tree& next, entry_id id, publication& p, F arrival_of) {
         const folder::entry* const wanted = committed_.find(id);
@@ -106,7 +106,7 @@ private:
         const auto lacks = [&](arrival kind) {
             return lacks_something(p, goals, [&](entry_id other) { return arrival_of(other) == kind; });
         };
-        // Only a release that still works is worth a wait for a repair.
+        // Wait for unwritable files only if the change replaces an old release that still works.
         const auto there = local_.child(wanted->where.parent, wanted->where.name);
         const bool replaces = there && committed_.find(*there) && std::ranges::count(goals, root_entry) == 0;
         p.awaits = arrival::not_awaited;
@@ -195,7 +195,8 @@ private:
         return true;
     }
 
-    /// Delays later removals from the release that `p` replaces. A repair may need the room, so they do not wait for one.
+    /// Delays later removals from the release that `p` replaces. Does not delay them while `p` waits for unwritable
+    /// files, which may need the disk space.
     void keep_whole(entry_id top, const publication& p) {
         if (p.awaits != arrival::after_repair) whole_.try_emplace(top, p.index);
     }
@@ -251,10 +252,10 @@ private:
     const local_tree& local_;
     const backlog& behind_;
     const link_targets& targets_;
-    std::map<entry_id, log_index> whole_;  ///< old releases, and the index from which on removals in them wait
+    std::map<entry_id, log_index> whole_;  ///< old releases, each with the first index whose removals wait
     std::map<entry_id, publication> waiting_;
     std::set<entry_id> delayed_;
-    std::set<entry_id> delayed_before_;  ///< by the previous next_tree(); waiting for these could form a circle
+    std::set<entry_id> delayed_before_;  ///< delayed by the previous next_tree(); waiting for them could deadlock
 };
 
 }  // namespace lockstep::sync

@@ -48,7 +48,7 @@ public:
         disk_.use_volume({});
         auto intents = std::exchange(disk_.out.state.intents, {});
         for (auto& [name, intent] : intents) intent_recovery(disk_).complete(std::move(intent));
-        // Deepest directories first, because a mode may close the way to everything below.
+        // Deepest directories first, because a mode may deny access to everything below.
         std::map<std::string, loosened_record, std::greater<>> by_path;
         for (auto& [key, loosened] : std::exchange(disk_.out.state.loosened, {}))
             by_path[loosened.path] = std::move(loosened);
@@ -77,7 +77,7 @@ private:
         for (const std::string& path : disk_.unsynced) {
             auto opened = fs_.open_directory_at(*disk_.root, path);
             if (opened && failed(fs_.sync_directory(*opened)))
-                return;  // a missing or closed directory is scanned again
+                return;  // a missing or inaccessible directory is scanned again
         }
         for (const auto& [volume, staging] : disk_.volumes)
             if (failed(fs_.sync_directory(*staging))) return;

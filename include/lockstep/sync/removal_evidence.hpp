@@ -128,7 +128,7 @@ public:
             const auto path = local_.path_of(id);
             auto above =
                 path ? fs_.open_directory_at(*root_, *path) : result<directory>(make_error_code(errc::not_found));
-            // That error says nothing about the directory.
+            // Running out of file descriptors says nothing about the directory.
             if (!above) return above.error() != errc::too_many_open_files;
             now = fs_.status(*above);
         }
@@ -144,8 +144,8 @@ private:
     bool changed_since(std::int64_t listed_ns, const file_status& now) const {
         return listed_ns == 0 || (now.mtime_ns != listed_ns && !has_gone_back(listed_ns, now));
     }
-    /// Whether the directory has not changed since a time at which it was complete. Its ctime cannot be set, so the disk
-    /// is then an older copy of itself, or has lost names. If the clock was set back, the ctime proves nothing.
+    /// Whether the directory has not changed since a time at which it was complete. Its ctime cannot be set, so the
+    /// disk is then an older copy of itself, or has lost names. If the clock was set back, the ctime proves nothing.
     bool has_gone_back(std::int64_t complete_ns, const file_status& now) const {
         return now.ctime_ns < complete_ns && complete_ns <= fs_.clock_ns();
     }

@@ -1,4 +1,4 @@
-// The paths to scan next, each at most once and in order. Some wait for a time. A value without a clock of its own.
+// The paths to scan next, each at most once and in order. Some scans are delayed. The caller passes in the time.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -267,7 +267,7 @@ private:
     std::set<std::pair<time_point, key>> due_;
     std::set<std::pair<std::uint64_t, key>> delayed_generations_;
     std::map<std::uint64_t, std::size_t> ready_generations_;  // number of ready scans by generation
-    // Accepting a removal takes fewer scans than this.
+    // Must exceed the number of scans that it takes to accept a removal.
     static constexpr unsigned hurries_max = 10;
     std::optional<std::uint64_t> hurried_;  // ready scans up to this generation were hurried already
     std::vector<key> hurrying_;             // delayed scans that will become ready before their time

@@ -52,8 +52,8 @@ struct scan_request {
     std::uint64_t inline_max = 0;
     /// After about this many names, the scan returns the rest of its targets.
     std::size_t names_max = 512;
-    std::size_t bytes_max = 32 << 20;             ///< the same after reading this many bytes
-    std::size_t open_max = open_directories_max;  ///< the same after opening about this many directories
+    std::size_t bytes_max = 32 << 20;             ///< like names_max, for bytes read
+    std::size_t open_max = open_directories_max;  ///< like names_max, for directories opened
     std::int64_t racy_ns = 50'000'000;
     /// If a directory has not changed for this long, no rename is in progress there.
     std::int64_t still_ns = 20'000'000;
@@ -97,15 +97,15 @@ struct finding {
     bool has_writer = false;
     bool maybe_open = false;  ///< the kernel could not say whether a program has the file open
     bool grace_over = false;  ///< copied from the target
-    /// The ctime of the file, or of the directory of a missing one, has gone back. So the disk is an older copy of itself,
-    /// and this is no edit.
+    /// The ctime of the file (if it is missing, of its directory) is earlier than recorded. So the disk was rolled back
+    /// to an older copy, and the difference is not an edit.
     bool older = false;
     bool moved_here = false;  ///< for a directory that appeared: it was renamed to its path, maybe with content
     bool incomplete = false;  ///< for a moved directory: edits in it from before the move are still to be found
     unsigned changing = 0;    ///< copied from the target, like the next field
     content_hash changing_since{};
-    /// For `vanished`: why the entry does not count as removed. For a directory that was created anew: the same for its
-    /// former entries.
+    /// For `vanished`: why the entry does not count as removed. For a directory that was created anew: why its former
+    /// entries do not count as removed.
     hold missing = hold::none;
     std::string volume{};  ///< for a displaced file: the mounted disk whose staging directory holds it
     /// For `vanished` and `moved`: the entry's old directory has not changed lately. For `large`: the file has not.
@@ -180,7 +180,7 @@ struct scan_result {
     /// Volumes (volumes.hpp) seen in this scan whose file systems seem to store whole seconds only.
     std::set<std::string> coarse_volumes;
     std::uint64_t names_seen = 0;
-    std::uint64_t files_read = 0;  ///< to hash them
+    std::uint64_t files_read = 0;  ///< number of files that were read and hashed
 };
 
 }  // namespace lockstep::sync

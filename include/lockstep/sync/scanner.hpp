@@ -60,7 +60,7 @@ public:
         // Removals come last. A renamed file is missing at its old path, and must be reported as moved before it counts
         // as removed.
         std::move(removals_.begin(), removals_.end(), std::back_inserter(out_.findings));
-        // The same holds for a disk below the root that was unmounted during the scan.
+        // If a disk below the root was unmounted during the scan, its missing files were not removed.
         for (const auto& [path, why] : evidence_.mounts_gone_since()) {
             forget_below(path);
             note_away(path, why);

@@ -59,8 +59,8 @@ inline std::string temporary_name_end(entry_id id) {
 inline std::string temporary_name(std::string_view name, entry_id id) {
     return "." + std::string(name.substr(0, 200)) + temporary_name_end(id);
 }
-/// Whether a temporary name exists only in the cluster. Such a name has the number of a command. A temporary name on
-/// the disk has the entry's own number.
+/// Whether a temporary name exists only in the cluster. Such a name ends with the id of a command. A temporary name on
+/// the disk ends with the entry's own id.
 inline bool is_name_of_command(std::string_view name, entry_id entry) {
     return name.starts_with('.') && name.find(".lockstep-") != name.npos && !name.ends_with(temporary_name_end(entry));
 }

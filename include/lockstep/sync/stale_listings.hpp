@@ -1,6 +1,6 @@
 // Directories that changed since their names were last compared with the records, and when to compare them again. After
-// that, an unchanged mtime proves that nobody removed a name that is missing. So this must not wait until the next scan
-// of the whole directory. Does no I/O.
+// that, an unchanged mtime proves that nobody removed a name that is missing. So the comparison must not wait until the
+// next scan of the whole directory. Does no I/O.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -38,7 +38,7 @@ private:
     static constexpr duration pause_per_entry = std::chrono::microseconds(100);
 
     std::set<std::string> waiting_;
-    std::set<std::pair<time_point, std::string>> order_;  ///< the same, by the time of their comparison
+    std::set<std::pair<time_point, std::string>> order_;  ///< the directories of waiting_, by due time
 };
 
 }  // namespace lockstep::sync

@@ -1,5 +1,5 @@
-// Saves the files in staging that a lost journal had described. Each is either an unfinished copy or a user's edit, and
-// nothing says which. Recovery would delete them. Blocking.
+// Preserves files in staging whose journal records were lost, since recovery would delete them. Each is either an
+// unfinished copy or a user's edit, and the node cannot tell which. Blocking.
 #pragma once
 
 #include <lockstep/sync/journal_records.hpp>
@@ -26,7 +26,7 @@ bool keep_for_administrator(FileSystem& fs, typename FileSystem::directory& stag
     return false;
 }
 
-/// Keeps the staged files that recovery cannot explain by `known`, also on mounted disks. Returns the paths of the
+/// Keeps the staged files that no intent in `known` accounts for, also on mounted disks. Returns the paths of the
 /// staging directories that had such files.
 template <file_system FileSystem>
 std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::directory& root,

@@ -17,7 +17,7 @@
 
 namespace lockstep::sync {
 
-/// For one batch below one root. Blocking.
+/// Each object serves one batch below one root. Blocking.
 template <file_system FileSystem, class Journal>
 class temporary_permissions {
 public:
@@ -58,7 +58,7 @@ public:
     bool may_open(const std::string& path, const file_status& now) { return remember(path, now); }
     /// Sets the mode that a directory will have at the end of the batch.
     void at_end(const std::string& path, std::uint32_t mode) { modes_[path] = mode; }
-    /// The directory has its final mode, or was removed.
+    /// Call when the directory has its final mode, or was removed.
     void forget(const std::string& path) { modes_.erase(path); }
     /// The mode of a directory without the rights that this batch added.
     std::uint32_t mode_of(const std::string& path, const file_status& now) const {
@@ -69,7 +69,7 @@ public:
     /// Directories whose mode was changed for a moment. They must be synced.
     const std::set<std::string>& touched() const noexcept { return touched_; }
 
-    /// Sets the modes. Starts with the deepest directories, because a mode may close the way to everything below.
+    /// Sets the modes. Starts with the deepest directories, because a mode may deny access to everything below.
     result<> restore() {
         for (auto at = modes_.rbegin(); at != modes_.rend(); ++at) {
             auto opened = fs_.open_directory_at(*root_, at->first);

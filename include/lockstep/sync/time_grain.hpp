@@ -32,7 +32,7 @@ inline std::int64_t until_time_tells(std::int64_t time_ns, std::int64_t now_ns, 
     return is_past(time_ns, now_ns, span_ns) ? 0 : time_ns + span_ns - now_ns + 1;
 }
 
-/// The same for all stamps of a file.
+/// Like until_time_tells(), for both the ctime and the mtime of a file.
 inline std::int64_t until_stamps_reveal_writes(const file_status& disk, std::int64_t now_ns,
                                                std::int64_t grain_ns) noexcept {
     return std::max(until_time_tells(disk.ctime_ns, now_ns, grain_ns),
@@ -44,8 +44,8 @@ inline bool stamps_reveal_writes(const file_status& disk, std::int64_t now_ns, s
     return until_stamps_reveal_writes(disk, now_ns, grain_ns) == 0;
 }
 
-/// The delay before the next scan of a file whose stamps can be trusted after `until_ns`. `racy` is enough for steps of
-/// the clock.
+/// The delay before the next scan of a file whose stamps can be trusted after `until_ns`. The minimum, `racy`, is long
+/// enough to cover the clock's resolution.
 inline duration rescan_delay(std::int64_t until_ns, duration racy) noexcept {
     constexpr std::int64_t clock_steps_ns = 50'000'001, margin_ns = 10'000'000;
     return until_ns <= clock_steps_ns ? racy : std::max(racy, duration(until_ns + margin_ns));

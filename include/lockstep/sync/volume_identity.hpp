@@ -45,7 +45,8 @@ bool is_other_volume(FileSystem& fs, typename FileSystem::directory& root, const
     return found ? *found != number : found.error() == errc::not_found;
 }
 
-/// Like volume_identity(), but writes `fresh` if the disk has no valid number. Precondition: its directory `.lockstep` exists.
+/// Like volume_identity(), but writes `fresh` if the disk has no valid number. Precondition: its directory `.lockstep`
+/// exists.
 template <file_system FileSystem>
 result<std::uint64_t> give_volume_identity(FileSystem& fs, typename FileSystem::directory& top, std::uint64_t fresh) {
     auto known = volume_identity(fs, top);

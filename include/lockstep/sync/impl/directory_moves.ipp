@@ -1,5 +1,5 @@
-// Moves of directories. Each is proposed after the edits in the directory, and together with the move of another one to
-// its old name.
+// Proposes directory moves. Each move follows the edits inside the directory. If another directory takes the old name,
+// both moves are proposed together.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -14,14 +14,15 @@ namespace detail {
 inline constexpr duration next_rename_wait = std::chrono::milliseconds(20);
 }  // namespace detail
 
-/// Another directory than the recorded one is at the path, and its record has to wait for a decision about `entry`. Until
-/// then, nothing that is found below the path can be compared with the records.
+/// Call when the directory at `path` is not the recorded one, and cannot be recorded until the command of `entry` is
+/// decided. Until then, findings below the path cannot be compared with the records.
 LOCKSTEP_DECL void edit_tracker::wait_for_directory(entry_id entry, const std::string& path, std::uint64_t generation) {
     arriving_[path] = {entry, false};
     scan_when_decided(entry, path, generation);
 }
 
-/// Whether something was found at such a path or below it. It is scanned again after the decision.
+/// Returns true if the finding is at or below a path passed to wait_for_directory(). The finding's path is then scanned
+/// again after the decision.
 LOCKSTEP_DECL bool edit_tracker::wait_for_arriving(const finding& found, std::uint64_t generation) {
     for (std::string above = found.path; !above.empty(); above = split_path(above).parent) {
         const auto at = arriving_.find(above);
@@ -33,8 +34,8 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_arriving(const finding& found, std::ui
     return false;
 }
 
-/// Whether something was found in another directory than the recorded one of that path, because directories were renamed
-/// meanwhile. It belongs to other records then. The directories above are scanned first, and this path after them.
+/// Returns true if the finding's parent directory is not the recorded one, because directories were renamed meanwhile.
+/// The finding then belongs to other records. So its ancestors are scanned first, and its own path after them.
 LOCKSTEP_DECL bool edit_tracker::wait_for_records_above(const finding& found, std::uint64_t generation) {
     if (found.directory.inode == 0) return false;
     const std::string parent = split_path(found.path).parent;
@@ -62,8 +63,8 @@ LOCKSTEP_DECL bool edit_tracker::is_in_delayed(entry_id directory) const {
     return false;
 }
 
-/// The directory that holds the entry, or is it, and keeps its old name in the cluster until another one can take that.
-/// Nothing is removed from it before, since other nodes still show it under the old name.
+/// Returns the entry or an ancestor, if that directory keeps its old name in the cluster until a successor can take it.
+/// Until then nothing is removed from the directory, since other nodes still show it under the old name.
 LOCKSTEP_DECL std::optional<entry_id> edit_tracker::kept_for_successor(entry_id entry) const {
     for (const local_record* above = local_.find(entry); above; above = local_.find(above->where.parent)) {
         if (!delayed_.contains(above->id)) continue;
@@ -126,7 +127,7 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
     }
 }
 
-/// Lets the skipped paths in a directory follow it. Without `to`, they are forgotten.
+/// Updates the skipped paths below a directory that moved from `from` to `to`. Without `to`, forgets them.
 LOCKSTEP_DECL void edit_tracker::move_skipped(const std::string& from, const std::optional<std::string>& to) {
     std::map<std::string, skip_reason> moved;
     for (auto at = skipped_.lower_bound(from + "/"); at != skipped_.end() && lies_in(at->first, from);

@@ -18,7 +18,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
                        found.what == kind::vanished;
     if (knows) {
         blocked_.erase(found.entry);
-        // The same scan may have found the entry at another path, before this or after it.
+        // The same scan may have found the entry at another path, before or after this finding.
         const bool is_elsewhere = found.what != kind::moved && local_.path_of(found.entry) != found.path;
         if (is_elsewhere && found.what == kind::vanished && delayed_.contains(found.entry)) return;
         if (is_elsewhere && found.what != kind::vanished)
@@ -108,7 +108,7 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
     scan_again(std::move(target), options_.open_file_interval, generation);
 }
 
-/// Even reading the file as it is has failed.
+/// A count above the limit means that even the forced read (open_file::take) has failed.
 LOCKSTEP_DECL void edit_tracker::name_if_written_without_end(const std::string& path, unsigned changing) {
     if (changing > options_.unsettled_looks_max) skipped_[path] = skip_reason::always_changing;
 }
@@ -158,7 +158,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     command.entry = next_id();
     command.where = *where;
     if (arrived) {
-        // It is created under a temporary name, and moved to its own once its content is proposed.
+        // The directory is created under a temporary name, and gets its real name once its content is proposed.
         command.where.name = temporary_name(where->name, {session_, next_sequence_ + 1});
         command.path.clear();
         wait_for_directory(command.entry, found.path, generation);
@@ -203,7 +203,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     // failure may have restored older values. The same holds for an older copy of the disk.
     const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
     const bool maybe_damage = found.content_changed && (found.older || (old.doubted && !since));
-    // Other files may be missing on an older copy of the disk. They are found before this node writes there.
+    // An older copy of the disk may lack other files too. Scan for them before this node writes there.
     if (found.older) scan_again(whole_directory(), {}, generation);
     command.content_base = maybe_damage ? log_index{} : version_seen(old);
     command.placement_base = found.content_changed ? old.placement_version : log_index{};
@@ -283,7 +283,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         // Reading a large file takes long and will hardly find an edit here, so no barrier waits for it.
         const bool behind = same && old.stamps_trusted && found.disk.size > options_.inline_max;
         scan_target there{.path = found.path, .grace_over = true};
-        // If it was moved by link() and unlink(), a program may have it open under its old name.
+        // If the file was moved by link() and unlink(), a program may have it open under its old name.
         there.by_other_name = true;
         scan_when_decided(old.id, std::move(there), generation + (behind ? 1 : 0));
     }
@@ -292,7 +292,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         scan_when_decided(old.id, found.path, generation);
     }
     put(record);
-    // Nobody has scanned a new directory that was renamed to its place: see find_new().
+    // A new directory that was renamed into place has not been scanned yet: see find_new().
     const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
     sometimes(probe::directory_move_delayed, is_directory && incomplete);
     if (is_directory) delayed_.add(old.id, old.where, generation, incomplete);

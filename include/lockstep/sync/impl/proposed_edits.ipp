@@ -147,8 +147,8 @@ private:
         return record;
     }
 
-    /// The same if the entry is not in the committed tree: it was merged with another one of the same content, or
-    /// removed since.
+    /// Like record_after(), for an entry that the committed tree lacks. The entry was merged with another one of the
+    /// same content, or removed since.
     std::optional<local_record> without_entry(const proposed_edit& edit, local_record record, bool makes_new) {
         const auto there = committed_.child(record.where.parent, record.where.name);
         const folder::entry* const other = there ? committed_.find(*there) : nullptr;

@@ -1,4 +1,5 @@
-// Completes or undoes the writes that the last run had announced in its journal, but had not recorded as done. Blocking.
+// Completes or undoes the writes that the last run had announced in its journal, but had not recorded as done.
+// Blocking.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -51,8 +52,8 @@ public:
     }
 
 private:
-    /// Searches all disks for a displaced file. Its path suggests the volume `likely`, but the entry or a directory above
-    /// the disk may have moved since.
+    /// Searches all disks for a displaced file. Its path suggests the volume `likely`, but the entry or a directory
+    /// above the disk may have moved since.
     void find_displaced(intent_record intent, const std::string& likely) {
         if (disk_.use_volume(likely) && keep_on(intent)) return;
         for (const auto& [volume, staging] : disk_.volumes)
@@ -79,8 +80,8 @@ private:
         disk_.out.state.intents.emplace(name, std::move(intent));
     }
 
-    /// For file systems that cannot exchange names. There, the old file is moved to staging before the new one takes
-    /// its place. Returns true if the old file stays the current one.
+    /// Recovers an interrupted replacement on file systems that cannot exchange names. There, the old file is moved to
+    /// staging before the new one takes its place. Returns true if the old file stays the current one.
     bool undo_half_replacement(const intent_record& intent) {
         const std::string old = replaced_name(intent.staged);
         const auto replaced = fs_.status_at(*disk_.staging, old);
@@ -101,8 +102,8 @@ private:
         }
         (void)fs_.rename(*disk_.staging, old, *disk_.staging, intent.staged, rename_mode::no_replace);
         if (is_new_one_there) return false;
-        // Either the way to the path is closed, and the committed file is written once it is open. Or a user made
-        // another file there, which is an edit of the old one.
+        // Either the path is inaccessible, and the committed file is written once access returns. Or a user created
+        // another file there, which counts as an edit of the old one.
         if (!at_path) records_.erase(intent.record.id);
         if (intent.expected) examine(intent);
         return true;
@@ -113,8 +114,8 @@ private:
         return parent && fs_.rename(*disk_.staging, staged, *parent, at.name, rename_mode::no_replace);
     }
 
-    /// For file systems where a rename creates a hard link first. A run may end before the old name is removed. Returns
-    /// true if the intent needs nothing more.
+    /// Recovers an interrupted rename on file systems where renaming creates a hard link first. A run may end before
+    /// the old name is removed. Returns true if the intent needs nothing more.
     bool undo_half_rename(const intent_record& intent) {
         const auto at_path = disk_.status_of(intent.path);
         const auto staged = fs_.status_at(*disk_.staging, intent.staged);

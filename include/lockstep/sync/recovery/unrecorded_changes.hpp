@@ -66,8 +66,8 @@ private:
         sometimes(probe::move_done_unrecorded, !found.empty());
     }
 
-    /// Whether the move may have been done by a copy to another disk, whose record a power failure took. The copy has an
-    /// inode that nobody knows. Whatever is at the old path may then be a new file. So the entry is forgotten: the scan
+    /// Whether the move may have been done as a copy to another disk, and its record lost in a power failure. The
+    /// copy's inode is then unknown, and a file at the old path may be a new one. So the entry is forgotten: the scan
     /// recognises the copy by its content, or the cluster's content is written again.
     bool is_moved_by_copy(const committed_move& move, const local_record& old) {
         if (!old.doubted || !move.maybe_done) return false;
@@ -90,7 +90,7 @@ private:
         const auto items = fs_.list(*disk_.staging);
         if (!items) return;
         for (const auto& item : *items) {
-            // A displaced file that was about to become this entry.
+            // Skip a displaced file that was about to become this entry.
             if (disk_.out.state.intents.contains(item.name)) continue;
             const auto id = entry_of_parked(item.name);
             const auto status = id ? fs_.status_at(*disk_.staging, item.name) : make_error_code(errc::not_found);
@@ -121,9 +121,9 @@ private:
         }
     }
 
-    /// A record of the committed entry, which only its content can match. Nobody knows from which version the user's
-    /// edit was made, and others may have edited the file since. So the record has no base version, and a different
-    /// content becomes a conflict copy.
+    /// Builds a record of the committed entry that matches a file by content only, not by stamps. Nobody knows from
+    /// which version the user's edit was made, and others may have edited the file since. So the record has no base
+    /// version, and a different content becomes a conflict copy.
     static local_record unseen(const folder::entry& now, const file_status& disk) {
         local_record record;
         record.id = now.id;
@@ -161,8 +161,8 @@ private:
     /// Forgets the inode of an entry if another file is at its path and the committed content has changed. That change
     /// may be an edit from this node, which was committed but not recorded. If the recorded file still exists
     /// elsewhere, it no longer belongs to the entry. Otherwise it would be taken for the moved entry, and overwritten
-    /// with the new content. If no edit of this node is missing in the records, the change came from another node. It then
-    /// follows a file that a user has moved.
+    /// with the new content. If no edit of this node is missing in the records, the change came from another node. If a
+    /// user has moved the file, that change is then written at the new path.
     void forget_replaced() {
         for (entry_id id : changes_.written) {
             const local_record* known = records_.find(id);

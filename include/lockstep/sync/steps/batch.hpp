@@ -38,9 +38,9 @@ struct disk_step {
         outcome.record.disk = disk;
         placed = disk;
     }
-    /// The disk differs from the local tree.
+    /// Ends the step because the disk differs from the local tree. The entry is scanned and planned again.
     void retry() { outcome.what = disk_outcome::status::retry; }
-    /// An earlier step must be finished first.
+    /// Ends the step without trying it, because an earlier step must finish first.
     void skip() {
         sometimes(probe::step_held_after_failed_one);
         outcome.what = disk_outcome::status::not_tried;

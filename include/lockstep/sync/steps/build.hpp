@@ -12,8 +12,8 @@ namespace lockstep::sync {
 
 namespace detail {
 
-/// Gives the owner full access, so that the directory can be filled. temporary_permissions sets its final mode at the end of the
-/// batch.
+/// Gives the owner full access, so that the directory can be filled. temporary_permissions sets its final mode at the
+/// end of the batch.
 template <file_system FileSystem, class Journal>
 result<file_status> build_directory(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
     LOCKSTEP_TRY(batch.fs.make_directory(*batch.staging, step.staged.name, step.action.record.mode | 0700));

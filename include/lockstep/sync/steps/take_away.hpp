@@ -21,7 +21,7 @@ bool may_take_away(disk_batch<FileSystem, Journal>& batch, typename FileSystem::
     return !file || batch.fs.has_writers(*file).has_value();
 }
 
-/// The same check, before anything is built for the step.
+/// Checks may_take_away() early, before anything is built for the step.
 template <file_system FileSystem, class Journal>
 bool may_begin(disk_batch<FileSystem, Journal>& batch, const disk_action& action) {
     const bool takes_away = action.what == disk_action::kind::write || action.what == disk_action::kind::remove_file;
