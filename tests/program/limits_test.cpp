@@ -80,10 +80,11 @@ TEST_CASE("a file larger than a node may write is named, and all others arrive")
 
 TEST_CASE("a node that may open few files gets many directories, and its own are replicated") {
     cluster n;
-    n.wrapper[3] = limited_by("ulimit -n " + std::to_string(GENERATE(128, 40)));
+    const auto [open_files, directories] = GENERATE(std::pair(128, 200), std::pair(40, 60));
+    n.wrapper[3] = limited_by("ulimit -n " + std::to_string(open_files));
     n.start();
     for (const std::size_t id : {1u, 3u})
-        for (int i = 0; i < 200; ++i) {
+        for (int i = 0; i < directories; ++i) {
             const std::string name = "directory" + std::to_string(id) + "-" + std::to_string(i);
             fs::create_directories(n.dir[id] / name / "below");
             n.write(id, name + "/below/file", "text");

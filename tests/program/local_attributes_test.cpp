@@ -133,9 +133,9 @@ TEST_CASE("a directory that another node moves to a mounted disk keeps its owner
     for (const char* name : {"uploads", "uploads/photo"}) CHECK(::chown((top / name).c_str(), somebody, web) == 0);
     fs::permissions(top / "uploads", fs::perms(02775));
     nodes.start();
-    nodes.settle();
+    CHECK(nodes.barrier(2).code == 0);
     fs::rename(nodes.dir[1] / "uploads", nodes.dir[1] / "disk/uploads");
-    nodes.settle();
+    CHECK(nodes.barrier(1).code == 0);
     for (const char* name : {"disk/uploads", "disk/uploads/photo"}) {
         CHECK(status_of(top / name).st_uid == somebody);
         CHECK(status_of(top / name).st_gid == web);

@@ -355,7 +355,7 @@ TEST_CASE("an edit of a replaced file is kept and named after the node has lost 
     const fs::path volume = GENERATE(as<std::string>{}, "", "media");
     const std::string name = (volume / "notes").string();
     n.write(1, name, "first\n");
-    n.settle();
+    REQUIRE(n.barrier(1).code == 0);
     {
         std::ofstream open(n.dir[1] / name, std::ios::app);
         n.write(2, name, "from node 2\n");
@@ -367,7 +367,7 @@ TEST_CASE("an edit of a replaced file is kept and named after the node has lost 
     std::string log;
     for (int starts = 0; starts < 2; ++starts) {
         n.start(1);
-        n.settle();
+        REQUIRE(n.barrier(1).code == 0);
         log += n.node[1]->end(SIGTERM).out;
     }
     std::string kept;
@@ -383,7 +383,7 @@ TEST_CASE("a replaced file that is still open is found after a directory above i
     if (!media.mount(n.dir[1] / "above/disk")) return;
     n.write(1, "above/disk/notes", "first\n");
     n.start();
-    n.settle();
+    REQUIRE(n.barrier(1).code == 0);
     std::FILE* const open = std::fopen((n.dir[1] / "above/disk/notes").c_str(), "ae");
     REQUIRE(open);
     n.write(2, "above/disk/notes", "from node 2\n");
