@@ -121,7 +121,8 @@ int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout) {
             error_code error;
             const auto body = boost::json::parse(got.body, error);
             const bool is_answer = !error && body.is_object();
-            if (is_answer && body.get_object().contains("missing")) missing = text_of(body.get_object(), "missing");
+            for (const char* key : {"error", "missing"})
+                if (is_answer && body.get_object().contains(key)) missing = text_of(body.get_object(), key);
             // Nodes of the first release give no reason.
             const std::string reason =
                 is_answer && body.get_object().contains("reason") ? text_of(body.get_object(), "reason") : "late";

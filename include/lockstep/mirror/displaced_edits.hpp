@@ -225,8 +225,9 @@ private:
     /// Whether users still see the file under another of its hard links. Then the edit is proposed there. This file is
     /// kept for the case that the other name disappears.
     bool has_another_name(const sync::displaced_file& file, const sync::finding& found) {
+        const entry_id top = tracker_.local().resolve(found.volume).value_or(root_entry);
         const auto* other =
-            found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk) : nullptr;
+            found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk, top) : nullptr;
         const auto path = other ? tracker_.local().path_of(other->id) : std::nullopt;
         if (!path) return false;
         hooks_.scan(*path, file.generation);
@@ -280,8 +281,9 @@ private:
     /// Leaves the file in staging for an administrator. No barrier waits for it.
     void give_up(const std::string& staged, time_point check_at) {
         if (!files_.keep(staged, check_at)) return;
-        hooks_.observe({report::level::error, files_.find(staged)->item.path +
-                                                  ": an edit of this file is kept in .lockstep/staging/" + staged +
+        const sync::displaced_item item = located(files_.find(staged)->item);
+        hooks_.observe({report::level::error, item.path + ": an edit of this file is kept in " +
+                                                  folder::join(item.volume, ".lockstep/staging/" + staged) +
                                                   " because it cannot be replicated"});
     }
 

@@ -413,8 +413,9 @@ private:
     /// Whether the missing entry, or a file below it, is being read at another path, where it replaced another file.
     /// That edit must come before the removal. Otherwise the content would be missing in the cluster in between.
     bool goes_on_in_large(entry_id gone) const {
-        return large_.any_read([&](const file_status& disk) {
-            const auto* known = tracker_.local().find_inode(disk);
+        const sync::local_record* const missing = tracker_.local().find(gone);
+        return missing && large_.any_read([&](const file_status& disk) {
+            const auto* known = tracker_.local().find_inode(disk, missing->where.parent);
             while (known && known->id != gone) known = tracker_.local().find(known->where.parent);
             return known != nullptr;
         });

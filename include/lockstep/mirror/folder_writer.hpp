@@ -365,9 +365,8 @@ private:
             host_.scan_once_trusted({.path = path}, outcome.record.disk);
         if (outcome.displaced) host_.add_displaced(*outcome.displaced);
         if (outcome.rights_dropped)
-            host_.hooks().observe(
-                {report::level::warning,
-                 path + ": another node changed it, so it has no set-id bits and capabilities any more"});
+            host_.hooks().observe({report::level::warning,
+                                   path + ": another node changed it, so it lost its set-id bits and capabilities"});
         // A newer version may have been committed during the step. The disk now holds all changes up to the written
         // version, so barriers for these need not wait for the newer one.
         const auto* wanted = committed_.find(action.entry);

@@ -55,7 +55,7 @@ public:
         for (const auto& held : tracker.take_newly_held())
             observe_({report::level::warning, held.path + ": " + sync::explain(held)});
         for (const auto& found : tracker.take_found_again())
-            observe_({report::level::info, found.path + ": is no longer missing"});
+            observe_({report::level::info, found.path + " is no longer missing"});
     }
 
     /// Call when the cluster refused a move. Reports it only if the new paths exceed the limits, so that the entry
@@ -67,7 +67,7 @@ public:
                                  !committed.is_ancestor(move.entry, move.where.parent);
         if (!is_too_long) return;
         observe_({report::level::warning, move.path + ": moved back to " + *committed.path_of(move.entry) +
-                                              ": paths in it would be too long or too deep there"});
+                                              ": at the new place, paths in it would be too long or too deep"});
     }
 
 private:

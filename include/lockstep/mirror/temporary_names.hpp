@@ -30,7 +30,7 @@ public:
             due_.erase(id);
             return;
         }
-        due_.try_emplace(id, now + wait + wait_by_number * static_cast<int>(here.value));
+        due_.try_emplace(id, now + wait + wait_by_number * static_cast<int>(here.value % 16));
     }
     /// Call after a command of this node that may have given the entry its name.
     void changed_by_this_node(entry_id id, time_point now) {

@@ -81,7 +81,6 @@ public:
         state.bytes = pack.bytes;
     }
     void set_active(std::uint32_t pack) noexcept { active_ = std::max(active_, pack); }
-    std::uint64_t active_bytes() const { return active_ == 0 ? 0 : packs_.at(active_).bytes; }
     std::uint64_t bytes() const noexcept { return bytes_; }  ///< includes packs that are about to be removed
     std::size_t packs() const noexcept { return packs_.size() + marked_.size(); }
     std::uint64_t bytes_of(std::uint32_t pack) const { return packs_.at(pack).bytes; }

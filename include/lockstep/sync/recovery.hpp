@@ -112,7 +112,7 @@ private:
         for (const auto& item : *items) {
             const bool built = item.name.rfind(staged_prefix, 0) == 0;
             if (!built || disk_.out.state.intents.contains(item.name)) continue;
-            if (disk_.out.state.damaged) {
+            if (disk_.out.state.damaged || item.name.ends_with(replaced_name(""))) {
                 (void)keep_for_administrator(fs_, *disk_.staging, item.name);
                 continue;
             }

@@ -216,7 +216,8 @@ LOCKSTEP_DECL result<> posix_file_system::set_directory_mode_at(const directory&
     const descriptor at(detail::retry_interrupted(
         [&] { return ::openat(dir.native_handle(), n.get(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC); }));
     if (!at) return file_error(errno);
-    const std::string path = "/proc/self/fd/" + std::to_string(at.get());
+    // The last slash makes calls that do not follow links reach the directory, too.
+    const std::string path = "/proc/self/fd/" + std::to_string(at.get()) + "/";
     return detail::set_permissions(path, mode);
 }
 

@@ -26,6 +26,8 @@ public:
         if (!disk_.use_volume(volume)) return wait_for_disk(std::move(intent), volume);
         if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
         auto in_staging = fs_.status_at(*disk_.staging, intent.staged);
+        // The file may be there with an edit in it. The intent protects it until the next start.
+        if (!in_staging && in_staging.error() != errc::not_found) return wait_for_disk(std::move(intent), volume);
         const bool nothing_happened = in_staging && !intent.removal && same_inode(*in_staging, intent.built);
         sometimes(probe::intent_never_began, nothing_happened);
         if (nothing_happened) return disk_.discard(intent.staged, in_staging->type);
