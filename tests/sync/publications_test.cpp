@@ -65,6 +65,8 @@ TEST_CASE("a link leads to its new target once all that was committed before it 
     r.have(r.put(1, directory, "one"));
     r.have(r.put(2, directory, "two"));
     folder::entry current = r.put(3, link_type, "current");
+    current.hash = sha256(as_bytes("one"));
+    r.targets.remember("one");
     r.have(current);
     r.put(4, file, "page", id(2), 10);
     r.behind.add(id(4), log_index(10));
@@ -89,6 +91,11 @@ TEST_CASE("a link leads to its new target once all that was committed before it 
         r.publications.give_up();
         CHECK(r.next(sync::arrival::after_repair).find(id(3))->hash != current.hash);
         r.behind.done(id(4));
+    }
+    SECTION("it needs a repair, and the old release was removed") {
+        r.committed.erase(id(1));
+        CHECK(r.next(sync::arrival::after_repair).find(id(3))->hash == current.hash);
+        return;
     }
     SECTION("nobody waits any longer") { r.publications.give_up(); }
     CHECK(r.next() == r.committed);

@@ -66,6 +66,8 @@ public:
     }
 
 private:
+    static constexpr std::size_t way_max = 8;  ///< a longer chain of new links is not followed
+
     struct waiting_link {
         time_point since;
         time_point seen{};
@@ -82,7 +84,8 @@ private:
         std::set<std::string> all(way.begin(), way.end());
         for (std::string path : way)
             for (; !path.empty(); path = sync::split_path(path).parent)
-                if (const auto other = waiting_.find(path); other != waiting_.end())
+                if (const auto other = waiting_.find(path);
+                    other != waiting_.end() && other->second.way.size() < way_max)
                     all.insert(other->second.way.begin(), other->second.way.end());
         return {all.begin(), all.end()};
     }

@@ -108,7 +108,7 @@ private:
         };
         // Wait for unwritable files only if the change replaces an old release that still works.
         const auto there = local_.child(wanted->where.parent, wanted->where.name);
-        const bool replaces = there && committed_.find(*there) && std::ranges::count(goals, root_entry) == 0;
+        const bool replaces = there && is_still_committed(*there) && std::ranges::count(goals, root_entry) == 0;
         p.awaits = arrival::not_awaited;
         if (lacks(arrival::expected)) p.awaits = arrival::expected;
         else if (replaces && lacks(arrival::after_repair)) p.awaits = arrival::after_repair;
@@ -122,6 +122,13 @@ private:
         if (there != id || arrival_of(id) != arrival::expected) return waits;
         for (entry_id shown : shown_by(local_, *local_.find(id))) keep_whole(shown, p);
         return true;
+    }
+
+    /// Whether the cluster is known to still have the release that this link or directory shows on the disk.
+    bool is_still_committed(entry_id old) const {
+        const std::vector<entry_id> shown = shown_by(local_, *local_.find(old));
+        return !shown.empty() &&
+               std::ranges::all_of(shown, [this](entry_id id) { return committed_.find(id) != nullptr; });
     }
 
     template <class F>
