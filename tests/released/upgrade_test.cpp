@@ -62,11 +62,12 @@ TEST_CASE(
 }
 
 TEST_CASE("a disk that is not mounted at the first start after an upgrade removes nothing") {
+    const bool is_same_device = GENERATE(false, true);
     for (const fs::path& release : releases()) {
         cluster c;
         const fs::path disk = c.host.make("disk"), media = c.dir[1] / "media";
         fs::create_directory(media);
-        if (::mount("none", disk.c_str(), "tmpfs", 0, "mode=755") != 0) {
+        if (::mount(disk.c_str(), disk.c_str(), "tmpfs", is_same_device ? MS_BIND : 0, "mode=755") != 0) {
             WARN("not run: nothing can be mounted here");
             return;
         }
@@ -78,6 +79,7 @@ TEST_CASE("a disk that is not mounted at the first start after an upgrade remove
         c.settle();
         c.node[1]->end(SIGTERM);
         CHECK(::umount2(media.c_str(), MNT_DETACH) == 0);
+        c.write(1, "new", "changes the directory above");
         c.program[1] = LOCKSTEP_PROGRAM;
         c.start(1);
         CHECK(c.barrier(1).code == 3);

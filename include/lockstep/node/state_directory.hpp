@@ -79,7 +79,9 @@ public:
         if (auto why = s.identify(options, fresh); why.code) return failed(std::move(why));
         if (auto why = s.mark(*root); why.code) return failed(std::move(why));
         if (auto why = s.handle_copy(*root, options, fresh, out.copied); why.code) return failed(std::move(why));
+        const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
         if (auto why = s.open_journal(options, out); why.code) return failed(std::move(why));
+        if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
         const bool same_boot = s.compare_boots(out.disk);
         const bool put_back = !inside && s.find_place(*root);
         if (s.identity_.unmatched || put_back) s.relocate(*root, out.disk);
@@ -311,6 +313,13 @@ private:
         if (auto written = write(identity_); !written) return about_state(written.error(), "/identity: ");
         told = copied_state_text(what, where_, options.id, "node_options::state_moved");
         return mark(root);
+    }
+
+    /// Returns nothing unless version 0.1.0 wrote this state.
+    std::optional<std::int64_t> mtime_of_first_format_journal() {
+        if (fresh_ || identity_.written_to != identity_file{}) return std::nullopt;
+        const auto journal = fs_.status_at(*home_, journal_name);
+        return journal ? std::optional(journal->mtime_ns) : std::nullopt;
     }
 
     void relocate(directory& root, sync::journal_state& disk) {

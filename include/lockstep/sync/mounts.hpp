@@ -104,4 +104,22 @@ void mark_mounts(local_tree& tree, F is_plain_now) {
     }
 }
 
+/// Finds absent bind mounts in records of the first journal format, which have the device of the directory above. In
+/// their place is another, empty directory that has not changed since the records were written, at `recorded_ns`.
+template <file_system FileSystem>
+void mark_absent_bind_mounts(FileSystem& fs, typename FileSystem::directory& root, local_tree& tree,
+                             std::int64_t recorded_ns) {
+    const local_tree before = tree;
+    before.for_each([&](local_record record) {
+        const auto path = before.has_children(record.id) ? before.path_of(record.id) : std::nullopt;
+        const auto now = path ? bare_directory(fs, root, *path) : std::nullopt;
+        if (!now || same_inode(*now, record.disk) || now->ctime_ns >= recorded_ns) return;
+        auto opened = fs.open_directory_at(root, *path);
+        if (!opened) return;
+        if (const auto items = fs.list(*opened); !items || !items->empty()) return;
+        record.disk.mount = mount_point::yes;
+        tree.put(record);
+    });
+}
+
 }  // namespace lockstep::sync
