@@ -3,14 +3,18 @@
 
 #include <lockstep/base/bytes.hpp>
 
+#include <bit>
 #include <concepts>
 #include <cstdint>
+#include <cstring>
 
 namespace lockstep {
 
 template <std::unsigned_integral T>
 void store_le(std::byte* to, T value) noexcept {
-    for (std::size_t i = 0; i < sizeof(T); ++i) to[i] = static_cast<std::byte>(value >> (8 * i));
+    if constexpr (std::endian::native == std::endian::little) std::memcpy(to, &value, sizeof value);
+    else
+        for (std::size_t i = 0; i < sizeof(T); ++i) to[i] = static_cast<std::byte>(value >> (8 * i));
 }
 
 template <std::unsigned_integral T>

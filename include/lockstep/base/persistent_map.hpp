@@ -2,6 +2,7 @@
 // nodes. Use it to share state with other threads, or to keep and compare old versions. Otherwise std::map is faster.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <functional>
 #include <iterator>
@@ -83,18 +84,19 @@ public:
     /// Returns nullptr if the key is not in the map.
     template <class Q = Key>
     const Value* find(const Q& key) const {
+        const node* not_less = nullptr;  // one comparison for each level
         for (const node* at = root_.get(); at;) {
-            if (Less{}(key, at->item.first)) at = at->left.get();
-            else if (Less{}(at->item.first, key)) at = at->right.get();
-            else return &at->item.second;
+            if (Less{}(at->item.first, key)) at = at->right.get();
+            else not_less = std::exchange(at, at->left.get());
         }
-        return nullptr;
+        return not_less && !Less{}(key, not_less->item.first) ? &not_less->item.second : nullptr;
     }
 
     /// Returns the first item whose key is not less than `key`.
     template <class Q = Key>
     iterator lower_bound(const Q& key) const {
         iterator it;
+        it.path_.reserve(static_cast<std::size_t>(std::bit_width(size())));
         for (const node* at = root_.get(); at;) {
             if (Less{}(at->item.first, key)) {
                 at = at->right.get();

@@ -5,6 +5,7 @@
 #include <lockstep/base/persistent_map.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/folder/local_entry.hpp>
+#include <lockstep/folder/tree.hpp>
 #include <lockstep/sync/time_grain.hpp>
 
 #include <cstdint>
@@ -120,7 +121,7 @@ public:
     }
 
     std::optional<entry_id> child(entry_id parent, std::string_view name) const {
-        const auto* id = children_.find(folder::placement{parent, std::string(name)});
+        const auto* id = children_.find(folder::placement_view{parent, name});
         return id ? std::optional<entry_id>(*id) : std::nullopt;
     }
 
@@ -288,7 +289,7 @@ private:
 
     root_status root_;
     persistent_map<entry_id, std::shared_ptr<const local_record>> by_id_;
-    persistent_map<folder::placement, entry_id> children_;
+    persistent_map<folder::placement, entry_id, folder::placement_less> children_;
     persistent_map<std::pair<std::uint64_t, entry_id>, bool> by_inode_;  // a set; the values are unused
     persistent_map<entry_id, bool> marked_;                              // a set of the entries that are is_marked()
 };

@@ -276,6 +276,7 @@ private:
 
 LOCKSTEP_DECL byte_buffer encode_record(const journal_record& record) {
     byte_buffer bytes;
+    bytes.reserve(256);  // enough for most records
     std::visit(detail::record_writer{bytes}, record);
     return bytes;
 }

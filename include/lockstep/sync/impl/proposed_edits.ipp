@@ -187,6 +187,7 @@ private:
 
 LOCKSTEP_DECL byte_buffer encode_proposal(const proposal_record& record) {
     byte_buffer bytes;
+    bytes.reserve(256);  // enough for most records
     if (const auto* recorded = std::get_if<edit_recorded>(&record)) {
         detail::write_head(bytes, detail::proposal_tag::recorded);
         detail::write(bytes, recorded->entry);
