@@ -315,7 +315,7 @@ private:
         return mark(root);
     }
 
-    /// Returns nothing unless version 0.1.0 wrote this state.
+    /// Returns nothing unless the identity has its first format, as the journal then has.
     std::optional<std::int64_t> mtime_of_first_format_journal() {
         if (fresh_ || identity_.written_to != identity_file{}) return std::nullopt;
         const auto journal = fs_.status_at(*home_, journal_name);
