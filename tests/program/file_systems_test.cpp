@@ -364,7 +364,9 @@ TEST_CASE("a barrier covers an edit of another client that the attribute cache h
     n.write(2, "page", "old");
     n.start();
     n.settle();
-    n.settle();
+    // No scan that would read the file is left, and the next barrier fills the cache.
+    REQUIRE(within(seconds(20), [&] { return n.status(2).find("\"hints\":0,") != std::string::npos; }));
+    REQUIRE(n.barrier(2).code == 0);
     std::ofstream(below / "page") << "by another client";
     REQUIRE(n.barrier(2).code == 0);
     CHECK(text_of(n.dir[1] / "page") == "by another client");
