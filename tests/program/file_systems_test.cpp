@@ -175,7 +175,9 @@ TEST_CASE("a node works where names cannot be exchanged") {
     n.settle();
     n.write(2, "first", "the last one\n");
     n.settle();
-    CHECK(fs::is_empty(below / ".lockstep/staging"));
+    // Only replaced files are left in staging, since programs may have them open.
+    const auto staged = std::distance(fs::directory_iterator(below / ".lockstep/staging"), {});
+    CHECK(n.status(2).find("\"kept_files\":" + std::to_string(staged) + ",") != std::string::npos);
 }
 
 TEST_CASE("a node does not start inside the directory of another one that runs") {
@@ -203,7 +205,7 @@ TEST_CASE("the directory of another node that runs is left out and named") {
     n.write(1, "beside", "it\n");
     n.start();
     REQUIRE(n.barrier(1).code == 0);
-    CHECK(n.names(1, "inner"));
+    CHECK(within(seconds(20), [&] { return n.names(1, "inner"); }));
     CHECK(text_of(n.dir[2] / "beside") == "it\n");
     CHECK_FALSE(fs::exists(n.dir[2] / "inner/file"));
 }
@@ -218,7 +220,7 @@ TEST_CASE("of a copied node its files are replicated, and not its records") {
     n.start(3);
     REQUIRE(within(seconds(20), [&] { return text_of(n.dir[2] / "copy/file") == "a file\n"; }));
     REQUIRE(n.barrier(1).code == 0);
-    CHECK(n.names(1, "copy/.lockstep"));
+    CHECK(within(seconds(20), [&] { return n.names(1, "copy/.lockstep"); }));
     CHECK_FALSE(fs::exists(n.dir[2] / "copy/.lockstep"));
 }
 

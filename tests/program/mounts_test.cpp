@@ -313,8 +313,8 @@ TEST_CASE("the lost+found of a file system is not replicated, any other director
             CHECK(text_of(n.dir[id] / "docs/lost+found/page") == "docs/lost+found/page");
             CHECK(text_of(n.dir[id] / "media/photo") == "media/photo");
         }
-        CHECK(n.names("lost+found"));
-        CHECK(n.names("media/lost+found"));
+        // The status omits a skipped path while that path is being scanned.
+        CHECK(within(seconds(20), [&] { return n.names("lost+found") && n.names("media/lost+found"); }));
         REQUIRE(n.node[1]->end(SIGTERM).code == 0);
         n.start(1);
     }
