@@ -16,6 +16,8 @@ set(lockstep_test_needs_sim lockstep_sim_program)
 set(lockstep_test_timeout 300)
 set(lockstep_test_timeout_layers 120)
 set(lockstep_test_timeout_program 900)   # many real nodes, one test after the other
+# These files have entries of their own, so that they run side by side. Their tests mostly wait.
+set(lockstep_test_parts_program barrier file_systems full_disk mounts restored_state)
 # Some of its checks bound how long an edit takes: not beside live_replication, whose nodes write much.
 set(lockstep_test_properties_traps RESOURCE_LOCK much_written COST 2500)
 set(lockstep_test_properties_program COST 1900)
@@ -49,8 +51,16 @@ foreach(area IN LISTS areas)
     endif()
     # Time out before ctest does, so that Catch names the hanging test and earlier failures.
     math(EXPR told "${timeout} - 10")
-    add_test(NAME ${area} COMMAND timeout --foreground --signal=ABRT ${told} $<TARGET_FILE:test_${area}>)
-    set_tests_properties(${area} PROPERTIES TIMEOUT ${timeout} LABELS ${area} ${lockstep_test_properties_${area}})
+    set(command timeout --foreground --signal=ABRT ${told} $<TARGET_FILE:test_${area}> --filenames-as-tags)
+    set(entries ${area})
+    set(others "")
+    foreach(part IN LISTS lockstep_test_parts_${area})
+        add_test(NAME ${area}_${part} COMMAND ${command} "[#${part}_test]")
+        list(APPEND entries ${area}_${part})
+        string(APPEND others "~[#${part}_test]")
+    endforeach()
+    add_test(NAME ${area} COMMAND ${command} ${others})
+    set_tests_properties(${entries} PROPERTIES TIMEOUT ${timeout} LABELS ${area} ${lockstep_test_properties_${area}})
 endforeach()
 
 # What the thread sanitizer's preset builds: the areas where threads meet.
