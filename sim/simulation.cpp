@@ -271,9 +271,11 @@ private:
     }
 
     void before_end() override {
-        for (auto& m : machines())
-            if (const inode_ptr root = m->disk().find(root_path); root && faults_->atlas().is_damaged(m->id()))
-                note_kept_for_person(*root, history_);
+        for (auto& m : machines()) {
+            if (!faults_->atlas().is_damaged(m->id())) continue;
+            if (const inode_ptr root = m->disk().find(root_path)) note_kept_for_person(*root, history_);
+            note_covered_edits(m->disk(), history_);
+        }
     }
 
     /// What the tree took of a user's content is the cluster's to keep.

@@ -35,4 +35,12 @@ inline void note_kept_for_person(const disk_inode& directory, edit_history& hist
     }
 }
 
+/// Called for a node that lost its journal. While a disk was absent, the node may have taken its mount point for a plain
+/// directory. Edits that it moved there are intact, but the disk covers them.
+inline void note_covered_edits(const sim_disk& disk, edit_history& history) {
+    disk.for_each_hidden([&](const disk_inode& covered) {
+        for_each_file(covered, [&](const disk_inode& file) { history.may_be_lost(file.content); });
+    });
+}
+
 }  // namespace lockstep::sim
