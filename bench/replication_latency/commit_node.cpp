@@ -78,14 +78,14 @@ private:
         for (const auto& run : log.runs) initial.runs.push_back({run.first, run.term});
         initial.last_index = log.last_index;
         initial.seed = rt_.random();
-        lockstep::replica_hooks hooks;
-        hooks.send = [this](const raft::message& m) {
+        lockstep::replica_callbacks callbacks;
+        callbacks.send = [this](const raft::message& m) {
             transport_.send(m.to, lockstep::channel::control, lockstep::encode_envelope(group, m));
         };
-        hooks.apply = [this](const raft::entry& e) { applied(e); };
-        hooks.event = [this](const raft::event& e) { heard(e); };
-        hooks.fatal = [](const lockstep::storage_error& error) { say("failed " + error.detail); };
-        replica_ = std::make_unique<replica_type>(rt_, log_, raft::options{}, initial, std::move(hooks));
+        callbacks.apply = [this](const raft::entry& e) { applied(e); };
+        callbacks.event = [this](const raft::event& e) { heard(e); };
+        callbacks.fatal = [](const lockstep::storage_error& error) { say("failed " + error.detail); };
+        replica_ = std::make_unique<replica_type>(rt_, log_, raft::options{}, initial, std::move(callbacks));
         const auto listening = transport_.start(self, arguments_.listen, arguments_.peers, std::move(callbacks));
         say(listening ? "ready" : "failed " + arguments_.listen + ": " + listening.error().message());
     }

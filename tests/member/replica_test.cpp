@@ -75,14 +75,14 @@ public:
             initial.seed = loop_.random();
             m.now = m.saved;
             m.applied.clear();
-            replica_hooks hooks;
-            hooks.send = [this](const raft::message& message) { deliver(message); };
-            hooks.apply = [this, &m](const raft::entry& e) { apply(m, e); };
-            hooks.install = [&m](const raft::install_request& what) { m.asked.push_back(what); };
-            hooks.event = [](const raft::event&) {};
-            hooks.fatal = [](const storage_error&) {};
-            hooks.numbered = numbered_;
-            m.raft = std::make_unique<replica_type>(loop_, *m.log, raft::options{}, initial, std::move(hooks));
+            replica_callbacks callbacks;
+            callbacks.send = [this](const raft::message& message) { deliver(message); };
+            callbacks.apply = [this, &m](const raft::entry& e) { apply(m, e); };
+            callbacks.install = [&m](const raft::install_request& what) { m.asked.push_back(what); };
+            callbacks.event = [](const raft::event&) {};
+            callbacks.fatal = [](const storage_error&) {};
+            callbacks.numbered = numbered_;
+            m.raft = std::make_unique<replica_type>(loop_, *m.log, raft::options{}, initial, std::move(callbacks));
         });
         reach([&] { return m.raft != nullptr; });
     }

@@ -221,18 +221,18 @@ public:
 
 private:
     void start(site& s) {
-        folder_mirror_hooks hooks;
-        hooks.submit = [this](const folder::command& c) { log_.push_back(c); };
-        hooks.read_content = [this](log_index index, const content::chunk_ref&,
-                                    unique_function<void(std::optional<shared_bytes>)> done) {
+        folder_mirror_callbacks callbacks;
+        callbacks.submit = [this](const folder::command& c) { log_.push_back(c); };
+        callbacks.read_content = [this](log_index index, const content::chunk_ref&,
+                                        unique_function<void(std::optional<shared_bytes>)> done) {
             ++contents_asked_for;
             if (contents_to_be_had) return done(log_.at(index.value - 1).content);
             if (contents_asked_for > 1000) throw std::runtime_error("it asks again and again");
             done(std::nullopt);
         };
-        hooks.observe = [&s](const report& r) { s.reports.push_back(r.text); };
-        hooks.fatal = [&s](const std::string& text) { s.reports.push_back("fatal: " + text); };
-        hooks.progress = [] {};
+        callbacks.observe = [&s](const report& r) { s.reports.push_back(r.text); };
+        callbacks.fatal = [&s](const std::string& text) { s.reports.push_back("fatal: " + text); };
+        callbacks.progress = [] {};
         s.watch.rt = &rt_;
         s.watch.everything = [&s] { s.sync->hinted({hint{}}); };
         const auto seen = s.committed.session(s.id);
@@ -242,7 +242,7 @@ private:
         log_.push_back(open);
         const sync::root_location root{s.root.string(), "marker"};
         s.sync = std::make_unique<site::sync_type>(rt_, fs_, s.watch, s.journal, exchange_, root, s.options,
-                                                   s.committed, std::move(hooks));
+                                                   s.committed, std::move(callbacks));
         auto state = sync::replay_journal(s.journal->records);
         if (!state) throw std::runtime_error("journal");
         while (s.applied < log_.size()) {

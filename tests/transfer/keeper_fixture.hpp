@@ -29,7 +29,7 @@ public:
           compact(*this, *this, w.loop(), *box.exchange, trees, contents, c,
                   [this](const std::string&) { ++compactions_failed; }),
           catching(*this, *this, w.loop(), *box.exchange, trees, contents, catch_up_callbacks()),
-          collect(*this, w.loop(), *box.exchange, *box.store, k, collection_hooks()) {
+          collect(*this, w.loop(), *box.exchange, *box.store, k, callbacks_for_collection()) {
         std::filesystem::create_directories(directory.path() + "/.lockstep");
         std::ofstream(directory.path() + "/.lockstep/marker") << "m";
     }
@@ -71,8 +71,8 @@ public:
 
     // --- what they report ---
 
-    catch_up_type::callbacks catch_up_callbacks() {
-        catch_up_type::callbacks told;
+    catch_up_type::callbacks_type catch_up_callbacks() {
+        catch_up_type::callbacks_type told;
         told.source = [this](std::vector<sync::source_file> files) {
             const sync::root_location root{directory.path(), "m"};
             return std::make_shared<sync::local_source<faulty_files>>(box.files, root, std::move(files), cuts, 4096);
@@ -81,7 +81,7 @@ public:
         told.fail = [this](std::string why) { ended_for = std::move(why); };
         return told;
     }
-    collection_callbacks collection_hooks() {
+    collection_callbacks callbacks_for_collection() {
         collection_callbacks told;
         told.add_roots = [this](content_roots& roots) { add_roots(roots); };
         told.collected = [this](const storage::collection_report&) { ++collections; };

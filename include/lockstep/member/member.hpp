@@ -94,7 +94,7 @@ public:
            typename P::observer& observer, member_callbacks callbacks)
         : options_(std::move(options)), rt_(rt), observer_(observer), callbacks_(std::move(callbacks)),
           transport_(rt, streams), log_(rt, fs, options_.directory),
-          membership_(options_.id, options_.peers, options_.directory, membership_hooks()),
+          membership_(options_.id, options_.peers, options_.directory, callbacks_for_membership()),
           identity_writes_(rt, [this] {
               observe(report::level::error, "the disk of " + options_.directory + " is full: the node waits for room");
           }) {}
@@ -142,7 +142,7 @@ public:
             return refuse_start({errc::wrong_cluster, std::move(wrong), start_option::peers});
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
         const hello self{options_.id, identity().disk, cluster, options_.log_format};
-        if (auto up = transport_.start(self, options_.listen, options_.peers, transport_hooks()); !up)
+        if (auto up = transport_.start(self, options_.listen, options_.peers, callbacks_for_transport()); !up)
             return refuse_start({up.error(), "cannot listen on " + options_.listen + ": " + up.error().message(),
                                  start_option::listen});
         tick();
@@ -310,41 +310,43 @@ private:
 
     // --- forming a cluster -------------------------------------------------------------------------------------------
 
-    membership_callbacks membership_hooks() {
-        membership_callbacks hooks;
-        hooks.send = [this](node_id to, const envelope_body& message) { send(to, message); };
-        hooks.persist = [this](founding_record record, unique_function<void()> done) {
+    membership_callbacks callbacks_for_membership() {
+        membership_callbacks callbacks;
+        callbacks.send = [this](node_id to, const envelope_body& message) { send(to, message); };
+        callbacks.persist = [this](founding_record record, unique_function<void()> done) {
             node_identity changed = identity();
             changed.founding = std::move(record);
             write_identity(std::move(changed), std::move(done));
         };
-        hooks.begin = [this] { begin(); };
-        hooks.tell = [this](raft::input::peer_standing standing) { step(standing); };
-        hooks.fail = [this](std::string why) { fail(std::move(why)); };
-        hooks.fresh_cluster = [this] {
+        callbacks.begin = [this] { begin(); };
+        callbacks.tell = [this](raft::input::peer_standing standing) { step(standing); };
+        callbacks.fail = [this](std::string why) { fail(std::move(why)); };
+        callbacks.fresh_cluster = [this] {
             const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
             return cluster_id::from(rt_.random(), low);
         };
-        return hooks;
+        return callbacks;
     }
 
-    transport_callbacks transport_hooks() {
-        transport_callbacks hooks;
-        hooks.frame = alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
-        hooks.connected = alive_.guard([this](const hello& peer) {
+    transport_callbacks callbacks_for_transport() {
+        transport_callbacks callbacks;
+        callbacks.frame =
+            alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
+        callbacks.connected = alive_.guard([this](const hello& peer) {
             if (callbacks_.peer_up) callbacks_.peer_up(peer.node);
             membership_.connected(peer);
         });
-        hooks.disconnected = alive_.guard([this](node_id peer) {
+        callbacks.disconnected = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_down) callbacks_.peer_down(peer);
             step(raft::input::peer_unreachable{peer});
         });
-        hooks.drained = alive_.guard([this](node_id peer) {
+        callbacks.drained = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_drained) callbacks_.peer_drained(peer);
         });
-        hooks.problem = alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
-        hooks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
-        return hooks;
+        callbacks.problem =
+            alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
+        callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
+        return callbacks;
     }
 
     /// Starts the consensus core, once the cluster is known.
@@ -353,23 +355,24 @@ private:
         if (membership_.follows_only() && !with_.copy_reported)
             observe(report::level::warning, "this disk is not the one that the cluster was founded with: " +
                                                 nodes_text(std::set{options_.id}) + " follows without voting");
-        replica_hooks hooks;
-        hooks.numbered = true;
-        hooks.send = [this](const raft::message& m) { send(m.to, m); };
-        hooks.apply = [this](const raft::entry& e) { apply(e); };
+        replica_callbacks callbacks;
+        callbacks.numbered = true;
+        callbacks.send = [this](const raft::message& m) { send(m.to, m); };
+        callbacks.apply = [this](const raft::entry& e) { apply(e); };
         if (callbacks_.install)
-            hooks.install = [this](const raft::install_request& wanted) { callbacks_.install(wanted); };
-        hooks.event = [this](const raft::event& e) {
+            callbacks.install = [this](const raft::install_request& wanted) { callbacks_.install(wanted); };
+        callbacks.event = [this](const raft::event& e) {
             if (!stopped_) std::visit([this](const auto& x) { this->on(x); }, e);
         };
-        hooks.fatal = [this](const storage_error& e) {
+        callbacks.fatal = [this](const storage_error& e) {
             fail("writing the log failed, this node stops (" + e.detail + ": " + e.code.message() + ")");
         };
-        hooks.damaged = [this](const storage_error& e) {
+        callbacks.damaged = [this](const storage_error& e) {
             fail("the log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")");
         };
-        replica_ = std::make_unique<replica_type>(
-            rt_, log_, options_.raft, membership_.initial(recovered_, with_.snapshot, rt_.random()), std::move(hooks));
+        replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft,
+                                                  membership_.initial(recovered_, with_.snapshot, rt_.random()),
+                                                  std::move(callbacks));
         membership_.tell_all();
         callbacks_.begun();
     }

@@ -17,12 +17,12 @@
 
 namespace lockstep {
 
-struct replica_hooks {
+struct replica_callbacks {
     unique_function<void(const raft::message&)> send;
     /// Called for each committed entry, in order, once per run of the process. Includes the empty entries of leaders.
     unique_function<void(const raft::entry&)> apply;
     /// Fetch and install this snapshot, abandoning any earlier request. Then call snapshot_installed() or
-    /// install_failed(). Give up once all entries that the snapshot covers have arrived through the log. If this hook
+    /// install_failed(). Give up once all entries that the snapshot covers have arrived through the log. If this callback
     /// is empty, a node cannot catch up after the others have compacted their logs.
     unique_function<void(const raft::install_request&)> install;
     unique_function<void(const raft::event&)> event;
@@ -48,8 +48,8 @@ template <runtime Runtime, log_storage LogStorage>
 class replica {
 public:
     replica(Runtime& rt, LogStorage& log, const raft::options& o, const raft::initial_state& initial,
-            replica_hooks hooks)
-        : rt_(rt), log_(log), core_(o, initial, rt.now()), hooks_(std::move(hooks)) {
+            replica_callbacks callbacks)
+        : rt_(rt), log_(log), core_(o, initial, rt.now()), callbacks_(std::move(callbacks)) {
         kick();
     }
     replica(const replica&) = delete;
@@ -95,7 +95,7 @@ private:
     /// On a leader, removes proposed commands that are already in the log but not yet applied. Returns false if that
     /// removed all commands of the input.
     bool leave_out_repeated(raft::input_value& in) {
-        if (!hooks_.numbered || core_.state_role() != raft::role::leader) return true;
+        if (!callbacks_.numbered || core_.state_role() != raft::role::leader) return true;
         std::vector<shared_bytes>* commands = nullptr;
         if (auto* own = std::get_if<raft::input::propose>(&in)) commands = &own->commands;
         else if (auto* m = std::get_if<raft::message>(&in))
@@ -118,20 +118,20 @@ private:
     void pump() {
         if (stopped_) return;
         raft::output out = core_.take_output();
-        for (const auto& m : out.send) hooks_.send(m);
+        for (const auto& m : out.send) callbacks_.send(m);
         if (out.persist) persist(std::move(*out.persist));
         if (out.drop) log_.drop_prefix(*out.drop);
         for (const auto& e : out.commit) {
-            // The apply hook may install a state that covers later entries.
-            if (e.index > core_.applied_index()) hooks_.apply(e);
+            // The apply callback may install a state that covers later entries.
+            if (e.index > core_.applied_index()) callbacks_.apply(e);
         }
         if (!out.commit.empty()) step(raft::input::applied{out.commit.back().index});
         undecided_.applied(core_.applied_index());
         for (const auto& r : out.reads) answer(r);
         serve_reads();
         if (out.fetch) fetch(*out.fetch);
-        if (out.install && hooks_.install) hooks_.install(*out.install);
-        for (const auto& e : out.events) hooks_.event(e);
+        if (out.install && callbacks_.install) callbacks_.install(*out.install);
+        for (const auto& e : out.events) callbacks_.event(e);
         arm();
     }
 
@@ -140,7 +140,7 @@ private:
             // The result can be ignored: if the reset fails, the append below fails too.
             log_.reset(*request.begin_anew, request.hard.term, request.hard.voted_for, [](const storage_error&) {});
         }
-        if (hooks_.numbered) undecided_.appended(request.entries);
+        if (callbacks_.numbered) undecided_.appended(request.entries);
         log_batch batch{request.hard.term, request.hard.voted_for, {}};
         batch.records.reserve(request.entries.size());
         for (const auto& e : request.entries) batch.records.push_back(to_record(e));
@@ -148,9 +148,9 @@ private:
                         send = std::move(request.send_durable)](const storage_error& error) {
             if (error.code) {
                 stopped_ = true;
-                return hooks_.fatal(error);
+                return callbacks_.fatal(error);
             }
-            for (const auto& m : send) hooks_.send(m);
+            for (const auto& m : send) callbacks_.send(m);
             step(raft::input::persisted{ticket});
         };
         log_.append(std::move(batch), alive_.guard(std::move(written)));
@@ -177,7 +177,7 @@ private:
                 if (!again) return read(wanted, true, std::move(done));
                 sometimes(probe::log_could_not_be_read);
                 stopped_ = true;
-                return hooks_.damaged ? hooks_.damaged(error) : hooks_.fatal(error);
+                return callbacks_.damaged ? callbacks_.damaged(error) : callbacks_.fatal(error);
             }
             std::vector<raft::entry> entries;
             for (auto& record : records) entries.push_back(to_entry(std::move(record)));
@@ -219,8 +219,8 @@ private:
     Runtime& rt_;
     LogStorage& log_;
     raft::core core_;
-    replica_hooks hooks_;
-    undecided_commands undecided_;  // used only if hooks_.numbered is set
+    replica_callbacks callbacks_;
+    undecided_commands undecided_;  // used only if callbacks_.numbered is set
     std::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
     std::multimap<log_index, unique_function<void(bool, log_index)>> confirmed_;
     std::uint64_t next_read_ = 0;

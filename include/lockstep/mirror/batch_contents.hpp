@@ -18,7 +18,7 @@
 
 namespace lockstep {
 
-struct batch_contents_hooks {
+struct batch_contents_callbacks {
     /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
     unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)> read;
     unique_function<void(entry_id)> building;  ///< the entry leaves the batch until its large file is built
@@ -31,13 +31,13 @@ struct batch_contents_hooks {
 template <class Large>
 class batch_contents {
 public:
-    batch_contents(const folder::tree& committed, Large& large, batch_contents_hooks hooks)
-        : committed_(committed), large_(large), hooks_(std::move(hooks)) {}
+    batch_contents(const folder::tree& committed, Large& large, batch_contents_callbacks callbacks)
+        : committed_(committed), large_(large), callbacks_(std::move(callbacks)) {}
     batch_contents(const batch_contents&) = delete;
     batch_contents& operator=(const batch_contents&) = delete;
 
     /// Finds the contents of a batch. `volume` is the path of the file system that the batch works in. Calls
-    /// hooks.complete at the end, maybe before this returns.
+    /// callbacks.complete at the end, maybe before this returns.
     void find(std::vector<sync::disk_action> batch, const std::string& volume) {
         batch_ = std::move(batch);
         volume_ = volume;
@@ -55,15 +55,16 @@ private:
                 continue;
             }
             if (chunked) {
-                hooks_.building(action.entry);
+                callbacks_.building(action.entry);
                 drop(at);
                 continue;
             }
             const content::chunk_ref content{action.record.hash, static_cast<std::uint32_t>(action.record.size)};
-            return hooks_.read(action.record.content_version, content,
-                               alive_.guard([this, at](std::optional<shared_bytes> bytes) { was_read(at, bytes); }));
+            return callbacks_.read(
+                action.record.content_version, content,
+                alive_.guard([this, at](std::optional<shared_bytes> bytes) { was_read(at, bytes); }));
         }
-        hooks_.complete(std::exchange(batch_, {}));
+        callbacks_.complete(std::exchange(batch_, {}));
     }
 
     void was_read(std::size_t at, std::optional<shared_bytes>& bytes) {
@@ -72,7 +73,7 @@ private:
             return resume(at + 1);
         }
         // Steps of this batch that depend on this one will fail, and be planned again.
-        hooks_.put_off(batch_[at]);
+        callbacks_.put_off(batch_[at]);
         drop(at);
         resume(at);
     }
@@ -91,7 +92,7 @@ private:
 
     const folder::tree& committed_;
     Large& large_;
-    batch_contents_hooks hooks_;
+    batch_contents_callbacks callbacks_;
     std::vector<sync::disk_action> batch_;
     std::string volume_;
     lifetime alive_;

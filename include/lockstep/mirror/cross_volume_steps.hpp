@@ -17,7 +17,7 @@
 
 namespace lockstep {
 
-struct cross_volume_hooks {
+struct cross_volume_callbacks {
     /// An edit of the entry is undecided or being read.
     unique_function<bool(entry_id)> is_busy;
     /// Plan the entry again after the step that was added for it.
@@ -29,8 +29,8 @@ struct cross_volume_hooks {
 class cross_volume_steps {
 public:
     /// `actions_max` is the largest number of steps in a batch.
-    cross_volume_steps(const sync::edit_tracker& tracker, std::size_t actions_max, cross_volume_hooks hooks)
-        : tracker_(tracker), actions_max_(actions_max), hooks_(std::move(hooks)) {}
+    cross_volume_steps(const sync::edit_tracker& tracker, std::size_t actions_max, cross_volume_callbacks callbacks)
+        : tracker_(tracker), actions_max_(actions_max), callbacks_(std::move(callbacks)) {}
 
     /// Keeps only the steps in the same file system as the first possible one. The other steps may depend on them, so
     /// they are planned again after the batch.
@@ -52,7 +52,7 @@ public:
                 actions.push_back(std::move(step));
                 continue;
             }
-            hooks_.put_off(step);
+            callbacks_.put_off(step);
         }
     }
     /// The path of the file system that the last batch works in.
@@ -77,22 +77,23 @@ private:
     void remove_instead(const sync::disk_action& move, std::vector<sync::disk_action>& actions) {
         const sync::local_tree& local = tracker_.local();
         if (move.expected && move.expected->disk.mount == mount_point::yes && !is_subvolume(*move.expected))
-            return hooks_.fail(move, errc::mounted);
+            return callbacks_.fail(move, errc::mounted);
         if (move.path.empty() && move.expected && local.has_children(move.entry))
             return bring_back_to_top(move, actions);
         std::vector<entry_id> ids{move.entry};
         for (std::size_t i = 0; i < ids.size(); ++i)
             for (entry_id child : local.children(ids[i])) ids.push_back(child);
-        if (std::ranges::any_of(ids, [this](entry_id id) { return hooks_.is_busy(id); })) return hooks_.put_off(move);
+        if (std::ranges::any_of(ids, [this](entry_id id) { return callbacks_.is_busy(id); }))
+            return callbacks_.put_off(move);
         // If a directory contains something that is never replicated, such as a socket, it must stay. The error names
         // its path.
         const auto left = tracker_.skipped().lower_bound(move.path + "/");
         if (!move.path.empty() && left != tracker_.skipped().end() && sync::lies_in(left->first, move.path))
-            return hooks_.fail(move, errc::cross_device);
+            return callbacks_.fail(move, errc::cross_device);
         for (auto id = ids.rbegin(); id != ids.rend() && actions.size() < actions_max_; ++id) {
             const sync::local_record& record = *local.find(*id);
             const auto path = local.path_of(*id);
-            if (!path && !record.parked) return hooks_.put_off(move);  // it is inside a parked directory
+            if (!path && !record.parked) return callbacks_.put_off(move);  // it is inside a parked directory
             sync::disk_action removal;
             removal.what = record.type == folder::entry_type::directory ? sync::disk_action::kind::remove_directory
                                                                         : sync::disk_action::kind::remove_file;
@@ -101,7 +102,7 @@ private:
             removal.path = path.value_or("");
             removal.expected = removal.record = record;
             actions.push_back(std::move(removal));
-            hooks_.plan_again(*id);
+            callbacks_.plan_again(*id);
         }
     }
 
@@ -109,14 +110,14 @@ private:
     /// system.
     void bring_back_to_top(const sync::disk_action& move, std::vector<sync::disk_action>& actions) {
         const auto top = tracker_.local().resolve(volume_);
-        if (!top) return hooks_.put_off(move);
+        if (!top) return callbacks_.put_off(move);
         sync::disk_action back = move;
         back.record = *move.expected;
         back.record.parked = false;
         back.record.where = {*top, sync::temporary_name(move.expected->where.name, move.entry)};
         back.to_path = (volume_.empty() ? std::string{} : volume_ + "/") + back.record.where.name;
         actions.push_back(std::move(back));
-        hooks_.plan_again(move.entry);
+        callbacks_.plan_again(move.entry);
     }
 
     static bool is_move(const sync::disk_action& action) noexcept {
@@ -132,7 +133,7 @@ private:
 
     const sync::edit_tracker& tracker_;
     std::size_t actions_max_;
-    cross_volume_hooks hooks_;
+    cross_volume_callbacks callbacks_;
     std::string volume_;
     /// Entries that their file system refuses to rename. overlayfs does this with directories of a container's image.
     std::set<entry_id> immovable_;

@@ -15,7 +15,7 @@ namespace lockstep {
 
 enum class disk_work : std::uint8_t { scan, write, displaced };
 
-struct disk_turns_hooks {
+struct disk_turns_callbacks {
     /// Called before each choice, to make due work ready. Returns false if the node must stop.
     unique_function<bool()> prepare;
     unique_function<bool(disk_work)> begin;  ///< starts work of this kind. Returns false if there is none
@@ -30,7 +30,7 @@ struct disk_turns_hooks {
 template <runtime Runtime>
 class disk_turns {
 public:
-    disk_turns(Runtime& rt, disk_turns_hooks hooks) : rt_(rt), hooks_(std::move(hooks)) {}
+    disk_turns(Runtime& rt, disk_turns_callbacks callbacks) : rt_(rt), callbacks_(std::move(callbacks)) {}
     disk_turns(const disk_turns&) = delete;
     disk_turns& operator=(const disk_turns&) = delete;
     ~disk_turns() { rt_.cancel(timer_); }
@@ -48,7 +48,7 @@ public:
     /// Call when there may be work to do.
     void turn() {
         if (busy_ || !is_running()) return;
-        if (!hooks_.prepare()) return;
+        if (!callbacks_.prepare()) return;
         // The kinds take turns, so that constant edits cannot block the other work.
         for (int tried = 0; tried < 3; ++tried) {
             last_ =
@@ -57,7 +57,7 @@ public:
         }
         // The other kinds may have requested a scan.
         if (begin(disk_work::scan)) return;
-        if (hooks_.all_done()) return turn();
+        if (callbacks_.all_done()) return turn();
         arm();
     }
     /// Calls turn() in the next round of the loop. By then, all entries that were committed together are known, so two
@@ -82,28 +82,28 @@ public:
     /// Sets the timer for the next due work.
     void arm() {
         // During a pause, due work waits for its end. An earlier timer would be due again at once.
-        const time_point at = paused_for_ ? resume_at_ : hooks_.next_due();
+        const time_point at = paused_for_ ? resume_at_ : callbacks_.next_due();
         rt_.cancel(timer_);
         timer_ = 0;
         if (at == never) return;
         timer_ = rt_.schedule(at, alive_.guard([this] {
             timer_ = 0;
             const time_point now = rt_.now();
-            hooks_.wake(now);
+            callbacks_.wake(now);
             if (resume_at_ <= now) {
                 resume_at_ = never;
                 paused_for_ = {};
-                hooks_.resume();
+                callbacks_.resume();
             }
             turn();
         }));
     }
 
 private:
-    bool begin(disk_work kind) { return !paused_for_ && hooks_.begin(kind); }
+    bool begin(disk_work kind) { return !paused_for_ && callbacks_.begin(kind); }
 
     Runtime& rt_;
-    disk_turns_hooks hooks_;
+    disk_turns_callbacks callbacks_;
     timer_id timer_ = 0;
     time_point resume_at_ = never;
     error_code paused_for_;

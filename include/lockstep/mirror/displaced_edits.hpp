@@ -27,7 +27,7 @@
 
 namespace lockstep {
 
-struct displaced_edits_hooks {
+struct displaced_edits_callbacks {
     unique_function<void()> begun;                   ///< a check begins: nothing else may work on the disk
     unique_function<void()> checked;                 ///< the check has ended
     unique_function<void(error_code)> root_trouble;  ///< called instead of checked() if the root is missing
@@ -48,9 +48,9 @@ class displaced_edits {
 public:
     displaced_edits(Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
                     const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
-                    displaced_edits_hooks hooks)
+                    displaced_edits_callbacks callbacks)
         : rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
-          committed_(committed), tracker_(tracker), hooks_(std::move(hooks)), kept_(options.kept_for) {}
+          committed_(committed), tracker_(tracker), callbacks_(std::move(callbacks)), kept_(options.kept_for) {}
     displaced_edits(const displaced_edits&) = delete;
     displaced_edits& operator=(const displaced_edits&) = delete;
 
@@ -64,7 +64,7 @@ public:
     bool check() {
         const time_point now = rt_.now();
         if (const sync::displaced_file* due = files_.due(now)) {
-            hooks_.begun();
+            callbacks_.begun();
             if (due->returning) put_back(*due);
             else examine(*due);
             return true;
@@ -72,13 +72,13 @@ public:
         auto requests = kept_.due(now, checks_max);
         if (requests.empty()) return false;
         for (auto& request : requests) request.item = located(std::move(request.item));
-        hooks_.begun();
+        callbacks_.begun();
         offload(
             rt_, lane::files,
             [&fs = fs_, journal = journal_, root = root_, requests = std::move(requests)]() mutable {
                 return sync::kept_examiner<FileSystem, Journal>(fs, *journal).run(root, std::move(requests));
             },
-            alive_.guard([this, began = hooks_.generation()](sync::kept_checks result) {
+            alive_.guard([this, began = callbacks_.generation()](sync::kept_checks result) {
                 checked_kept(std::move(result), began);
             }));
         return true;
@@ -93,8 +93,8 @@ public:
         file->proposed = read && propose(*file, std::move(found));
         file->check_at = rt_.now() + options_.retry_after;
         if (unreadable) give_up(staged, file->check_at);
-        hooks_.collect();
-        hooks_.told();
+        callbacks_.collect();
+        callbacks_.told();
     }
 
     /// The content of a displaced file was committed. If a program may still write to the file, its next edit is based
@@ -183,18 +183,17 @@ private:
             [&fs = fs_, journal = journal_, root = root_, request, most = options_.inline_max] {
                 return sync::examine_displaced(fs, *journal, root, request, most);
             },
-            alive_.guard([this, staged = due.item.staged, began = hooks_.generation()](sync::displaced_result result) {
-                examined(staged, std::move(result), began);
-            }));
+            alive_.guard([this, staged = due.item.staged, began = callbacks_.generation()](
+                             sync::displaced_result result) { examined(staged, std::move(result), began); }));
     }
 
     void examined(const std::string& staged, sync::displaced_result result, std::uint64_t began) {
         using state = sync::displaced_result::state;
-        if (result.root_error) return hooks_.root_trouble(result.root_error);
+        if (result.root_error) return callbacks_.root_trouble(result.root_error);
         sync::displaced_file& file = *files_.find(staged);
         // If another barrier began during the check, programs may have closed the file since. For earlier barriers,
         // this check is sufficient.
-        const bool asked_again = began != hooks_.generation();
+        const bool asked_again = began != callbacks_.generation();
         if (result.what == state::open || result.what == state::stuck)
             file.generation = std::max(file.generation, began);
         file.open = result.what == state::open && !asked_again;
@@ -212,14 +211,14 @@ private:
             files_.erase(staged);
         } else if (result.what == state::edited) {
             file.proposed = propose(file, std::move(result.found));
-            hooks_.collect();
+            callbacks_.collect();
         } else if (result.what == state::large) {
             file.proposed = true;
-            hooks_.read_large(std::move(result.found), file.generation, staged);
+            callbacks_.read_large(std::move(result.found), file.generation, staged);
         } else if (result.what == state::stuck && !asked_again) {
             give_up(staged, file.check_at);
         }
-        hooks_.checked();
+        callbacks_.checked();
     }
 
     /// Whether users still see the file under another of its hard links. Then the edit is proposed there. This file is
@@ -230,7 +229,7 @@ private:
             found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk, top) : nullptr;
         const auto path = other ? tracker_.local().path_of(other->id) : std::nullopt;
         if (!path) return false;
-        hooks_.scan(*path, file.generation);
+        callbacks_.scan(*path, file.generation);
         sync::displaced_item item = file.item;
         item.kept = item.expected.stamps_trusted = true;
         item.expected.disk = found.disk;
@@ -264,7 +263,7 @@ private:
                 return sync::return_displaced(fs, root, item, entry);
             },
             alive_.guard([this, staged = due.item.staged](sync::displaced_result result) {
-                if (result.root_error) return hooks_.root_trouble(result.root_error);
+                if (result.root_error) return callbacks_.root_trouble(result.root_error);
                 sync::displaced_file& file = *files_.find(staged);
                 const sync::local_record record = *std::exchange(file.returning, std::nullopt);
                 if (result.what == sync::displaced_result::state::returned) {
@@ -272,9 +271,9 @@ private:
                     std::erase_if(returned_, [this](const auto& r) { return !is_parked(r.first); });
                     returned_[record.id] = file.generation;
                     files_.erase(staged);
-                    hooks_.returned(record);
+                    callbacks_.returned(record);
                 }
-                hooks_.checked();
+                callbacks_.checked();
             }));
     }
 
@@ -282,21 +281,21 @@ private:
     void give_up(const std::string& staged, time_point check_at) {
         if (!files_.keep(staged, check_at)) return;
         const sync::displaced_item item = located(files_.find(staged)->item);
-        hooks_.observe({report::level::error, item.path + ": an edit of this file is kept in " +
-                                                  folder::join(item.volume, ".lockstep/staging/" + staged) +
-                                                  " because it cannot be replicated"});
+        callbacks_.observe({report::level::error, item.path + ": an edit of this file is kept in " +
+                                                      folder::join(item.volume, ".lockstep/staging/" + staged) +
+                                                      " because it cannot be replicated"});
     }
 
     // --- unchanged files that a program may have open ---------------------------------------------------------------
 
     void checked_kept(sync::kept_checks result, std::uint64_t began) {
-        if (result.root_error) return hooks_.root_trouble(result.root_error);
+        if (result.root_error) return callbacks_.root_trouble(result.root_error);
         available_ = result.available_bytes;
         for (auto& check : result.checks) {
             if (check.what == sync::kept_check::state::changed) changed(check);
             kept_.checked(std::move(check), began, rt_.now());
         }
-        hooks_.checked();
+        callbacks_.checked();
     }
 
     void changed(const sync::kept_check& check) {
@@ -304,7 +303,7 @@ private:
         sync::displaced_item item = check.item;
         item.kept = false;
         const std::uint64_t generation =
-            std::min(kept_.oldest_generation().value_or(hooks_.generation()), hooks_.generation());
+            std::min(kept_.oldest_generation().value_or(callbacks_.generation()), callbacks_.generation());
         files_.add(std::move(item), generation, rt_.now()).closed = check.closed;
     }
 
@@ -315,7 +314,7 @@ private:
     const mirror_options& options_;
     const folder::tree& committed_;
     sync::edit_tracker& tracker_;
-    displaced_edits_hooks hooks_;
+    displaced_edits_callbacks callbacks_;
     sync::displaced_files files_;
     sync::kept_files kept_;
     /// Entries that are parked until they are moved to their places, and the generations whose barriers wait for them.

@@ -7,13 +7,13 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
+#include <lockstep/mirror/callbacks.hpp>
 #include <lockstep/mirror/disk_turns.hpp>
 #include <lockstep/mirror/displaced_edits.hpp>
 #include <lockstep/mirror/doubtful_edits.hpp>
 #include <lockstep/mirror/edit_flushes.hpp>
 #include <lockstep/mirror/folder_reader.hpp>
 #include <lockstep/mirror/folder_writer.hpp>
-#include <lockstep/mirror/hooks.hpp>
 #include <lockstep/mirror/large_files.hpp>
 #include <lockstep/mirror/mirror_reports.hpp>
 #include <lockstep/mirror/options.hpp>
@@ -46,21 +46,21 @@ class folder_mirror {
 public:
     folder_mirror(Runtime& rt, FileSystem& fs, Watcher& watch, std::shared_ptr<Journal> journal, Exchange& exchange,
                   sync::root_location root, const mirror_options& options, const folder::tree& committed,
-                  folder_mirror_hooks hooks)
+                  folder_mirror_callbacks callbacks)
         : rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options), committed_(committed),
-          hooks_(std::move(hooks)),
+          callbacks_(std::move(callbacks)),
           tracker_(sync::tracker_options{options.settle, options.open_file_interval, options.racy, options.unreadable,
                                          options.unsettled_looks_max, options.inline_max}),
-          turns_(rt, turns_hooks()), proposals_(rt),
-          displaced_(rt, fs, journal, root_, options_, committed_, tracker_, displaced_hooks()),
+          turns_(rt, callbacks_for_turns()), proposals_(rt),
+          displaced_(rt, fs, journal, root_, options_, committed_, tracker_, callbacks_for_displaced()),
           doubtful_(rt, exchange, tracker_),
-          reports_(root_.native_path, [this](report what) { hooks_.observe(std::move(what)); }),
-          scan_records_(rt, journal, [this](std::string why) { hooks_.fatal(std::move(why)); }),
+          reports_(root_.native_path, [this](report what) { callbacks_.observe(std::move(what)); }),
+          scan_records_(rt, journal, [this](std::string why) { callbacks_.fatal(std::move(why)); }),
           reader_(reader_host_, rt, fs, watch, root_, options_, committed_, tracker_, large_, reports_, scan_records_,
                   link_targets_),
           writer_(writer_host_, rt, fs, journal, root_, options_, committed_, tracker_, large_, link_targets_),
           large_(rt, fs, exchange, root_, {options.piece_bytes, options.large_files_at_once, options.cuts}, rt.random(),
-                 large_hooks()) {}
+                 callbacks_for_large_files()) {}
     folder_mirror(const folder_mirror&) = delete;
     folder_mirror& operator=(const folder_mirror&) = delete;
 
@@ -225,13 +225,13 @@ private:
 
     // --- turns ------------------------------------------------------------------------------------------------------
 
-    disk_turns_hooks turns_hooks() {
-        disk_turns_hooks hooks;
-        hooks.prepare = [this] {
+    disk_turns_callbacks callbacks_for_turns() {
+        disk_turns_callbacks callbacks;
+        callbacks.prepare = [this] {
             if (doubtful_.next_due() <= rt_.now()) {
                 if (auto why = doubtful_.failure()) {
                     turns_.stop();
-                    hooks_.fatal(std::move(*why));
+                    callbacks_.fatal(std::move(*why));
                     return false;
                 }
             }
@@ -241,7 +241,7 @@ private:
             finish_flushes();
             return true;
         };
-        hooks.begin = [this](disk_work kind) {
+        callbacks.begin = [this](disk_work kind) {
             switch (kind) {
                 case disk_work::scan: return reader_.scan();
                 case disk_work::write:
@@ -251,21 +251,21 @@ private:
             }
             return false;
         };
-        hooks.all_done = [this] {
+        callbacks.all_done = [this] {
             if (reader_.end_first_pass(bool(turns_.paused_for()))) return true;
             finish_flushes();
             return false;
         };
-        hooks.next_due = [this] {
+        callbacks.next_due = [this] {
             // Displaced edits wait for room for their proposals. A decision makes room, and brings the next turn.
             const time_point proposal_due =
                 room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;
             return std::min({reader_.next_due(), proposal_due, writer_.next_due(), doubtful_.next_due(),
                              tracker_.delayed().next_due(rt_.now())});
         };
-        hooks.wake = [this](time_point now) { writer_.wake(now); };
-        hooks.resume = [this] { reader_.scan_everything(); };
-        return hooks;
+        callbacks.wake = [this](time_point now) { writer_.wake(now); };
+        callbacks.resume = [this] { reader_.scan_everything(); };
+        return callbacks;
     }
 
     void root_trouble(error_code why) {
@@ -274,7 +274,7 @@ private:
         if (why == errc::too_many_open_files) reader_.open_fewer();
         reports_.root_trouble(why);
         turns_.pause(why, options_.retry_after);
-        hooks_.progress();
+        callbacks_.progress();
     }
 
     /// The number of edits that may be proposed now.
@@ -291,7 +291,7 @@ private:
         const bool proposed = !commands.empty();
         if (proposed)
             proposals_.propose(std::move(commands), tracker_.local(),
-                               [this](const folder::command& command) { hooks_.submit(command); });
+                               [this](const folder::command& command) { callbacks_.submit(command); });
         for (auto& again : tracker_.take_scans()) {
             if (again.after == duration{}) {
                 reader_.request_scan(std::move(again.target), again.generation);
@@ -350,12 +350,12 @@ private:
         bool collect() { return mirror.collect(); }
         void plan_deferred() { mirror.writer_.plan_deferred(); }
         void turn() { mirror.turns_.turn(); }
-        void progress() { mirror.hooks_.progress(); }
+        void progress() { mirror.callbacks_.progress(); }
         void begun() { mirror.turns_.begun(); }
         void ended() {
             mirror.turns_.ended();
             mirror.turns_.turn();
-            mirror.hooks_.progress();
+            mirror.callbacks_.progress();
         }
         void root_trouble(error_code why) { mirror.root_trouble(why); }
     };
@@ -367,7 +367,7 @@ private:
         folder_mirror& mirror;
 
         log_index committed_index() const noexcept { return mirror.committed_index_; }
-        folder_mirror_hooks& hooks() noexcept { return mirror.hooks_; }
+        folder_mirror_callbacks& callbacks() noexcept { return mirror.callbacks_; }
         void collect() { mirror.collect(); }
         void recorded(entry_id id) { mirror.proposals_.recorded(id); }
 
@@ -409,60 +409,60 @@ private:
 
     // --- displaced edits --------------------------------------------------------------------------------------------
 
-    displaced_edits_hooks displaced_hooks() {
-        displaced_edits_hooks hooks;
-        hooks.begun = [this] { turns_.begun(); };
-        hooks.checked = [this] {
+    displaced_edits_callbacks callbacks_for_displaced() {
+        displaced_edits_callbacks callbacks;
+        callbacks.begun = [this] { turns_.begun(); };
+        callbacks.checked = [this] {
             turns_.ended();
             turns_.turn();
-            hooks_.progress();
+            callbacks_.progress();
         };
-        hooks.root_trouble = [this](error_code why) { root_trouble(why); };
-        hooks.told = [this] {
+        callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
+        callbacks.told = [this] {
             turns_.turn();
-            hooks_.progress();
+            callbacks_.progress();
         };
-        hooks.generation = [this] { return generation_; };
-        hooks.collect = [this] { collect(); };
-        hooks.read_large = [this](sync::finding found, std::uint64_t generation, const std::string& staged) {
+        callbacks.generation = [this] { return generation_; };
+        callbacks.collect = [this] { collect(); };
+        callbacks.read_large = [this](sync::finding found, std::uint64_t generation, const std::string& staged) {
             large_.read(std::move(found), generation, {}, staged);
         };
-        hooks.scan = [this](const std::string& path, std::uint64_t generation) {
+        callbacks.scan = [this](const std::string& path, std::uint64_t generation) {
             reader_.request_scan({.path = path}, generation);
         };
-        hooks.returned = [this](const sync::local_record& record) {
+        callbacks.returned = [this](const sync::local_record& record) {
             tracker_.placed(record);
             writer_.confirm(record.id, committed_index_);  // syncs the file, and then records it
             writer_.plan_deferred();
         };
-        hooks.observe = [this](report what) { hooks_.observe(std::move(what)); };
-        return hooks;
+        callbacks.observe = [this](report what) { callbacks_.observe(std::move(what)); };
+        return callbacks;
     }
 
     // --- large files ------------------------------------------------------------------------------------------------
 
-    large_files_hooks large_hooks() {
-        large_files_hooks hooks;
-        hooks.is_change = [this](const sync::finding& found) { return reader_.is_change(found); };
-        hooks.found = [this](sync::finding found, std::uint64_t generation, const std::string& staged,
-                             const std::optional<sync::local_record>& known) {
+    large_files_callbacks callbacks_for_large_files() {
+        large_files_callbacks callbacks;
+        callbacks.is_change = [this](const sync::finding& found) { return reader_.is_change(found); };
+        callbacks.found = [this](sync::finding found, std::uint64_t generation, const std::string& staged,
+                                 const std::optional<sync::local_record>& known) {
             if (staged.empty()) reader_.found_large(std::move(found), generation, known);
             else displaced_.was_read(std::move(found), staged);
         };
-        hooks.scan_again = [this](const std::string& path, bool grace_over, std::uint64_t generation) {
+        callbacks.scan_again = [this](const std::string& path, bool grace_over, std::uint64_t generation) {
             reader_.request_scan({.path = path, .grace_over = grace_over}, generation);
         };
-        hooks.built = [this](entry_id entry, error_code error) {
+        callbacks.built = [this](entry_id entry, error_code error) {
             writer_.built(entry, error);
             turns_.turn();
         };
-        hooks.sync_failed = [this](const std::string& path, error_code error) {
-            hooks_.fatal("writing to " + root_.native_path + " failed, this node stops (" + path + ": " +
-                         error.message() + ")");
+        callbacks.sync_failed = [this](const std::string& path, error_code error) {
+            callbacks_.fatal("writing to " + root_.native_path + " failed, this node stops (" + path + ": " +
+                             error.message() + ")");
         };
-        hooks.progress = [this] { hooks_.progress(); };
-        hooks.has_room = [this] { return room_for_proposals() != 0; };
-        return hooks;
+        callbacks.progress = [this] { callbacks_.progress(); };
+        callbacks.has_room = [this] { return room_for_proposals() != 0; };
+        return callbacks;
     }
 
     Runtime& rt_;
@@ -471,7 +471,7 @@ private:
     sync::root_location root_;
     const mirror_options& options_;
     const folder::tree& committed_;
-    folder_mirror_hooks hooks_;
+    folder_mirror_callbacks callbacks_;
     log_index committed_index_{1};
     std::uint64_t generation_ = 1;        ///< generation of new scans. Each barrier starts another one
     std::uint64_t write_generation_ = 1;  ///< the generation in which the last batch began

@@ -37,7 +37,7 @@ namespace lockstep {
 
 /// `Host` owns the writer. All its members are called on one event loop:
 ///     log_index committed_index()        the index of the committed tree
-///     folder_mirror_hooks& hooks()
+///     folder_mirror_callbacks& callbacks()
 ///     void collect()                     carries out the new requests of the edit tracker
 ///     void recorded(entry_id)            the disk holds the committed state of the entry, and the records say so
 ///     void request_scan(scan_target)     scans a place where the disk may differ from the local tree
@@ -204,8 +204,8 @@ private:
         if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
         if (actions.empty()) {
             // The cluster may have removed the last entry that could not be written.
-            if (auto over = unwritable_.batch_ended()) host_.hooks().observe(std::move(*over));
-            host_.hooks().progress();
+            if (auto over = unwritable_.batch_ended()) host_.callbacks().observe(std::move(*over));
+            host_.callbacks().progress();
             return false;
         }
         host_.begun();
@@ -214,13 +214,13 @@ private:
         return true;
     }
 
-    cross_volume_hooks volume_hooks() {
-        cross_volume_hooks hooks;
-        hooks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id); };
-        hooks.plan_again = [this](entry_id id) { backlog_.add(id, host_.committed_index()); };
-        hooks.put_off = [this](const sync::disk_action& step) { defer(step); };
-        hooks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
-        return hooks;
+    cross_volume_callbacks callbacks_for_volumes() {
+        cross_volume_callbacks callbacks;
+        callbacks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id); };
+        callbacks.plan_again = [this](entry_id id) { backlog_.add(id, host_.committed_index()); };
+        callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
+        callbacks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
+        return callbacks;
     }
 
     /// Whether a large file must wait before it is built again. A program may have its old version open, and the space
@@ -259,15 +259,15 @@ private:
         large_.forget(id);
     }
 
-    batch_contents_hooks contents_hooks() {
-        batch_contents_hooks hooks;
-        hooks.read = [this](log_index index, content::chunk_ref content, auto done) {
-            host_.hooks().read_content(index, content, std::move(done));
+    batch_contents_callbacks callbacks_for_contents() {
+        batch_contents_callbacks callbacks;
+        callbacks.read = [this](log_index index, content::chunk_ref content, auto done) {
+            host_.callbacks().read_content(index, content, std::move(done));
         };
-        hooks.building = [this](entry_id id) { backlog_.suspend(id); };
-        hooks.put_off = [this](const sync::disk_action& step) { defer(step); };
-        hooks.complete = [this](std::vector<sync::disk_action> batch) { materialise(std::move(batch)); };
-        return hooks;
+        callbacks.building = [this](entry_id id) { backlog_.suspend(id); };
+        callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
+        callbacks.complete = [this](std::vector<sync::disk_action> batch) { materialise(std::move(batch)); };
+        return callbacks;
     }
 
     void materialise(std::vector<sync::disk_action> actions) {
@@ -297,8 +297,8 @@ private:
         is_writing_ = false;
         if (result.fatal) {
             if (result.fatal != errc::halted)
-                host_.hooks().fatal("writing to " + root_.native_path + " failed, this node stops (" + result.detail +
-                                    ": " + result.fatal.message() + ")");
+                host_.callbacks().fatal("writing to " + root_.native_path + " failed, this node stops (" +
+                                        result.detail + ": " + result.fatal.message() + ")");
             return;
         }
         if (result.root_error) {
@@ -324,10 +324,10 @@ private:
             else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
                 trouble(actions[i], outcome.error);
         }
-        if (auto over = unwritable_.batch_ended()) host_.hooks().observe(std::move(*over));
+        if (auto over = unwritable_.batch_ended()) host_.callbacks().observe(std::move(*over));
         forget_lost();
         host_.written();
-        host_.hooks().progress();
+        host_.callbacks().progress();
     }
 
     void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
@@ -365,8 +365,9 @@ private:
             host_.scan_once_trusted({.path = path}, outcome.record.disk);
         if (outcome.displaced) host_.add_displaced(*outcome.displaced);
         if (outcome.rights_dropped)
-            host_.hooks().observe({report::level::warning,
-                                   path + ": another node changed it, so it lost its set-id bits and capabilities"});
+            host_.callbacks().observe(
+                {report::level::warning,
+                 path + ": another node changed it, so it lost its set-id bits and capabilities"});
         // A newer version may have been committed during the step. The disk now holds all changes up to the written
         // version, so barriers for these need not wait for the newer one.
         const auto* wanted = committed_.find(action.entry);
@@ -437,8 +438,8 @@ private:
         const bool is_new = !names_.contains(wanted->id);
         if (!names_.add(*wanted, is_known ? other->where.name : std::string{})) return false;
         if (is_new && names_.size() <= unwritable_paths::named_max)
-            host_.hooks().observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
-                                                             ": cannot be written: " + outcome.error.message()});
+            host_.callbacks().observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
+                                                                 ": cannot be written: " + outcome.error.message()});
         if (!is_known && write_again_at_ == never)
             write_again_at_ = rt_.now() + unwritable_paths::pause_max * options_.retry_after;
         unconfirmed_.add_again(action);
@@ -448,7 +449,7 @@ private:
 
     void cannot_write(entry_id entry, const std::string& path, error_code why) {
         if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
-            host_.hooks().observe(std::move(*said));
+            host_.callbacks().observe(std::move(*said));
         backlog_.suspend(entry);
         write_again_later();
     }
@@ -483,8 +484,8 @@ private:
     unwritable_paths unwritable_;
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
-    cross_volume_steps volumes_{tracker_, options_.batch_actions_max, volume_hooks()};
-    batch_contents<Large> contents_{committed_, large_, contents_hooks()};
+    cross_volume_steps volumes_{tracker_, options_.batch_actions_max, callbacks_for_volumes()};
+    batch_contents<Large> contents_{committed_, large_, callbacks_for_contents()};
     bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
     time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
     time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()

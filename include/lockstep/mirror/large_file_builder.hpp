@@ -26,7 +26,7 @@ struct large_file_builder_options {
     std::uint64_t nonce = 0;  ///< part of the file names in staging; unique for each run
 };
 
-struct large_file_builder_hooks {
+struct large_file_builder_callbacks {
     /// The file of this entry is complete, and take() returns it. Or it could not be built, and the error says why.
     unique_function<void(entry_id, error_code)> built;
     /// A file with large holes was built. With its checksum, an equal file can be recognised later without hashing the
@@ -53,13 +53,14 @@ template <runtime Runtime, file_system FileSystem, class Exchange>
 class large_file_builder {
 public:
     large_file_builder(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root,
-                       large_file_builder_options options, large_file_builder_hooks hooks)
-        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options), hooks_(std::move(hooks)) {}
+                       large_file_builder_options options, large_file_builder_callbacks callbacks)
+        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options),
+          callbacks_(std::move(callbacks)) {}
     large_file_builder(const large_file_builder&) = delete;
     large_file_builder& operator=(const large_file_builder&) = delete;
 
     /// Returns the name in staging of the file that was built for this version. The caller then owns the file. Returns
-    /// nothing while the file is being built: call again after hooks.built. Drops the file of any other version.
+    /// nothing while the file is being built: call again after callbacks.built. Drops the file of any other version.
     std::optional<std::string> take(const wanted_large_file& wanted) {
         const auto at = buildings_.find(wanted.entry);
         if (at != buildings_.end() && at->second.what.version == wanted.version &&
@@ -199,11 +200,11 @@ private:
             alive_.guard([this, entry = b.what.entry, number = b.number, bytes](result<> written) {
                 building* const at = still(entry, number);
                 if (!at) return;
-                if (at->builder->sync_failed()) return hooks_.sync_failed(at->what.path, written.error());
+                if (at->builder->sync_failed()) return callbacks_.sync_failed(at->what.path, written.error());
                 if (!written) return not_built(entry, written.error());
                 at->writing = false;
                 at->written += bytes;
-                hooks_.progress();
+                callbacks_.progress();
                 build_on(entry, number);
             }));
     }
@@ -211,10 +212,10 @@ private:
     void was_built(entry_id entry, std::uint64_t number) {
         building& b = *still(entry, number);
         if (!b.builder->finish(b.what.hash)) return not_built(entry, make_error_code(errc::corrupt));
-        hooks_.summed(b.what.hash, b.builder->checksum());
+        callbacks_.summed(b.what.hash, b.builder->checksum());
         end_turn(b);
         b.whole = true;
-        hooks_.built(entry, {});
+        callbacks_.built(entry, {});
         start_waiting();
     }
 
@@ -224,7 +225,7 @@ private:
             mend(at->second);
         } else {
             drop(at);
-            if (why != errc::halted) hooks_.built(entry, why);
+            if (why != errc::halted) callbacks_.built(entry, why);
         }
         start_waiting();
     }
@@ -278,7 +279,7 @@ private:
     Exchange& exchange_;
     sync::root_location root_;
     large_file_builder_options options_;
-    large_file_builder_hooks hooks_;
+    large_file_builder_callbacks callbacks_;
     std::map<entry_id, building> buildings_;
     std::deque<entry_id> waiting_;
     std::size_t active_ = 0;  ///< files being built now

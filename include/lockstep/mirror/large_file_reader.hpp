@@ -29,7 +29,7 @@ struct large_files_options {
     content::chunking cuts;
 };
 
-struct large_file_reader_hooks {
+struct large_file_reader_callbacks {
     /// Whether the content differs from the one that is known at its path.
     unique_function<bool(const sync::finding&)> is_change;
     /// A large file was read. If its content is new, the finding holds its manifest, and its chunks are stored. If the
@@ -51,12 +51,13 @@ template <runtime Runtime, file_system FileSystem, class Exchange>
 class large_file_reader {
 public:
     large_file_reader(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root,
-                      large_files_options options, large_file_reader_hooks hooks)
-        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options), hooks_(std::move(hooks)) {}
+                      large_files_options options, large_file_reader_callbacks callbacks)
+        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options),
+          callbacks_(std::move(callbacks)) {}
     large_file_reader(const large_file_reader&) = delete;
     large_file_reader& operator=(const large_file_reader&) = delete;
 
-    /// Reads a file that a scan found. If the file is already being read, hooks.scan_again is called at the end, since
+    /// Reads a file that a scan found. If the file is already being read, callbacks.scan_again is called at the end, since
     /// the part that was read before this call may have changed.
     void read(sync::finding found, std::uint64_t generation, std::optional<sync::local_record> known,
               std::string staged = {}) {
@@ -170,7 +171,7 @@ private:
     };
 
     void start_waiting() {
-        while (readings_.size() - waiting_.size() < options_.at_once && !waiting_.empty() && hooks_.has_room()) {
+        while (readings_.size() - waiting_.size() < options_.at_once && !waiting_.empty() && callbacks_.has_room()) {
             const key k = std::move(waiting_.front());
             waiting_.pop_front();
             cut_next(k);
@@ -212,7 +213,7 @@ private:
             store(k, std::move(cut.chunks), [this, k] { was_stored(k); });
         }
         resume_reading(k);
-        hooks_.progress();
+        callbacks_.progress();
     }
 
     void was_stored(const key& k) {
@@ -229,7 +230,7 @@ private:
     void was_read(const key& k) {
         reading& r = readings_.at(k);
         sync::finding found = r.cutter->take_found();
-        const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !hooks_.is_change(found));
+        const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !callbacks_.is_change(found));
         if (seen_before) return finish(k, std::move(found));
         auto built = content::build_manifest(r.chunks, options_.cuts.listed_max);
         if (!built) return give_up(k, sync::finding::kind::unreadable);
@@ -246,7 +247,7 @@ private:
                 manifest, alive_.guard([this, k, found = std::move(found)]() mutable { finish(k, std::move(found)); }));
             check_prepared(k, readings_.at(k).number);
         });
-        hooks_.progress();
+        callbacks_.progress();
     }
 
     /// Stores chunks, and calls `then` if the file is still being read. On a full disk, this waits for space as long as
@@ -301,8 +302,8 @@ private:
         if (r.cut) remember_checksum(found.hash, r.cutter->checksum());
         readings_.erase(k);
         if (--read_entries_.at(r.entry) == 0) read_entries_.erase(r.entry);
-        if (r.again && k.first.empty()) hooks_.scan_again(k.second, r.again_grace_over, *r.again);
-        hooks_.found(std::move(found), std::min(r.generation, r.again.value_or(r.generation)), k.first, r.known);
+        if (r.again && k.first.empty()) callbacks_.scan_again(k.second, r.again_grace_over, *r.again);
+        callbacks_.found(std::move(found), std::min(r.generation, r.again.value_or(r.generation)), k.first, r.known);
         start_waiting();
     }
 
@@ -328,7 +329,7 @@ private:
     Exchange& exchange_;
     sync::root_location root_;
     large_files_options options_;
-    large_file_reader_hooks hooks_;
+    large_file_reader_callbacks callbacks_;
     std::map<key, reading> readings_;
     std::deque<key> waiting_;                       ///< keys of files that are not started yet
     std::map<entry_id, std::size_t> read_entries_;  ///< number of files being read, by entry

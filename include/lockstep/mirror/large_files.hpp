@@ -12,14 +12,14 @@
 
 namespace lockstep {
 
-/// Each hook is documented in large_file_reader_hooks or large_file_builder_hooks.
-struct large_files_hooks {
-    decltype(large_file_reader_hooks::is_change) is_change;
-    decltype(large_file_reader_hooks::found) found;
-    decltype(large_file_reader_hooks::scan_again) scan_again;
-    decltype(large_file_reader_hooks::has_room) has_room;
-    decltype(large_file_builder_hooks::built) built;
-    decltype(large_file_builder_hooks::sync_failed) sync_failed;
+/// Each callback is documented in large_file_reader_callbacks or large_file_builder_callbacks.
+struct large_files_callbacks {
+    decltype(large_file_reader_callbacks::is_change) is_change;
+    decltype(large_file_reader_callbacks::found) found;
+    decltype(large_file_reader_callbacks::scan_again) scan_again;
+    decltype(large_file_reader_callbacks::has_room) has_room;
+    decltype(large_file_builder_callbacks::built) built;
+    decltype(large_file_builder_callbacks::sync_failed) sync_failed;
     unique_function<void()> progress;
 };
 
@@ -29,17 +29,17 @@ class large_files {
 public:
     /// `nonce` must be unique for each run of a node.
     large_files(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root, large_files_options options,
-                std::uint64_t nonce, large_files_hooks hooks)
-        : progress_(std::move(hooks.progress)),
+                std::uint64_t nonce, large_files_callbacks callbacks)
+        : progress_(std::move(callbacks.progress)),
           reader_(rt, fs, exchange, root, options,
-                  {std::move(hooks.is_change), std::move(hooks.found), std::move(hooks.scan_again),
-                   [this] { progress_(); }, std::move(hooks.has_room)}),
+                  {std::move(callbacks.is_change), std::move(callbacks.found), std::move(callbacks.scan_again),
+                   [this] { progress_(); }, std::move(callbacks.has_room)}),
           builder_(rt, fs, exchange, std::move(root), {options.piece_bytes, options.at_once, options.cuts, nonce},
-                   {std::move(hooks.built),
+                   {std::move(callbacks.built),
                     [this](const content_hash& hash, std::optional<std::uint64_t> checksum) {
                         reader_.remember_checksum(hash, checksum);
                     },
-                    std::move(hooks.sync_failed), [this] { progress_(); }}) {}
+                    std::move(callbacks.sync_failed), [this] { progress_(); }}) {}
     large_files(const large_files&) = delete;
     large_files& operator=(const large_files&) = delete;
 

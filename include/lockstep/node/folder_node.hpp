@@ -42,12 +42,13 @@ public:
     folder_node(node_options options, runtime_type& rt, file_system_type& fs, typename P::byte_streams& streams,
                 typename P::kernel_events& kernel, typename P::observer& observer)
         : options_(std::move(options)), rt_(rt), fs_(fs), observer_(observer),
-          member_(member_options_of(options_), rt, fs, streams, observer, member_hooks()),
-          tree_(member_, rt, fs, tree_options_of(options_), tree_hooks()), watcher_(rt, fs, kernel, options_.watcher),
+          member_(member_options_of(options_), rt, fs, streams, observer, callbacks_for_member()),
+          tree_(member_, rt, fs, tree_options_of(options_), callbacks_for_tree()),
+          watcher_(rt, fs, kernel, options_.watcher),
           session_(member_, rt, fs, tree_.committed(),
                    {options_.resend_after, options_.formation_interval, options_.log_format}),
-          recovery_(rt, fs, state_path(options_), options_.retry_after, recovery_hooks()), renewal_(member_, rt),
-          barriers_(barrier_host_, options_.formation_interval) {}
+          recovery_(rt, fs, state_path(options_), options_.retry_after, callbacks_for_recovery()),
+          renewal_(member_, rt), barriers_(barrier_host_, options_.formation_interval) {}
     folder_node(const folder_node&) = delete;
     folder_node& operator=(const folder_node&) = delete;
     ~folder_node() { stop(); }
@@ -144,62 +145,62 @@ private:
 
     // --- how the parts are connected ---------------------------------------------------------------------------------
 
-    member_callbacks member_hooks() {
-        member_callbacks hooks;
-        hooks.begun = [this] { session_.begin(); };
-        hooks.apply = [this](const raft::entry& e) { return apply(e); };
-        hooks.digest = [this] { return committed().digest(); };
-        hooks.install = [this](const raft::install_request& wanted) { tree_.fetch(wanted); };
-        hooks.message = [this](node_id from, envelope_body& body) {
+    member_callbacks callbacks_for_member() {
+        member_callbacks callbacks;
+        callbacks.begun = [this] { session_.begin(); };
+        callbacks.apply = [this](const raft::entry& e) { return apply(e); };
+        callbacks.digest = [this] { return committed().digest(); };
+        callbacks.install = [this](const raft::install_request& wanted) { tree_.fetch(wanted); };
+        callbacks.message = [this](node_id from, envelope_body& body) {
             std::visit([&](auto& message) { this->handle(from, message); }, body);
         };
-        hooks.intercept = [this](raft::message m) { tree_.pass(std::move(m)); };
-        hooks.peer_up = [this](node_id peer) { tree_.exchange().reachable(peer); };
-        hooks.peer_down = [this](node_id peer) { tree_.exchange().unreachable(peer); };
-        hooks.peer_drained = [this](node_id peer) { tree_.exchange().drained(peer); };
-        hooks.leader_elected = [this] {
+        callbacks.intercept = [this](raft::message m) { tree_.pass(std::move(m)); };
+        callbacks.peer_up = [this](node_id peer) { tree_.exchange().reachable(peer); };
+        callbacks.peer_down = [this](node_id peer) { tree_.exchange().unreachable(peer); };
+        callbacks.peer_drained = [this](node_id peer) { tree_.exchange().drained(peer); };
+        callbacks.leader_elected = [this] {
             sometimes(probe::election_while_change_undecided, mirror_ && !mirror_->tracker().proposals().empty());
             session_.leader_elected();
             member_.turn_soon();
         };
-        hooks.proposals_lost = [this] { session_.lost(); };
-        hooks.turn = [this] { turn(); };
-        hooks.failed = [this] { stop(); };
-        return hooks;
+        callbacks.proposals_lost = [this] { session_.lost(); };
+        callbacks.turn = [this] { turn(); };
+        callbacks.failed = [this] { stop(); };
+        return callbacks;
     }
 
-    typename tree_type::callbacks tree_hooks() {
-        typename tree_type::callbacks hooks;
-        hooks.root = [this] { return root_location(); };
-        hooks.add_roots = [this](content_roots& roots) {
+    typename tree_type::callbacks_type callbacks_for_tree() {
+        typename tree_type::callbacks_type callbacks;
+        callbacks.root = [this] { return root_location(); };
+        callbacks.add_roots = [this](content_roots& roots) {
             if (mirror_) mirror_->add_roots(roots.manifests, roots.chunks);
         };
-        hooks.installed = [this](const std::vector<entry_id>& changed, log_position at) { installed(changed, at); };
-        hooks.damaged = [this] {
+        callbacks.installed = [this](const std::vector<entry_id>& changed, log_position at) { installed(changed, at); };
+        callbacks.damaged = [this] {
             if (mirror_) mirror_->content_damaged();
         };
-        hooks.observe = [this](const report& r) { observer_.observe(r); };
-        return hooks;
+        callbacks.observe = [this](const report& r) { observer_.observe(r); };
+        return callbacks;
     }
 
-    folder_recovery_callbacks recovery_hooks() {
-        folder_recovery_callbacks hooks;
-        hooks.recovered = [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); };
-        hooks.observe = [this](const report& r) { observer_.observe(r); };
-        hooks.fail = [this](std::string why) { member_.fail(std::move(why)); };
-        return hooks;
+    folder_recovery_callbacks callbacks_for_recovery() {
+        folder_recovery_callbacks callbacks;
+        callbacks.recovered = [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); };
+        callbacks.observe = [this](const report& r) { observer_.observe(r); };
+        callbacks.fail = [this](std::string why) { member_.fail(std::move(why)); };
+        return callbacks;
     }
 
-    folder_mirror_hooks mirror_hooks() {
-        folder_mirror_hooks hooks;
-        hooks.submit = [this](const folder::command& command) { session_.submit(command); };
-        hooks.read_content = [this](log_index index, const content::chunk_ref& content, auto done) {
+    folder_mirror_callbacks callbacks_for_mirror() {
+        folder_mirror_callbacks callbacks;
+        callbacks.submit = [this](const folder::command& command) { session_.submit(command); };
+        callbacks.read_content = [this](log_index index, const content::chunk_ref& content, auto done) {
             tree_.read(index, content, std::move(done));
         };
-        hooks.observe = [this](const report& r) { observer_.observe(r); };
-        hooks.fatal = [this](std::string why) { member_.fail(std::move(why)); };
-        hooks.progress = [this] { member_.turn_soon(); };
-        return hooks;
+        callbacks.observe = [this](const report& r) { observer_.observe(r); };
+        callbacks.fatal = [this](std::string why) { member_.fail(std::move(why)); };
+        callbacks.progress = [this] { member_.turn_soon(); };
+        return callbacks;
     }
 
     // --- starting ---------------------------------------------------------------------------------------------------
@@ -245,7 +246,7 @@ private:
     void session_opened() {
         if (mirror_) return;
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
-                                                root_location(), mirror_options_, committed(), mirror_hooks());
+                                                root_location(), mirror_options_, committed(), callbacks_for_mirror());
         recovery_.begin(committed(), root_location());
     }
 

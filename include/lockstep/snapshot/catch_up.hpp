@@ -29,7 +29,7 @@ class catch_up {
 
 public:
     using contents_type = log_contents<Member, State, Runtime, Exchange>;
-    struct callbacks {
+    struct callbacks_type {
         /// Reads files of the replicated directory.
         unique_function<std::shared_ptr<source_type>(std::vector<sync::source_file>)> source;
         /// Replaces the applied state by the newest snapshot.
@@ -39,9 +39,9 @@ public:
     };
 
     catch_up(Member& member, State& state, Runtime& rt, Exchange& exchange, tree_store<Runtime, Exchange>& trees,
-             contents_type& contents, callbacks to)
+             contents_type& contents, callbacks_type callbacks)
         : member_(member), state_(state), rt_(rt), exchange_(exchange), trees_(trees), contents_(contents),
-          callbacks_(std::move(to)) {}
+          callbacks_(std::move(callbacks)) {}
     catch_up(const catch_up&) = delete;
     catch_up& operator=(const catch_up&) = delete;
 
@@ -220,7 +220,7 @@ private:
     Exchange& exchange_;
     tree_store<Runtime, Exchange>& trees_;
     contents_type& contents_;
-    callbacks callbacks_;
+    callbacks_type callbacks_;
     std::shared_ptr<job> job_;
 };
 

@@ -47,7 +47,7 @@ public:
     using gate_type = payload_gate<exchange_type>;
     using catch_up_type = catch_up<Member, applied_type, Runtime, FileSystem, exchange_type>;
 
-    struct callbacks {
+    struct callbacks_type {
         /// Returns the replicated directory. Not called before the member has started.
         unique_function<sync::root_location()> root;
         /// Adds the contents that undecided edits need.
@@ -59,10 +59,11 @@ public:
         unique_function<void(report)> observe;
     };
 
-    replicated_tree(Member& member, Runtime& rt, FileSystem& fs, const replicated_tree_options& options, callbacks to)
-        : member_(member), rt_(rt), fs_(fs), options_(options), callbacks_(std::move(to)),
+    replicated_tree(Member& member, Runtime& rt, FileSystem& fs, const replicated_tree_options& options,
+                    callbacks_type callbacks)
+        : member_(member), rt_(rt), fs_(fs), options_(options), callbacks_(std::move(callbacks)),
           store_(rt, fs, options.directory, options.store),
-          exchange_(member, rt, fs, store_, exchange_hooks(), options.pulls),
+          exchange_(member, rt, fs, store_, callbacks_for_exchange(), options.pulls),
           gate_(exchange_, [this](raft::message m) { member_.step(std::move(m)); }), blocked_leader_(member, exchange_),
           state_(member, rt), contents_(member, state_, exchange_, options.cache_bytes),
           trees_(rt, exchange_, options.cuts, options.piece_bytes),
@@ -71,8 +72,8 @@ public:
                       [this](const std::string& why) {
                           observe(report::level::warning, "the log could not be shortened: " + why);
                       }),
-          catch_up_(member, state_, rt, exchange_, trees_, log_contents_, catch_up_hooks()),
-          collection_(member, rt, exchange_, store_, options.collection, collection_hooks()) {}
+          catch_up_(member, state_, rt, exchange_, trees_, log_contents_, callbacks_for_catch_up()),
+          collection_(member, rt, exchange_, store_, options.collection, callbacks_for_collection()) {}
     replicated_tree(const replicated_tree&) = delete;
     replicated_tree& operator=(const replicated_tree&) = delete;
 
@@ -192,34 +193,34 @@ private:
 
     // --- how the parts are connected ---------------------------------------------------------------------------------
 
-    exchange_callbacks exchange_hooks() {
-        exchange_callbacks hooks;
-        hooks.failed = [this](const storage_error& error) { store_failed(error); };
-        hooks.damaged = [this] { damaged(); };
-        hooks.room = [this](bool has_room) { room_changed(has_room); };
-        return hooks;
+    exchange_callbacks callbacks_for_exchange() {
+        exchange_callbacks callbacks;
+        callbacks.failed = [this](const storage_error& error) { store_failed(error); };
+        callbacks.damaged = [this] { damaged(); };
+        callbacks.room = [this](bool has_room) { room_changed(has_room); };
+        return callbacks;
     }
 
-    typename catch_up_type::callbacks catch_up_hooks() {
-        typename catch_up_type::callbacks hooks;
-        hooks.source = [this](std::vector<sync::source_file> files) {
+    typename catch_up_type::callbacks_type callbacks_for_catch_up() {
+        typename catch_up_type::callbacks_type callbacks;
+        callbacks.source = [this](std::vector<sync::source_file> files) {
             return std::make_shared<sync::local_source<FileSystem>>(fs_, callbacks_.root(), std::move(files),
                                                                     options_.cuts, options_.piece_bytes);
         };
-        hooks.install = [this](log_position at) { install(at); };
-        hooks.fail = [this](std::string why) { member_.fail(std::move(why)); };
-        return hooks;
+        callbacks.install = [this](log_position at) { install(at); };
+        callbacks.fail = [this](std::string why) { member_.fail(std::move(why)); };
+        return callbacks;
     }
 
-    collection_callbacks collection_hooks() {
-        collection_callbacks hooks;
-        hooks.add_roots = [this](content_roots& roots) { add_roots(roots); };
-        hooks.collected = [this](const storage::collection_report& report) {
+    collection_callbacks callbacks_for_collection() {
+        collection_callbacks callbacks;
+        callbacks.add_roots = [this](content_roots& roots) { add_roots(roots); };
+        callbacks.collected = [this](const storage::collection_report& report) {
             ++collections_;
             if (report.chunks_damaged != 0) damaged();
         };
-        hooks.failed = [this](const storage_error& error) { store_failed(error); };
-        return hooks;
+        callbacks.failed = [this](const storage_error& error) { store_failed(error); };
+        return callbacks;
     }
 
     void read_snapshot(const snapshot_record& snapshot, typename applied_type::record_writer write,
@@ -300,7 +301,7 @@ private:
     Runtime& rt_;
     FileSystem& fs_;
     const replicated_tree_options options_;
-    callbacks callbacks_;
+    callbacks_type callbacks_;
     store_type store_;
     exchange_type exchange_;
     gate_type gate_;
