@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 
-# Optimised by default; -DCMAKE_BUILD_TYPE overrides this. Assertions are not <cassert>'s: they are always on.
+# Optimised by default; -DCMAKE_BUILD_TYPE overrides this. Assertions ignore NDEBUG and are always on.
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, Debug or RelWithDebInfo")
     set(CMAKE_CXX_FLAGS_RELEASE "-O2" CACHE STRING "Flags of Release")
@@ -13,7 +13,7 @@ project(lockstep VERSION ${version} DESCRIPTION "A directory kept identical on e
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-# Within another project this is a library of headers and nothing else.
+# As a subdirectory of another project, Lockstep defines only its header-only libraries by default.
 option(LOCKSTEP_DEVELOPER "Build the programs, tests and benchmarks too" ${PROJECT_IS_TOP_LEVEL})
 option(LOCKSTEP_BENCHMARKS "Add the target benchmarks; needs LOCKSTEP_DEVELOPER" ON)
 option(LOCKSTEP_INSTALL "Install the library when the project is installed" ${PROJECT_IS_TOP_LEVEL})
@@ -22,13 +22,13 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
     find_program(LOCKSTEP_CCACHE ccache)
     if(LOCKSTEP_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-        # Clones share their results, and a miss needs no extra run of the preprocessor.
+        # With these settings, checkouts share cache entries, and a cache miss needs no extra preprocessor run.
         set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
             CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 ${LOCKSTEP_CCACHE})
     endif()
 endif()
 
-# Every dependency of the library is used header-only but for OpenSSL's libcrypto.
+# Every dependency of the library is used header-only, except OpenSSL's libcrypto.
 find_package(Boost 1.81 REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
@@ -38,7 +38,8 @@ find_path(CEREAL_INCLUDE_DIR cereal/cereal.hpp REQUIRED)
 # --- the library ---
 
 file(GLOB_RECURSE lockstep_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.hpp)
-# Bodies, and the source that collects them: installed, but not made to be included alone.
+# The implementation files ("bodies", *.ipp) and src.hpp, which includes them all. They are installed, but are left out
+# of the check that each header compiles on its own.
 file(GLOB_RECURSE lockstep_bodies CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.ipp)
 set(lockstep_source ${PROJECT_SOURCE_DIR}/include/lockstep/src.hpp)
 list(REMOVE_ITEM lockstep_headers ${lockstep_source})
@@ -73,7 +74,7 @@ if(LOCKSTEP_INSTALL)
     install(TARGETS lockstep EXPORT lockstep
         FILE_SET HEADERS COMPONENT development
         FILE_SET bodies DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
-    # <sim/world.hpp> lies in a directory of its own: `sim` is not a name to put beside everybody's headers.
+    # The simulator's headers get their own include directory: `sim` is too generic a name for a shared one.
     set(sim_dir ${CMAKE_INSTALL_INCLUDEDIR}/lockstep-sim)
     install(TARGETS lockstep_sim EXPORT lockstep
         FILE_SET HEADERS DESTINATION ${sim_dir} COMPONENT development
@@ -105,15 +106,16 @@ if(NOT LOCKSTEP_DEVELOPER)
     return()
 endif()
 
-# --- what our own programs and tests are built with ---
+# --- build settings for the project's programs and tests ---
 
 find_path(CATCH_INCLUDE_DIR NAMES catch2/catch.hpp catch2/catch_all.hpp REQUIRED)
 
 add_library(lockstep_warnings INTERFACE)
 target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    # False alarms in optimised code: at "literal" + std::string (mended in 13, GCC bug 105651); and at what a variant or an optional
-    # holds, which come and go with what is inlined. Clang and the sanitizers look for the real ones.
+    # Both warnings give false positives in optimised code. -Wrestrict fires on "literal" + std::string (GCC bug 105651,
+    # fixed in 13). -Wmaybe-uninitialized fires on the value of a variant or optional, depending on inlining. Clang and
+    # the sanitizers check for real errors of these kinds.
     target_compile_options(lockstep_warnings INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 endif()
 
@@ -128,8 +130,8 @@ if(CATCH_LIBRARY AND NOT EXISTS ${CATCH_INCLUDE_DIR}/catch2/catch.hpp)
     target_link_libraries(lockstep_catch INTERFACE ${CATCH_LIBRARY})
 endif()
 
-# Boost's bodies, and then the library's, compiled once for everything below. One source for each layer keeps
-# rebuilds short, and lets a mutant replace one layer.
+# The implementation files of Boost and of the library are compiled once for all targets below. One source file per
+# layer keeps rebuilds short, and lets a mutant (sim/mutants) replace a single layer.
 set(boost_source ${PROJECT_BINARY_DIR}/generated/boost.cpp)
 file(CONFIGURE OUTPUT ${boost_source} @ONLY CONTENT [[
 #include <boost/asio/impl/src.hpp>

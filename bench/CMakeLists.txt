@@ -1,5 +1,5 @@
-# Benchmarks, built by the target `benchmarks` and run by hand (docs/performance.md). Every bench/*.cpp is a program of
-# Google Benchmark.
+# Benchmarks, built by the target `benchmarks` and run by hand (docs/performance.md). Each bench/*.cpp is a Google
+# Benchmark program.
 
 add_custom_target(benchmarks)
 
@@ -12,21 +12,21 @@ foreach(source IN LISTS sources)
     add_dependencies(benchmarks bench_${name})
 endforeach()
 
-# Three nodes as processes: build/<preset>/bench/replication_latency.
+# Measures latency with three node processes: build/<preset>/bench/replication_latency.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/replication_latency/*.cpp)
 add_executable(bench_replication_latency ${sources})
 set_target_properties(bench_replication_latency PROPERTIES OUTPUT_NAME replication_latency UNITY_BUILD ON)
 set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/replication_latency/commit_node.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_libraries(bench_replication_latency PRIVATE lockstep_program CLI11::CLI11 lockstep_warnings)
 
-# What many small files cost, by the same processes: build/<preset>/bench/many_files.
+# Measures the cost of many small files, with the same node processes: build/<preset>/bench/many_files.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/many_files/*.cpp)
 add_executable(bench_many_files ${sources} replication_latency/arrivals.cpp
     replication_latency/child.cpp replication_latency/file_node.cpp)
 set_target_properties(bench_many_files PROPERTIES OUTPUT_NAME many_files UNITY_BUILD ON)
 target_link_libraries(bench_many_files PRIVATE lockstep_program CLI11::CLI11 lockstep_warnings)
 
-# How fast the simulator is: build/<preset>/bench/simulator.
+# Measures the speed of the simulator: build/<preset>/bench/simulator.
 add_executable(bench_simulator ${CMAKE_CURRENT_SOURCE_DIR}/simulator/main.cpp
     ${PROJECT_SOURCE_DIR}/sim/commands/operator_new.cpp)
 set_target_properties(bench_simulator PROPERTIES OUTPUT_NAME simulator)
@@ -34,7 +34,7 @@ target_link_libraries(bench_simulator PRIVATE lockstep_sim_program CLI11::CLI11 
 
 add_dependencies(benchmarks bench_replication_latency bench_many_files bench_simulator)
 
-# That they run and say all that they promise; no time can fail them.
+# Smoke tests: each benchmark must run and print all its fields. They do not check speed.
 add_test(NAME benchmarks_built COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR} --target benchmarks --parallel 2)
 set_tests_properties(benchmarks_built PROPERTIES TIMEOUT 600 LABELS thorough PROCESSORS 2 FIXTURES_SETUP benchmarks)
 add_test(NAME bench

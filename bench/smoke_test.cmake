@@ -1,5 +1,5 @@
-# Runs the benchmark's shortest form and looks at what it says: all keys are there, and the figures make sense together.
-# Given: PROGRAM, and DIRECTORY to work in.
+# Runs the benchmark with --quick, and checks that its output has all keys and consistent figures.
+# Inputs: PROGRAM, and the scratch DIRECTORY.
 
 function(check condition)
     cmake_language(EVAL CODE "if(NOT (${condition}))
@@ -14,7 +14,7 @@ function(run_program)
     set(trouble "${trouble}" PARENT_SCOPE)
 endfunction()
 
-# One member of `group`, whose floor has `parts`.
+# Checks element `at` of the JSON array `group`. `parts` lists the keys expected in its `floor` object.
 function(check_case group at parts)
     foreach(key name bytes_each outcome why samples p50_us p99_us max_us per_second bytes_per_second ratio)
         string(JSON ${key} GET "${said}" ${group} ${at} ${key})

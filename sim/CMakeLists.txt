@@ -1,6 +1,5 @@
-# The simulator as a library of headers (lockstep::sim) and its program, lockstep-sim. Everything of
-# the program but its main() is a library too, so that tests use the one translation unit that
-# instantiates the simulated node.
+# The simulator's header-only library (lockstep::sim) and its program, lockstep-sim. The program without main() is a
+# library too, so that tests reuse the one translation unit that instantiates the simulated node.
 
 file(GLOB_RECURSE lockstep_sim_headers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.hpp)
 file(GLOB_RECURSE lockstep_sim_bodies CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.ipp)
@@ -20,7 +19,7 @@ if(NOT LOCKSTEP_DEVELOPER)
     return()
 endif()
 
-# The bodies, compiled once.
+# The implementation files (*.ipp), compiled once.
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp @ONLY CONTENT "#include <sim/src.hpp>\n")
 add_library(lockstep_sim_compiled STATIC ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp)
 target_link_libraries(lockstep_sim_compiled PUBLIC lockstep_compiled lockstep_sim PRIVATE lockstep_warnings)
@@ -30,7 +29,7 @@ set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 set(operator_new_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/operator_new.cpp)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 list(REMOVE_ITEM sources ${main_source} ${operator_new_source})
-# Each report names the commit that it was made by.
+# Each report names the commit that the simulator was built from.
 set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 add_custom_target(lockstep_sim_version BYPRODUCTS ${version_source} VERBATIM
     COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DTO=${version_source} -P ${CMAKE_CURRENT_SOURCE_DIR}/commands/version.cmake)

@@ -1,4 +1,4 @@
-# write_if_changed(TO TEXT): a file that has this text already keeps its time, so nothing is built anew for it.
+# write_if_changed(TO TEXT): writes TEXT to the file TO only if its content differs, to avoid needless rebuilds.
 function(write_if_changed to text)
     set(before "")
     if(EXISTS ${to})

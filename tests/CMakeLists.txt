@@ -1,4 +1,4 @@
-# One executable, and one entry of ctest, per area: test_<area> from tests/<area>/*.cpp.
+# One executable and one ctest entry per area: test_<area> from tests/<area>/*.cpp.
 
 include(batch.cmake)
 
@@ -6,8 +6,8 @@ add_library(lockstep_test_main STATIC main.cpp)
 target_include_directories(lockstep_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockstep_test_main PUBLIC lockstep_compiled lockstep_catch lockstep_quick_build PRIVATE lockstep_warnings)
 
-# What an area needs beside the library, by name; absent targets are skipped. The real node and the
-# simulated node are each instantiated once, in the libraries of their programs.
+# Extra libraries that each area links; absent targets are skipped. The real node and the simulated node are each
+# instantiated once, in the libraries of their programs.
 set(lockstep_test_needs_node lockstep_program)
 set(lockstep_test_needs_http lockstep_program)
 set(lockstep_test_needs_program lockstep_program)
@@ -16,9 +16,9 @@ set(lockstep_test_needs_sim lockstep_sim_program)
 set(lockstep_test_timeout 300)
 set(lockstep_test_timeout_layers 120)
 set(lockstep_test_timeout_program 900)   # many real nodes, one test after the other
-# These files have entries of their own, so that they run side by side. Their tests mostly wait.
+# These test files get their own ctest entries, so that they run in parallel. Their tests mostly wait.
 set(lockstep_test_parts_program barrier file_systems full_disk mounts restored_state)
-# Some of its checks bound how long an edit takes: not beside live_replication, whose nodes write much.
+# Some tests in traps/ limit the latency of an edit, so they must not overlap with the write-heavy live_replication.
 set(lockstep_test_properties_traps RESOURCE_LOCK much_written COST 2500)
 set(lockstep_test_properties_program COST 1900)
 set(lockstep_test_properties_released SKIP_REGULAR_EXPRESSION "skipped: ")
@@ -37,7 +37,7 @@ foreach(area IN LISTS areas)
     endif()
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${area}/*.cpp)
     list(REMOVE_ITEM sources ${tests})
-    batch_tests(batches ${area} ${tests})   # the others are compiled alone
+    batch_tests(batches ${area} ${tests})   # the other sources are compiled separately
     add_executable(test_${area} ${sources} ${batches})
     target_link_libraries(test_${area} PRIVATE lockstep_test_main lockstep_sim_compiled lockstep_warnings)
     foreach(needed IN LISTS lockstep_test_needs_${area})
@@ -63,7 +63,7 @@ foreach(area IN LISTS areas)
     set_tests_properties(${entries} PROPERTIES TIMEOUT ${timeout} LABELS ${area} ${lockstep_test_properties_${area}})
 endforeach()
 
-# What the thread sanitizer's preset builds: the areas where threads meet.
+# The thread sanitizer preset builds this target: the areas whose tests use several threads.
 add_custom_target(tests_with_threads)
 foreach(area os node)
     if(TARGET test_${area})

@@ -1,7 +1,7 @@
-# Tests are compiled some at a time: most of what one costs is the headers that it shares with the others.
+# Test sources are compiled in batches, because their shared headers take most of the compile time.
 #
-# batch_tests(OUT AREA TEST...): sources in OUT that include the tests, each in a namespace of its own, so that they need not know
-# of each other's names. What they include comes first, outside of these namespaces.
+# batch_tests(OUT AREA TEST...): generates sources that include the tests, and lists those sources in OUT. Each test
+# gets its own namespace, so names cannot collide. The tests' headers are included first, outside these namespaces.
 
 set(LOCKSTEP_TESTS_AT_A_TIME 13 CACHE STRING "Test sources that are compiled together, at most")
 
@@ -9,7 +9,7 @@ function(batch_tests out area)
     set(batches "")
     list(LENGTH ARGN left)
     math(EXPR count "(${left} + ${LOCKSTEP_TESTS_AT_A_TIME} - 1) / ${LOCKSTEP_TESTS_AT_A_TIME}")
-    math(EXPR size "(${left} + ${count} - 1) / ${count}")   # all of them about as large
+    math(EXPR size "(${left} + ${count} - 1) / ${count}")   # batches of about equal size
     while(ARGN)
         list(SUBLIST ARGN 0 ${size} batch)
         list(REMOVE_ITEM ARGN ${batch})
@@ -17,7 +17,7 @@ function(batch_tests out area)
         set(source ${CMAKE_CURRENT_BINARY_DIR}/batches/${area}_${number}.cpp)
         add_custom_command(OUTPUT ${source} DEPENDS ${batch} ${CMAKE_CURRENT_FUNCTION_LIST_FILE} VERBATIM
             COMMAND ${CMAKE_COMMAND} -DTO=${source} -P ${CMAKE_CURRENT_FUNCTION_LIST_FILE} ${batch})
-        # To g++, a test that is included is a header, whose unnamed namespaces are not for its types' members.
+        # g++ treats an included test as a header, and warns about members whose types are in an unnamed namespace.
         set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
         list(APPEND batches ${source})
     endwhile()
@@ -34,7 +34,7 @@ if(CMAKE_SCRIPT_MODE_FILE STREQUAL CMAKE_CURRENT_LIST_FILE)   # cmake -DTO=SOURC
         file(STRINGS ${test} lines REGEX "^#include <")
         list(APPEND includes ${lines})
         cmake_path(GET test STEM name)
-        cmake_path(RELATIVE_PATH test BASE_DIRECTORY ${root})   # a compiler's cache knows it in any clone
+        cmake_path(RELATIVE_PATH test BASE_DIRECTORY ${root})   # lets checkouts share ccache entries
         string(APPEND tests "\nnamespace batch_${i}_${name} {\n#include <${test}>\n}\n")
     endforeach()
     list(REMOVE_DUPLICATES includes)

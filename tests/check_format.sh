@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Whether all C++ sources are formatted as .clang-format says; names those that are not. `--fix` formats them.
+# Checks all C++ sources against .clang-format, and reports the files that differ. `--fix` formats them.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 mode=(--dry-run -Werror)

@@ -4,7 +4,8 @@
 #   tests/check_tidy.sh [COMMIT]    the sources that changed since COMMIT (default: in the last 10 commits)
 #   tests/check_tidy.sh --all       all sources
 #
-# Sources are the library, the simulator and the programs, not the tests. All headers are read at once, with the bodies that they include.
+# Checks the library, the simulator and the programs, but not the tests. The selected headers and their implementation
+# files are checked in one translation unit.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 jobs=${LOCKSTEP_JOBS:-2}
@@ -31,11 +32,11 @@ fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# Bodies, in impl/, are read by way of the headers that stand above that directory.
+# A file in impl/ is checked through the headers in the parent directory of impl/.
 headers=() programs=() reported=
 for file in "${files[@]}"; do
     case $file in
-        */src.hpp) ;;   # only collects the bodies
+        */src.hpp) ;;   # only includes the implementation files
         *.cpp) programs+=("$file") ;;
         *)
             reported+="${reported:+,}{\"name\":\"$file\"}"
@@ -44,7 +45,7 @@ for file in "${files[@]}"; do
 done
 printf '%s\n' "${headers[@]}" | grep -v '/src\.hpp$' | sort -u | sed 's,^include/,,; s,.*,#include <&>,' >"$work/headers.cpp" || true
 
-# tidy FILE [OPTION...]: leaves a mark where something was found.
+# tidy FILE [OPTION...]: prints the findings for FILE, and creates $work/found if there are any.
 tidy() {
     local file=$1 said
     shift

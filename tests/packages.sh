@@ -1,4 +1,4 @@
-# Sourced by scripts: the Debian 12 packages that building needs, and how to get them.
+# Sourced by scripts: the Debian 12 packages that the build needs, and a function that installs them.
 
 lockstep_packages=(
     g++ cmake ninja-build ccache
@@ -6,8 +6,8 @@ lockstep_packages=(
     libcli11-dev libspdlog-dev libfmt-dev catch2 libbenchmark-dev patch
 )
 
-# ensure_packages PACKAGE...: installs what is missing, where the user is root or can use sudo without
-# being asked; otherwise says which command to run, and fails. Does nothing when nothing is missing.
+# ensure_packages PACKAGE...: installs any missing packages if the user is root or has passwordless sudo. Otherwise it
+# prints the command to run, and fails. Does nothing if all packages are installed.
 ensure_packages() {
     local missing=() package
     for package in "$@"; do

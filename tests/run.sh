@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds all but the benchmarks with g++, and runs the tests but for the thorough ones (ctest --preset thorough). Works from a Debian 12
-# that has nothing installed; a second run builds only what changed. Ends with ctest's summary and has its exit status.
+# Builds everything except the benchmarks with g++, and runs all tests except those of `ctest --preset thorough`. Works
+# on a fresh Debian 12; later runs build incrementally. Prints ctest's summary last and exits with its status.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 
@@ -8,7 +8,7 @@ cd "$(dirname "$(readlink -f "$0")")/.."
 source tests/packages.sh
 ensure_packages "${lockstep_packages[@]}"
 
-# Data of other projects that some tests are held against, where it lies beside the checkout.
+# Some tests use conformance data from other projects, if that data is present beside the checkout.
 if [ -z "${LOCKSTEP_CONFORMANCE_DIR:-}" ] && [ -d ../shared/conformance ]; then
     LOCKSTEP_CONFORMANCE_DIR=$(readlink -f ../shared/conformance)
     export LOCKSTEP_CONFORMANCE_DIR

@@ -1,4 +1,5 @@
-# Runs the benchmark with few files and looks at what it says. No time fails it. Given: PROGRAM, and DIRECTORY to work in.
+# Runs the benchmark with few files and checks its output, but not its speed.
+# Inputs: PROGRAM, and the scratch DIRECTORY.
 
 function(check condition)
     cmake_language(EVAL CODE "if(NOT (${condition}))
@@ -39,7 +40,8 @@ foreach(at RANGE 1)
         string(JSON ${key} GET "${said}" sizes ${at} ${key})
     endforeach()
     check([[log_bytes GREATER 0 AND tree_bytes GREATER bytes]])
-    # Nothing changed while the nodes were away. Whether a file written just before must be looked into is a question of time.
+    # No file changed while the nodes were stopped. The bound is loose because, depending on timing, a restart must read
+    # recently written files again.
     string(JSON read GET "${said}" sizes ${at} restart files_read)
     math(EXPR twice "2 * ${files}")
     check([[read LESS_EQUAL twice]])

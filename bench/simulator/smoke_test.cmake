@@ -1,4 +1,4 @@
-# Runs the benchmark with few events and seeds and looks at what it says. No time fails it. Given: PROGRAM.
+# Runs the benchmark with few events and seeds and checks its output, but not its speed. Input: PROGRAM.
 
 function(check condition)
     cmake_language(EVAL CODE "if(NOT (${condition}))

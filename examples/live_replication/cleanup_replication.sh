@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Stops the demonstration's three nodes if they run, and removes their data.
+# Stops the demonstration's three nodes if they are running, and removes their data.
 set -euo pipefail
 source "$(dirname "$(readlink -f "$0")")/demo.sh"
 

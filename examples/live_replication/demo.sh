@@ -36,7 +36,7 @@ build_program() {
     }
 }
 
-# Prints the process id of a node. Fails if the pid file is missing, or if its number belongs to another program by now.
+# Prints the process id of a node. Fails if the pid file is missing, or if the id no longer belongs to that node.
 running_pid() {
     local pid
     pid=$(cat "$(pid_file "$1")" 2>/dev/null) || return 1
@@ -95,7 +95,7 @@ leader() {
 
 pause() { read -rt "$1" <> <(:) || true; }
 
-# wait_until SECONDS COMMAND...: runs the command again and again until it succeeds.
+# wait_until SECONDS COMMAND...: runs the command until it succeeds, and fails after SECONDS.
 wait_until() {
     local deadline=$((SECONDS + $1)) limit=$1
     shift

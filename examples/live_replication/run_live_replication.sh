@@ -6,7 +6,7 @@ source "$(dirname "$(readlink -f "$0")")/demo.sh"
 mkdir -p "$data/run"
 for id in "${nodes[@]}"; do
     if running_pid "$id" >/dev/null; then
-        echo "Node $id is running already (pid $(running_pid "$id")). To stop it and remove its data, run" >&2
+        echo "Node $id is already running (pid $(running_pid "$id")). To stop it and remove its data, run" >&2
         echo "    examples/live_replication/cleanup_replication.sh" >&2
         exit 1
     fi
@@ -45,13 +45,13 @@ Try it in another terminal. The barrier returns once every node has the file:
   $(printf %q "$lockstep") barrier --admin 127.0.0.1:$(admin_port 1)
   cat $(printf %q "$(node_dir 3)")/hello.txt
 
-To see how the nodes are:
+To see the status of the nodes:
   $(printf %q "$lockstep") status --admin 127.0.0.1:$(admin_port 1)
 Their logs are in $data/run. Press Ctrl-C to stop them.
 
 TEXT
 
-# The first line of `lockstep status`, from the first node that answers.
+# Prints the first line of `lockstep status`, from the first node that answers.
 summary() {
     local id status
     for id in "${nodes[@]}"; do

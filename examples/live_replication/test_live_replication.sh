@@ -73,7 +73,7 @@ run_check() {
     local began=$SECONDS output code space
     space=$(($(df --output=avail -B 1M "$data" | tail -n 1) / 1024))
     if [ "$space" -lt "${space_needed[$1]:-0}" ]; then
-        echo "skip ${1//_/ }: it needs ${space_needed[$1]} GiB of disk, and $space are free"
+        echo "skip ${1//_/ }: it needs ${space_needed[$1]} GiB of disk space, but only $space GiB are free"
         skipped=$((skipped + 1))
         return
     fi
@@ -94,7 +94,7 @@ run_check() {
 }
 
 for id in "${nodes[@]}"; do
-    ! running_pid "$id" >/dev/null || { echo "a run of this test in $data is under way" >&2; exit 1; }
+    ! running_pid "$id" >/dev/null || { echo "this test is already running in $data" >&2; exit 1; }
 done
 remove_data
 mkdir -p "$data/run"

@@ -1,4 +1,4 @@
-# Writes version.cpp again when the commit is another one: cmake -DSOURCE=DIR -DTO=FILE -P version.cmake
+# Regenerates version.cpp when the commit changes: cmake -DSOURCE=DIR -DTO=FILE -P version.cmake
 find_package(Git QUIET)
 set(LOCKSTEP_COMMIT "")
 if(GIT_FOUND)

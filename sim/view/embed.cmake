@@ -1,4 +1,5 @@
-# embed_view(TO): writes the files of the page into a C++ source, each as one text. When one of them changes, this is done anew.
+# embed_view(TO): generates the C++ source TO, with each file of the trace viewer as a string literal. CMake runs again
+# when one of these files changes.
 set(LOCKSTEP_VIEW_FILES page.html style.css trace.js diagram.js diagram_input.js panels.js selftest.js main.js)
 
 function(embed_view to)

@@ -1,5 +1,5 @@
-# The library as other projects have it: installed and found by find_package, and as a subdirectory of theirs. Each test
-# configures, builds and runs project/ anew, with this build's compiler, flags and place of dependencies.
+# Tests both ways in which another project can use the library: find_package and add_subdirectory. Each test configures,
+# builds and runs project/ with this build's compiler, flags and dependency paths.
 
 set(consumer_prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
 set(consumer_options
@@ -24,7 +24,7 @@ endfunction()
 
 add_consumer_test(subdirectory -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
 if(LOCKSTEP_INSTALL)
-    # Into an empty place: nothing that an earlier version installed is to be found there.
+    # Empty the prefix first, so that the tests cannot find files of an earlier installation.
     add_test(NAME consumer_install COMMAND sh -c
         "rm -rf '${consumer_prefix}' && '${CMAKE_COMMAND}' --install '${PROJECT_BINARY_DIR}' \
 --component development --prefix '${consumer_prefix}'")

@@ -1,5 +1,5 @@
-# The real program on a real disk, killed or failed at numbered calls: what the simulator claims, confirmed by a sample.
-# A sanitizer's runtime wants to be loaded first, so this is for builds without one.
+# Runs the real program on a real disk, and kills it or injects an error at the Nth intercepted call. This spot-checks
+# the simulator's results. Sanitizer builds omit the test, because their runtime must be loaded before the shim.
 
 if(NOT TARGET lockstep_main OR CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     return()

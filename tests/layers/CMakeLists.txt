@@ -1,5 +1,5 @@
-# Where the layer test finds the sources, and for each area what the compiler reads to compile all its
-# headers with their bodies (-M: nothing is compiled).
+# Gives the layer test the source directory and, for each area, a list of all files that its headers include
+# transitively. The compiler writes these lists with -M, without compiling.
 
 if(NOT TARGET test_layers)
     return()

@@ -1,4 +1,4 @@
-# Tests of the program as it is run: test_program starts it, and so does the live example's own test.
+# End-to-end tests: test_program and the live example's test script both start the real program.
 
 if(NOT TARGET test_program)
     return()
@@ -9,8 +9,8 @@ target_compile_definitions(test_program PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_EMBED="$<TARGET_FILE:lockstep-embed>"
     LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-# Other ports than the demo's and than those of its test run by hand. A busy machine may take long to elect a leader, and a test must
-# not fail for that: this limit only finds an election that does not end.
+# The ports differ from the defaults of the demonstration and of its test script. The election limit is generous, so
+# that a busy machine does not fail the test. It only detects an election that never ends.
 set(election_ms 10000)
 add_test(NAME live_replication
     COMMAND ${PROJECT_SOURCE_DIR}/examples/live_replication/test_live_replication.sh)

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# on_file_system.sh tmpfs|btrfs|xfs|overlay: the live example's own test with its data on such a file system, mounted for the test alone.
-# 77 where it cannot be mounted: that needs root, the kernel's support, and btrfs-progs or xfsprogs.
+# on_file_system.sh tmpfs|btrfs|xfs|overlay: runs test_live_replication.sh on a private mount of that file system. Exits
+# with 77 (skipped) if mounting fails. Mounting needs root, kernel support, and btrfs-progs or xfsprogs.
 set -uo pipefail
 kind=$1 here=$(dirname "$(readlink -f "$0")")
 shift
 if [ -z "${LOCKSTEP_TEST_PLACE:-}" ]; then
     place=$(mktemp -d) || exit 1
     trap 'rm -rf "$place"' EXIT
-    # In a name space of its own, the mount goes with the test.
+    # A private mount namespace removes the mount when the test ends.
     unshare --mount true 2>/dev/null || { echo "skipped: no mount name space can be made"; exit 77; }
     LOCKSTEP_TEST_PLACE=$place unshare --mount --propagation private "$0" "$kind" "$@"
     exit $?
@@ -27,5 +27,5 @@ prepare() {
     esac
 }
 prepare >"$place/why" 2>&1 || { echo "skipped: $kind cannot be mounted here: $(tail -n 1 "$place/why")"; exit 77; }
-export patience=120s transfer_seconds=300   # a sync through an image in a file takes long
+export patience=120s transfer_seconds=300   # fsync is slow on a loop device
 LOCKSTEP_DEMO_DATA=$at/data "$here/../../examples/live_replication/test_live_replication.sh" "$@"

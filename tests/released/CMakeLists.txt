@@ -1,5 +1,5 @@
-# What a release stored, its programs, and a program that a user wrote against it: all of them go on working. They lie beside the
-# checkout, in ../shared/released, or where LOCKSTEP_RELEASED_DIR says; without them these tests are skipped.
+# Tests compatibility with releases: their stored data, their binaries, and a user's program written against them. These
+# files are in LOCKSTEP_RELEASED_DIR (default: ../shared/released). Without them the tests are skipped.
 
 if(NOT TARGET test_program)
     return()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A key-value store that a user wrote against a release: it builds against today's headers, and what was written to three of it is there
-# after a restart.
+# Checks that a key-value store written against a release builds with the current headers, and that a cluster of three
+# keeps its data across a restart.
 #   user_program.sh SOURCES PREFIX BUILD_DIRECTORY [CMAKE_OPTION ...]
 set -euo pipefail
 sources=$1 prefix=$2 build=$3
@@ -21,10 +21,10 @@ end_nodes() {
 }
 trap end_nodes EXIT
 
-# port: a free one of this machine.
+# port: prints a free local TCP port.
 port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
 
-# ask PORT REQUEST: prints the answer; fails where nobody listens.
+# ask PORT REQUEST: prints the answer; fails if it cannot connect.
 ask() {
     local line
     exec 3<>"/dev/tcp/127.0.0.1/$1" || return 1
@@ -34,7 +34,7 @@ ask() {
     echo "$line"
 }
 
-# expect PORT REQUEST ANSWER: asks until that is the answer, for half a minute.
+# expect PORT REQUEST ANSWER: repeats REQUEST until it gets ANSWER, and fails after 30 seconds.
 expect() {
     local answer="" end=$((SECONDS + 30))
     while [ $SECONDS -lt $end ]; do

@@ -1,4 +1,4 @@
-# Whole runs of the simulator as it is shipped. A build with sanitizers, many times slower, runs fewer seeds.
+# End-to-end runs of lockstep-sim. Sanitizer builds are many times slower, so they run fewer seeds.
 
 if(NOT TARGET lockstep-sim)
     return()
@@ -29,27 +29,28 @@ foreach(scenario IN LISTS scenarios)
     add_test(NAME scenario_${name} COMMAND lockstep-sim --scenario ${scenario} --check-determinism)
     set_tests_properties(scenario_${name} PROPERTIES TIMEOUT 120 LABELS sim)
 endforeach()
-# The page that shows a trace, in a real browser. Once: what is shown is that the page works, not that compilers agree.
+# Tests the trace viewer in a real browser. The page does not depend on the compiler, so one build is enough.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
     add_test(NAME sim_view COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/view/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/view)
-    # It measures times: nothing is run beside it.
+    # This test measures load and drawing times, so it runs alone.
     set_tests_properties(sim_view PROPERTIES TIMEOUT 300 LABELS thorough SKIP_RETURN_CODE 77 RUN_SERIAL ON)
 endif()
 add_test(NAME sim_porcupine COMMAND test_sim "[porcupine]")
 set_tests_properties(sim_porcupine PROPERTIES TIMEOUT 60 LABELS sim SKIP_REGULAR_EXPRESSION "skipped: ")
-# Beside the real kernel for longer than test_sim is.
+# Compares the simulated file system and inotify with the real kernel, in more and longer runs than the `sim` test.
 add_test(NAME sim_replay COMMAND test_sim "*as on the real kernel,*as inotify")
 set_tests_properties(sim_replay PROPERTIES TIMEOUT 600 LABELS thorough ENVIRONMENT LOCKSTEP_REPLAY_TIMES=4)
-# What the program says of bad usage.
+# Tests the command line, including the messages for bad usage.
 add_test(NAME sim_commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
 set_tests_properties(sim_commands PROPERTIES TIMEOUT 300 LABELS sim)
 add_test(NAME sim_costs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
 set_tests_properties(sim_costs PROPERTIES TIMEOUT 300 LABELS sim)
 
-# All mutants apply to the headers as they are. Some, soon killed, are hunted: that the checkers see. They are one of each category
-# that has such ones in bodies, which take seconds to compile; those of the materialiser, the watcher and recovery compile the
-# simulated node anew. These and all others are hunted by hand (sim/mutants/README.md). With the optimised g++ build only: whether
-# compilers agree is not what it shows.
+# mutants_apply checks that every mutant patch applies to the current headers. `mutants` checks that the simulator
+# detects a sample of quickly found mutants. The sample has one from each category that has such mutants in .ipp files,
+# which compile in seconds. Mutants of the materialiser, the watcher and recovery recompile the simulated node. They and
+# all other mutants are run by hand (sim/mutants/README.md). The sample tests the checkers, not the compiler, so only
+# the optimised g++ build runs it.
 add_test(NAME mutants_apply COMMAND ${PROJECT_SOURCE_DIR}/sim/mutants/run --check)
 set_tests_properties(mutants_apply PROPERTIES TIMEOUT 120 LABELS mutants)
 set(mutants
@@ -61,7 +62,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
     set_tests_properties(mutants PROPERTIES TIMEOUT 1200 LABELS mutants PROCESSORS 2 COST 1800)
 endif()
 
-# Every interleaving of three cores within these bounds.
+# Explores every interleaving of three Raft cores within these bounds.
 set(LOCKSTEP_EXPLORED "--nodes;3;--terms;2;--entries;1;--crashes;1;--drops;1" CACHE STRING "What the tests explore exhaustively")
 add_test(NAME explore_bounds COMMAND ${in_the_background} explore ${LOCKSTEP_EXPLORED} --memory 2048 --quiet)
 set_tests_properties(explore_bounds PROPERTIES TIMEOUT 1200 LABELS explore COST 900)

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# What a run costs grows with what is done in it, and not with the square of that: a node that was down while many files were
-# written catches up, file by file. Counted in allocations, which are the same each time; a slow machine changes nothing.
+# Checks that the cost of a run grows linearly with the number of files, not quadratically. A node is down while many
+# files are written, then catches up file by file. Cost is counted in allocations, which are deterministic.
 #
 #   tests/sim/costs.sh LOCKSTEP_SIM SCRATCH_DIRECTORY
 set -euo pipefail
 sim=$(readlink -f "$1")
 mkdir -p "$2" && cd "$2"
 
-# allocations FILES: of a run in which node 2 misses so many.
+# allocations FILES: prints the number of allocations in a run in which node 2 misses FILES files.
 allocations() {
     {
         printf 'scenario 1\nnodes 3\nquiet\nfaulty 60s\nset batch-actions 1\nat 1s crash 2 process down 20s\n'

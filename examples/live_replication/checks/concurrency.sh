@@ -49,7 +49,7 @@ saving_twice_in_a_row_makes_no_conflict() {
     expect "$(cat "$n3/edited.txt")" = "again 60"
 }
 
-# Version N of the file is 400 lines that say N. The reader stops after the last version.
+# Version N of the file is 400 lines that each hold N. The reader stops after the last version.
 a_reader_never_sees_a_file_missing_or_partial() {
     local reader
     perl -e 'print "0\n" x 400' >"$n1/replaced"
@@ -65,7 +65,7 @@ a_reader_never_sees_a_file_missing_or_partial() {
             $seen{$lines[0]} = 1;
             if ($lines[0] == 1000) { printf "%d reads, %d versions\n", $reads, scalar keys %seen; exit 0 }
         }
-        print "the last version never came\n";
+        print "the last version did not arrive\n";
         exit 1' "$n3/replaced" >"$work/reader" 2>&1 &
     reader=$!
     perl -e '

@@ -25,7 +25,7 @@ editing_while_the_leader_is_killed() {
     echo "$lead" >"$work/killed"
     identical "$id" "$((6 - lead - id))"
     expect "$(find "$(node_dir "$((6 - lead - id))")/through" -type f | wc -l)" = 300
-    [ "$took" -le "$election_ms_max" ] || fail "a new leader took $took ms"
+    [ "$took" -le "$election_ms_max" ] || fail "electing a new leader took $took ms"
 }
 other_leader_than() {
     local id found
@@ -75,7 +75,7 @@ edits_made_while_there_was_no_majority() {
     stop_node 2
     stop_node 3
     echo alone >"$n1/no_majority"
-    if barrier 1 300ms 2>/dev/null; then fail "a barrier without a majority"; fi
+    if barrier 1 300ms 2>/dev/null; then fail "a barrier passed without a majority"; fi
     start_node 2
     start_node 3
     wait_until 20 all_ready
@@ -92,7 +92,7 @@ a_root_that_vanishes_deletes_nothing() {
     echo meanwhile >"$n1/meanwhile"
     wait_until 10 test -e "$n3/meanwhile" || { mv "$n2.away" "$n2"; fail "nodes 1 and 3 stopped syncing"; }
     [ "$(find "$n3" -path "$n3/.lockstep" -prune -o -type f -print | wc -l)" = $((files + 1)) ] ||
-        { mv "$n2.away" "$n2"; fail "files were deleted elsewhere"; }
+        { mv "$n2.away" "$n2"; fail "files were deleted on node 3"; }
     mv "$n2.away" "$n2"
     wait_until 20 is_ready 2
     settled 1 2

@@ -8,7 +8,7 @@ MiB=1048576
 
 fail() { echo "$*"; return 1; }
 note() { echo "$*" | tee -a "$work/notes"; }   # notes are printed even if the check passes
-expect() { [ "$@" ] || fail "not so: $*"; }
+expect() { [ "$@" ] || fail "expectation failed: $*"; }
 barrier() { "$lockstep" barrier --admin "127.0.0.1:$(admin_port "$1")" --timeout "${2:-30s}"; }
 is_ready() { [ "$(status_of "$1" state)" = ready ]; }
 milliseconds() { local t=${EPOCHREALTIME/[.,]/}; echo $((t / 1000)); }

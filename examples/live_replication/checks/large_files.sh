@@ -31,13 +31,13 @@ large_file_sends_what_changed() {
     settled 2
     expect "$(stat -c %s "$n1/copy of large")" = "$((size + 65536))"
     copy=$(($(bytes_sent) - sent))
-    [ "$first" -lt $((2 * size + 2 * size / 20)) ] || fail "$first bytes were sent for $size new ones to two nodes"
+    [ "$first" -lt $((2 * size + 2 * size / 20)) ] || fail "$first bytes were sent to two nodes for a $size-byte file"
     [ "$edits" -lt "$edit_bound" ] || fail "$edits bytes were sent for two edits of 64 KiB"
     [ "$copy" -lt "$MiB" ] || fail "$copy bytes were sent for a copy"
     little_memory
     rm "$n2/large" "$n2/copy of large"
     settled 2
-    note "bytes sent: $first new, $edits for two edits of 64 KiB, $copy for a copy"
+    note "bytes sent: $first for the new file, $edits for two edits of 64 KiB, $copy for a copy"
 }
 a_256_MiB_file_sends_what_changed() { large_file_sends_what_changed $((256 * MiB)) 60s; }
 a_2_GiB_file_sends_what_changed() { large_file_sends_what_changed $((2048 * MiB)) 300s; }
@@ -50,9 +50,9 @@ little_memory() {
         pid=$(running_pid "$id")
         peak=$(awk '$1 == "VmHWM:" { print $2 }' "/proc/$pid/status")
         now=$(awk '$1 == "Rss:" { print $2 }' "/proc/$pid/smaps_rollup")
-        [ "$peak" -lt "$memory_max_kb" ] || fail "node $id had $peak kB in memory"
-        [ "$now" -lt "$memory_max_kb" ] || fail "node $id has $now kB in memory"
-        note "node $id: at most $((peak / 1024)) MiB in memory, now $((now / 1024)) MiB"
+        [ "$peak" -lt "$memory_max_kb" ] || fail "node $id used too much memory: $peak kB at its peak"
+        [ "$now" -lt "$memory_max_kb" ] || fail "node $id uses too much memory: $now kB"
+        note "node $id: peak memory $((peak / 1024)) MiB, current $((now / 1024)) MiB"
     done
 }
 
@@ -102,8 +102,8 @@ small_edits_flow_during_a_large_transfer() {
     during=$(sort -n "$work/during" | sed -n "$(((count + 1) / 2))p")
     slowest=$(sort -n "$work/during" | tail -n 1)
     note "median small edit: $quiet us when idle, $during us during the $took us transfer; slowest: $slowest us"
-    [ "$slowest" -lt $((took / 4)) ] || fail "one of $count took $slowest us of $took us"
-    [ "$during" -lt $((took / 20)) ] || fail "half of $count took more than $during us of $took us"
+    [ "$slowest" -lt $((took / 4)) ] || fail "the slowest of $count edits took $slowest us; the transfer took $took us"
+    [ "$during" -lt $((took / 20)) ] || fail "the median of $count edits was $during us; the transfer took $took us"
     settled 1
     rm "$n1/larger" "$n1/quiet "* "$n1/during "*
     settled 1
@@ -119,7 +119,7 @@ kill_each_node_during_a_large_transfer() {
         for id in 2 3; do before[$id]=$(status_of "$id" bytes_received); done
         random_file "$n1/interrupted" "$size"
         id=$((victim == 1 ? 2 : victim))
-        wait_until 60 is_fetching "$id" "$((size / 8))" || fail "nothing was fetched"
+        wait_until 60 is_fetching "$id" "$((size / 8))" || fail "node $id was not seen fetching the file"
         [ "$victim" = 1 ] || before[$id]=$((before[$id] - $(status_of "$id" bytes_received)))
         stop_node "$victim" KILL
         [ ! -e "$n3/interrupted" ] || fail "the transfer ended before node $victim was killed"

@@ -52,7 +52,7 @@ chmod_and_touch_send_no_content() {
     settled 1
     expect "$(stat -c '%a %Y' "$n3/heavy")" = "$(stat -c '%a %Y' "$n1/heavy")"
     after=$(status_of 1 commit)
-    [ $((after - before)) -le 2 ] || fail "$((after - before)) entries for a chmod and a touch"
+    [ $((after - before)) -le 2 ] || fail "$((after - before)) log entries were committed for a chmod and a touch"
     [ $(($(bytes_sent) - sent)) -lt 200000 ] || fail "the content was sent again"
 }
 

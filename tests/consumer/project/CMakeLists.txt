@@ -1,10 +1,10 @@
-# A project of somebody else's that uses Lockstep, from its sources or from an installation. ../CMakeLists.txt builds it; it knows
-# nothing of the build that it is a test of.
+# A standalone project that uses Lockstep, from its sources or from an installation. ../CMakeLists.txt builds it,
+# separately from the build under test.
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 
 if(LOCKSTEP_SOURCES)
-    # Whatever is not the library's is not looked for, so it need not be installed.
+    # The library must configure without the packages that only its programs, tests and benchmarks need.
     foreach(package Catch2 CLI11 spdlog benchmark)
         set(CMAKE_DISABLE_FIND_PACKAGE_${package} ON)
     endforeach()
@@ -24,7 +24,7 @@ else()
     set(expected ${LOCKSTEP_PREFIX})
 endif()
 
-# Nothing is imposed on who links it but what the headers need.
+# Linking the library must not add compile options or definitions to the user's targets.
 get_target_property(options lockstep::lockstep INTERFACE_COMPILE_OPTIONS)
 get_target_property(definitions lockstep::lockstep INTERFACE_COMPILE_DEFINITIONS)
 if(options OR definitions)
@@ -48,14 +48,14 @@ endforeach()
 add_executable(consumer one.cpp two.cpp)
 target_link_libraries(consumer PRIVATE lockstep::sim)
 if(LOCKSTEP_SOURCES)
-    # All bodies in one source, for a program that compiles them once.
+    # Separate compilation: all implementation files must compile in one source file.
     set(bodies ${CMAKE_CURRENT_BINARY_DIR}/bodies.cpp)
     file(CONFIGURE OUTPUT ${bodies} CONTENT "#include <lockstep/src.hpp>\n" @ONLY)
     add_library(bodies OBJECT ${bodies})
     target_compile_definitions(bodies PRIVATE LOCKSTEP_SEPARATE_COMPILATION)
     target_link_libraries(bodies PRIVATE lockstep::lockstep)
 else()
-    # All headers at once, linked in twice, as if two translation units had them: it links only if every body is inline.
+    # Compile all headers into one object and link it twice. A definition that lacks `inline` makes the link fail.
     set(all_headers ${CMAKE_CURRENT_BINARY_DIR}/all_headers.cpp)
     set(again ${CMAKE_CURRENT_BINARY_DIR}/again.o)
     file(CONFIGURE OUTPUT ${all_headers} CONTENT "${lines}" @ONLY)

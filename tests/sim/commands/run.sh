@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What lockstep-sim says of bad usage, and what it leaves alone: its exit code, one clear line, the files beside it.
+# Tests the command line of lockstep-sim: exit codes, one-line error messages, and that errors leave files unchanged.
 #
 #   tests/sim/commands/run.sh LOCKSTEP_SIM SCRATCH_DIRECTORY
 set -uo pipefail
@@ -13,7 +13,7 @@ fail() {
     failed=1
 }
 
-# refused LINE ARGUMENT...: exits with 1, and says this one line after its name, and nothing else.
+# refused LINE ARGUMENT...: expects exit code 1, and "lockstep-sim: LINE" as the only output.
 refused() {
     local line=$1 said code
     shift
@@ -22,7 +22,7 @@ refused() {
     [ "$code" = 1 ] && [ "$said" = "lockstep-sim: $line" ] || fail "$*: $code, $said"
 }
 
-# exits CODE ARGUMENT...: what it says is in $said, of both streams.
+# exits CODE ARGUMENT...: expects exit code CODE. Stores standard output and standard error in $said.
 exits() {
     local code=$1 got
     shift
@@ -31,12 +31,12 @@ exits() {
     [ "$got" = "$code" ] || fail "$*: $got instead of $code: $said"
 }
 
-# first_line FILE: blocks until it has one, at most a minute.
+# first_line FILE: waits up to a minute for FILE to contain a line.
 first_line() {
     timeout 60 tail -n +1 -f "$1" | head -n 1 >/dev/null
 }
 
-# says TEXT: of the last exits.
+# says TEXT: expects TEXT in $said, the output of the last command.
 says() {
     case $said in
         *"$1"*) ;;
@@ -46,7 +46,7 @@ says() {
 
 printf 'scenario 1\nseed 5\nfaulty 1s\ncalm 30s\nat 100ms edit 1 n1\n' >small.scenario
 
-# What is read is never written, by whatever name it goes.
+# An input file is never overwritten, even through another path or a hard link.
 cp small.scenario kept
 ln small.scenario linked.scenario
 for name in small.scenario ./small.scenario linked.scenario ../"${PWD##*/}"/small.scenario; do
@@ -63,16 +63,16 @@ exits 128 --scenario seed-5.scenario --shrink --shrink-runs 5
 says "lockstep-sim --scenario seed-5.small.scenario"
 exits 128 --seeds 1..1 --faulty 1 --scenarios seed-5.small.scenario seed-5.scenario --shrink --shrink-runs 5 --verbose
 says "lockstep-sim --scenario seed-5.small.small.scenario"
-says "  calm 0.001s"   # of many runs, each that fails tells its options
+says "  calm 0.001s"   # each failing run of a batch prints its options
 cmp -s seed-5.scenario failing || fail "seed-5.scenario is not what it was"
 cmp -s small.scenario kept || fail "small.scenario is not what it was"
 
-# A directory is called one.
+# A directory given as an input file is reported as a directory.
 refused "$at: is a directory" --scenario "$at"
 refused "$at: is a directory" view "$at" -o page.html
 refused "$at: is a directory" check-history "$at"
 
-# A file is written whole or not at all: half a scenario would be another run.
+# A file is written completely or not at all: a truncated scenario would describe a different run.
 exits 0 --save whole.scenario 42 --faulty 300
 cp whole.scenario before
 said=$(trap '' XFSZ && ulimit -f 1 && "$sim" 43 --save whole.scenario 2>&1) && fail "written beyond the limit"
@@ -80,7 +80,7 @@ says "whole.scenario: cannot be written"
 cmp -s whole.scenario before || fail "whole.scenario is not what it was"
 ! compgen -G 'whole.scenario.*' || fail "that is left"
 
-# A time limit holds for making a run small, too, and what that came to is kept.
+# The time limit also applies to shrinking, and the partly shrunk scenario is saved.
 sed 's/^calm .*/calm 1ms/' whole.scenario >fails.scenario
 printf 'at 299999ms crash 2 power down 5s\n' >>fails.scenario
 exits 128 --scenarios fails.scenario --shrink --time-limit 300ms -o less.scenario
@@ -106,14 +106,14 @@ for command in run consensus explore view check-history; do
     says "Exit status: 0 "
 done
 
-# What was asked for and could not be written is a failure, but what the run failed by comes first.
+# Failing to write a requested file is an error, but the exit code of a failed run takes precedence.
 exits 1 --scenario small.scenario --trace /dev/full
 says "lockstep-sim: /dev/full: cannot be written"
 exits 1 --scenario small.scenario --save /dev/full
 exits 128 --scenario seed-5.scenario --trace /dev/full
 says "lockstep-sim: /dev/full: cannot be written"
 
-# Runs that were not begun are told.
+# The summary reports when runs were not started.
 exits 0 --seeds 0..40 --faulty 1 --time-limit 0s
 says "stopped by the time limit: 0 of 41 runs"
 exits 0 --seeds 0..40 --swarm-seeds 0..9 --scenarios small.scenario --faulty 1 --shard 0/2 --time-limit 0s --json
@@ -127,7 +127,7 @@ exits 0 --seeds 0..40 --faulty 1 --shard 41/42
 exits 128 --seeds 1..1 --faulty 1 --scenarios seed-5.scenario small.scenario --json
 says '"wanted":3,"runs":2,"failed":1,'
 
-# A batch system that ends them is told what they came to.
+# On SIGTERM, as sent by a job scheduler, a batch prints its summary before it exits.
 : >ended.ndjson
 "$sim" --seeds 0..1000000 --faulty 1 --json >>ended.ndjson 2>&1 &
 batch=$!
@@ -139,13 +139,13 @@ said=$(tail -n 1 ended.ndjson)
 says '"wanted":1000001,"runs":'
 says '"failed":0,'
 
-# All probes that were not reached.
+# --all-probes fails and lists every probe that was not reached.
 exits 128 --scenarios small.scenario --seeds 1..1 --faulty 1 --all-probes --verbose
 never=$(sed -n 's/^probes: .*; never: //p' <<<"$said")
 [ -n "$never" ] || fail "nothing is not reached"
 says "these runs never reached: $never"
 
-# Of a probe that was not reached, the scenario that gets there.
+# For a probe that was not reached, --probes names a scenario that reaches it.
 exits 0 --seeds 1..1 --faulty 1 --probes
 says "0  log_refused_as_corrupt  (sim/scenarios/"
 
@@ -166,12 +166,12 @@ refused "--swarm-seeds 0..18446744073709551615: too many" --seeds 0..1 --swarm-s
 refused "--steps: want at least 1, and less than 2^62" check-history --steps=-1 small.scenario
 refused "--inflight: want 1 to 1000000000" explore --inflight=-1
 
-# Parts are of a range.
+# --shard needs a range of seeds.
 refused "--shard needs --seeds" --shard 1/3
 refused "--shard needs --seeds" 5 --shard 1/3
 refused "--shard needs --seeds" consensus --shard 0/1
 
-# What a batch of runs told before it was ended is whole.
+# The output of a killed batch ends with a complete JSON line.
 : >told.ndjson
 "$sim" --seeds 0..1000000 --faulty 1 --json >>told.ndjson &
 batch=$!
@@ -180,7 +180,7 @@ kill -KILL "$batch"
 wait "$batch" 2>/dev/null
 [ "$(head -c 8 told.ndjson)" = '{"seed":' ] && [ "$(tail -c 2 told.ndjson)" = '}' ] || fail "what was told ends in: $(tail -c 50 told.ndjson)"
 
-# Options without effect.
+# Options that are out of range or would have no effect are refused.
 for runs in 0 -1 99999999999999999999999; do
     refused "--shrink-runs: want 1 to 1000000000" 1 --shrink --shrink-runs=$runs
 done
@@ -197,7 +197,7 @@ refused "--timeouts: want 0 to 100" explore --timeouts 101
 refused "--overtakes: with --unordered they are not counted" explore --unordered --overtakes 1
 exits 0 explore --terms 1 --entries 0 --crashes 0 --drops 0 --unordered --memory 64 --states 100000 --quiet
 
-# A page, a log and a diagram: all that were asked for, or none.
+# `view` writes either all requested outputs (page, log, diagram) or none.
 exits 0 --scenario small.scenario --trace small.ndjson
 cp small.ndjson kept
 for name in small.ndjson ./small.ndjson; do
@@ -222,7 +222,7 @@ cmp -s small.ndjson kept || fail "small.ndjson is not what it was"
 exits 0 view small.ndjson -o page.html --shiviz log --mermaid diagram --from 1s --to 1s --lines 1
 [ -s page.html ] && [ -s log ] && [ -s diagram ] || fail "not all of three"
 
-# A trace that is broken is told with its line.
+# The error for an invalid trace includes the line number.
 sed '3s/"t":[0-9]*/"t":-1/' small.ndjson >broken.ndjson
 refused "broken.ndjson: line 3: a time before the run" view broken.ndjson -o broken.html
 sed '3s/"lane":"[a-z0-9]*"/"lane":"banana"/' small.ndjson >broken.ndjson
