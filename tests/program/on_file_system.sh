@@ -4,6 +4,7 @@
 set -uo pipefail
 kind=$1 here=$(dirname "$(readlink -f "$0")")
 shift
+[[ $kind =~ ^(tmpfs|btrfs|xfs|overlay)$ ]] || { echo "unknown file system: $kind" >&2; exit 2; }
 if [ -z "${LOCKSTEP_TEST_PLACE:-}" ]; then
     place=$(mktemp -d) || exit 1
     trap 'rm -rf "$place"' EXIT
@@ -23,7 +24,6 @@ prepare() {
         mkdir "$place/layers" && mount -t tmpfs none "$place/layers" && mkdir "$place"/layers/{image,changes,work} &&
             mount -t overlay none -o "lowerdir=$place/layers/image,upperdir=$place/layers/changes,workdir=$place/layers/work" "$at"
         ;;
-    *) echo "no such kind: $kind"; exit 2 ;;
     esac
 }
 prepare >"$place/why" 2>&1 || { echo "skipped: $kind cannot be mounted here: $(tail -n 1 "$place/why")"; exit 77; }

@@ -39,6 +39,7 @@ other_leader_than() {
 
 restart_of_the_killed_node() {
     local killed
+    [ -e "$work/killed" ] || editing_while_the_leader_is_killed
     killed=$(cat "$work/killed")
     running_pid "$killed" >/dev/null || start_node "$killed"   # it is already running if the previous check failed
     wait_until 20 is_ready "$killed"
