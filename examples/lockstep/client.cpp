@@ -70,6 +70,14 @@ answer ask(const address& admin, http::verb verb, const std::string& target, clo
     return out;
 }
 
+std::string no_answer_text(const address& admin, const answer& got) {
+    return admin.text() + ": " + got.error.message() + ". Is a node running with this --admin address?";
+}
+
+std::string unexpected_answer_text(const address& admin, const answer& got) {
+    return "--admin " + admin.text() + ": unexpected answer with HTTP status " + std::to_string(got.status);
+}
+
 /// Edits usually arrive within this time. `lockstep status` polls for up to this long, so that it does not report edits
 /// in transit as missing.
 constexpr clock::duration catching_up_max = std::chrono::seconds(1);
@@ -85,16 +93,16 @@ int print_status(const address& admin, status_form form) {
     const auto give_up_at = clock::now() + catching_up_max;
     for (;;) {
         const answer got = ask(admin, http::verb::get, "/status", std::chrono::seconds(5));
-        if (got.error) return complain("--admin " + admin.text() + ": " + got.error.message());
-        if (got.status != 200)
-            return complain("--admin " + admin.text() + ": unexpected answer " + std::to_string(got.status));
+        if (got.error) return complain("--admin " + no_answer_text(admin, got));
+        if (got.status != 200) return complain(unexpected_answer_text(admin, got));
         if (form == status_form::json) {
             std::printf("%s\n", with_option_names(got.body).c_str());
             return 0;
         }
         error_code error;
         const auto status = boost::json::parse(got.body, error);
-        if (error || !status.is_object()) return complain("--admin " + admin.text() + ": not a lockstep node");
+        if (error || !status.is_object())
+            return complain("--admin " + admin.text() + ": the server at this address is not a lockstep node");
         if (is_catching_up(status.get_object()) && clock::now() < give_up_at) {
             wait_for(std::chrono::milliseconds(100));
             continue;
@@ -116,7 +124,7 @@ int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout) {
                                wait + std::chrono::seconds(1));
         if (!got.error && got.status == 200) return 0;
         if (got.error) {
-            missing = admin.text() + ": " + got.error.message();
+            missing = no_answer_text(admin, got);
         } else {
             error_code error;
             const auto body = boost::json::parse(got.body, error);
@@ -130,8 +138,7 @@ int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout) {
                 code = needs_person;
                 break;
             }
-            if (got.status == 400 || got.status == 404)
-                return complain("--admin " + admin.text() + ": unexpected answer " + std::to_string(got.status));
+            if (got.status == 400 || got.status == 404) return complain(unexpected_answer_text(admin, got));
         }
         wait_for(std::clamp<clock::duration>(deadline - clock::now(), {}, std::chrono::milliseconds(100)));
     } while (clock::now() < deadline);
@@ -148,16 +155,16 @@ int decide_removals(const address& admin, std::string path, lockstep::removal_ch
     for (const std::string& name : {path, from_printable(path)}) {
         if (count != 0) break;
         const answer got = ask(admin, http::verb::post, "/" + command, std::chrono::seconds(30), name);
-        if (got.error) return complain("--admin " + admin.text() + ": " + got.error.message());
+        if (got.error) return complain("--admin " + no_answer_text(admin, got));
         error_code error;
         const auto body = boost::json::parse(got.body, error);
         if (got.status != 200 || error || !body.is_object() || !body.get_object().contains("paths"))
-            return complain("--admin " + admin.text() + ": unexpected answer " + std::to_string(got.status));
+            return complain(unexpected_answer_text(admin, got));
         count += number_of(body.get_object(), "paths");
     }
     if (count == 0)
         return complain(command + ": no missing files are held" +
-                        (path.empty() ? " (files on an unmounted disk need their PATH; " : " at " + path + " (") +
+                        (path.empty() ? " (for an unmounted disk, give its PATH; " : " at " + path + " (") +
                         "see `lockstep status`)");
     std::printf("%s %llu %s\n", accepts ? "removed" : "restoring", static_cast<unsigned long long>(count),
                 count == 1 ? "path" : "paths");

@@ -3,6 +3,8 @@
 #include "option_names.hpp"
 #include "printable.hpp"
 
+#include <lockstep/version.hpp>
+
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
@@ -25,7 +27,7 @@ bool is_loopback(const std::string& host) {
 }
 
 constexpr const char* refused_open =
-    ": only loopback addresses are allowed without --insecure, because links are not encrypted";
+    ": only loopback addresses are allowed without --insecure, because connections are not encrypted";
 
 struct run_arguments {
     std::string id, dir, listen, admin, state, watcher = "auto", log_level = "info", inline_max = "64K",
@@ -57,7 +59,8 @@ std::string check_addresses(const run_arguments& given, run_settings& out) {
     if (!parse_address(given.admin, out.admin)) return "--admin " + given.admin + ": expected HOST:PORT";
     for (const auto& [option, at] : {std::pair{"--listen ", listen}, std::pair{"--admin ", out.admin}})
         if (!given.insecure && !is_loopback(at.host)) return option + at.text() + refused_open;
-    if (listen.text() == out.admin.text()) return "--admin " + given.admin + ": the same address as --listen";
+    if (listen.text() == out.admin.text())
+        return "--admin " + given.admin + ": must not be the same address as --listen";
     out.node.listen = listen.text();
     return {};
 }
@@ -66,8 +69,8 @@ std::string check_addresses(const run_arguments& given, run_settings& out) {
 std::string read_size(const std::string& option, const std::string& text, std::uint64_t least, std::uint64_t most,
                       std::uint64_t& out) {
     if (!parse_size(text, out)) return option + " " + text + ": expected a size such as 65536, 64K, 16M or 1G";
-    if (out < least) return option + " " + text + ": at least " + std::to_string(least);
-    if (out > most) return option + " " + text + ": at most " + std::to_string(most);
+    if (out < least) return option + " " + text + ": must be at least " + std::to_string(least) + " bytes";
+    if (out > most) return option + " " + text + ": must be at most " + std::to_string(most) + " bytes";
     return {};
 }
 
@@ -76,8 +79,9 @@ std::string check_run(const run_arguments& given, run_settings& out) {
          {std::pair{"--id", given.id.empty()}, std::pair{"--dir", given.dir.empty()},
           std::pair{"--listen", given.listen.empty()}, std::pair{"--admin", given.admin.empty()}})
         if (missing)
-            return std::string(name) + " is required" + (std::string(name) == "--id" ? " (a number from 1)" : "");
-    if (!parse_id(given.id, out.node.id)) return "--id " + given.id + ": expected a whole number from 1 on";
+            return std::string(name) + " is required" + (std::string(name) == "--id" ? " (a positive integer)" : "");
+    if (!parse_id(given.id, out.node.id))
+        return "--id " + given.id + ": expected a positive integer of at most 18 digits";
     if (auto wrong = check_addresses(given, out); !wrong.empty()) return wrong;
     std::set<std::uint64_t> ids{out.node.id.value};
     std::set<std::string> addresses{out.node.listen};
@@ -86,11 +90,12 @@ std::string check_run(const run_arguments& given, run_settings& out) {
         address where;
         if (auto wrong = read_peer(text, peer, where); !wrong.empty()) return wrong;
         if (!given.insecure && !is_loopback(where.host)) return "--peer " + text + refused_open;
-        if (peer.node == out.node.id) return "--peer " + text + ": that is this node's own --id";
+        if (peer.node == out.node.id)
+            return "--peer " + text + ": that is this node's own --id; list only the other nodes";
         if (!ids.insert(peer.node.value).second)
             return "--peer " + text + ": node " + std::to_string(peer.node.value) + " is named twice";
         if (!addresses.insert(peer.address).second)
-            return "--peer " + text + ": the address of " +
+            return "--peer " + text + ": that is already the address of " +
                    (peer.address == out.node.listen ? "this node's own --listen" : "another --peer");
         out.node.peers.push_back(std::move(peer));
     }
@@ -152,68 +157,76 @@ int complain(const std::string& line, int code) {
 
 int main(int argc, char** argv) {
     CLI::App app{"Keeps a directory identical on every node of a cluster.", "lockstep"};
+    app.set_version_flag("--version", std::string("lockstep ") + lockstep::library_version,
+                         "print the version and exit");
     run_arguments given;
     auto* run_command = app.add_subcommand("run", "run a node until Ctrl-C or SIGTERM");
-    run_command->add_option("--id", given.id, "this node's id, a number from 1 that no other node has");
+    run_command->add_option("--id", given.id, "this node's id, a positive integer that no other node has");
     run_command->add_option("--dir", given.dir, "the directory to keep identical; it must exist");
     run_command->add_option("--listen", given.listen, "HOST:PORT on which to listen for the other nodes");
     run_command->add_option("--admin", given.admin, "HOST:PORT on which to answer `lockstep status` and HTTP requests");
-    run_command->add_option("--peer", given.peers, "ID=HOST:PORT of another node; repeat it for each")
+    run_command
+        ->add_option("--peer", given.peers, "ID=HOST:PORT of another node; give this option once for each other node")
         ->allow_extra_args(false);
-    run_command->add_option("--state", given.state, "directory for the log and records (default: DIR/.lockstep)");
-    run_command->add_flag(
-        "--state-moved", given.state_moved,
-        "let this node vote with a copied state. Use once, after moving the node or restoring all nodes");
+    run_command->add_option("--state", given.state,
+                            "directory for the node's Raft log and other state (default: DIR/.lockstep)");
+    run_command->add_flag("--state-moved", given.state_moved,
+                          "let this node vote although its state directory is a copy. Use it for one start only, after "
+                          "moving the node or restoring all nodes");
     run_command->add_option("--watcher", given.watcher,
                             "how to find changes: auto, inotify or polling (default: auto)");
     run_command->add_option(
         "--inline-max", given.inline_max,
-        "largest file that is sent in the log; larger ones are sent in chunks (default: 64K; at most 256K)");
-    run_command->add_option(
-        "--log-size", given.log_size,
-        "size at which a snapshot replaces the log; a quarter of it stays for slow nodes (default: 64M)");
+        "largest file that is sent inside the Raft log; larger ones are sent in chunks (default: 64K; at most 256K)");
+    run_command->add_option("--log-size", given.log_size,
+                            "size at which the Raft log is compacted into a snapshot; the newest quarter is kept for "
+                            "slow nodes (default: 64M)");
     run_command->add_option("--kept-max", given.kept_max,
-                            "room for replaced files that programs may still have open; if it is used up, newer "
-                            "versions wait (default: 1G)");
+                            "disk space for old versions of files, which are kept while a program may have them open; "
+                            "at this limit, updates of such files from other nodes wait (default: 1G)");
     run_command->add_option("--log-level", given.log_level,
                             "debug (also logs each change), info, warning or error (default: info)");
-    run_command->add_flag("--insecure", given.insecure, "allow addresses other than loopback: links are not encrypted");
+    run_command->add_flag("--insecure", given.insecure,
+                          "allow addresses other than loopback; connections are not encrypted and not authenticated");
 
     std::string admin_text, timeout_text = "30s";
     bool json = false, verbose = false;
     const auto add_admin = [&](CLI::App* command) {
-        command->add_option("--admin", admin_text, "HOST:PORT of the node to ask, as given to it by --admin");
+        command->add_option("--admin", admin_text,
+                            "HOST:PORT of the node to ask: the --admin address of its `lockstep run`");
     };
     auto* status_command =
-        app.add_subcommand("status", "say whether all nodes hold the same files, and what needs attention");
+        app.add_subcommand("status", "show whether all nodes hold the same files, and what needs attention");
     add_admin(status_command);
-    status_command->add_flag("--verbose", verbose, "print the node's counters and settings too, one a line");
+    status_command->add_flag("--verbose", verbose,
+                             "also print the node's role, Raft state, queue lengths and counters, one per line");
     status_command->add_flag("--json", json, "print everything as JSON");
     auto* barrier_command =
-        app.add_subcommand("barrier", "wait until all edits made so far are on every reachable node");
+        app.add_subcommand("barrier", "wait until all edits made so far on the node are on every reachable node");
     add_admin(barrier_command);
     barrier_command->add_option("--timeout", timeout_text,
                                 "give up after this time, such as 500ms or 2m (default: 30s)");
     barrier_command->footer(
         "Exit status: 0 all edits are on every reachable node; 1 time-out, or the node does not answer;\n"
-        "2 wrong usage; 3 some files need attention first, and everything else has arrived.");
+        "2 wrong usage; 3 the paths in the message could not be replicated, but all other edits were.");
 
     std::string removal_path;
     auto* accept_command = app.add_subcommand(
         "accept-removals", "remove from all nodes the files that `status` lists as held (missing on this node)");
-    auto* restore_command =
-        app.add_subcommand("restore-removals", "restore the files that `status` lists as held (missing on this node)");
+    auto* restore_command = app.add_subcommand(
+        "restore-removals", "restore from the cluster the files that `status` lists as held (missing on this node)");
     for (auto* command : {accept_command, restore_command}) {
         add_admin(command);
-        command->add_option("PATH", removal_path, "only this path and those below it, as `status` prints it");
+        command->add_option("PATH", removal_path,
+                            "a path as `status` prints it; limits the command to that path and all below it");
     }
 
     if (auto unknown = first_unknown(app, {argv + 1, argv + argc}); !unknown.empty())
         return complain("unknown argument " + unknown + " (see lockstep --help)", usage);
     try {
         app.parse(argc, argv);
-    } catch (const CLI::CallForHelp& help) {
-        return app.exit(help);
+    } catch (const CLI::Success& help_or_version) {
+        return app.exit(help_or_version);
     } catch (const CLI::ParseError& error) {
         std::string text = error.what();
         for (auto& c : text) c = c == '\n' ? ' ' : c;
@@ -222,13 +235,13 @@ int main(int argc, char** argv) {
     if (run_command->parsed()) {
         run_settings settings;
         if (run_command->count("--state") != 0 && given.state.empty())
-            return complain("--state is empty: name a directory, or leave it out", usage);
+            return complain("--state is empty: name a directory, or omit the option", usage);
         if (auto wrong = check_run(given, settings); !wrong.empty()) return complain(wrong, usage);
         return run(settings);
     }
     const bool decides = accept_command->parsed() || restore_command->parsed();
     if (!status_command->parsed() && !barrier_command->parsed() && !decides)
-        return complain("a command is missing, such as run, status or barrier (see lockstep --help)", usage);
+        return complain("a command is required, such as run, status or barrier (see lockstep --help)", usage);
     const bool names_path = accept_command->count("PATH") != 0 || restore_command->count("PATH") != 0;
     if (names_path && (removal_path.empty() || removal_path.front() == '/'))
         return complain("PATH is " + (removal_path.empty() ? std::string("empty") : removal_path) +
@@ -245,7 +258,7 @@ int main(int argc, char** argv) {
                                                         : lockstep::removal_choice::restore);
     std::chrono::milliseconds timeout{};
     if (!parse_duration(timeout_text, timeout))
-        return complain("--timeout " + timeout_text + ": expected a time such as 30s", usage);
+        return complain("--timeout " + timeout_text + ": expected a time such as 30s, at most 24h", usage);
     return wait_for_barrier(admin, timeout);
 }
 

@@ -100,8 +100,8 @@ int run_node(const run_settings& settings, run_log& log) {
     node.start([&](const std::string& problem) {
         if (problem.empty()) {
             watching.start();
-            log.lines().info("serving {} on {}, admin on {}", settings.node.directory, settings.node.listen,
-                             settings.admin.text());
+            log.lines().info("serving {}: listening for other nodes on {}, for admin requests on {}",
+                             settings.node.directory, settings.node.listen, settings.admin.text());
             return;
         }
         code = log.complain(problem);

@@ -22,7 +22,7 @@ public:
         const std::size_t dropped = writer_.overrun_counter();
         if (dropped != told_) {
             const std::string text =
-                std::to_string(dropped - told_) + " lines are missing here: the output was not read in time";
+                std::to_string(dropped - told_) + " lines are missing here: standard output was blocked";
             spdlog::sinks::stdout_sink_st::log({line.time, {}, line.logger_name, spdlog::level::warn, text});
             told_ = dropped;
         }

@@ -134,7 +134,9 @@ void add_own_problems(const cluster& all, wall_time now, std::vector<std::string
     if (all.lacks(all.status) != 0) problems.push_back(lacks_text(all, all.status, now));
     const object& queues = group_of(all.status, "queue_depths");
     const std::uint64_t undecided = number_of(queues, "proposals") + number_of(queues, "large_edits");
-    if (undecided != 0) problems.push_back(counted(undecided, "edit", "edits") + " of " + here + " still on the way");
+    if (undecided != 0)
+        problems.push_back(counted(undecided, "edit", "edits") + " made on " + here +
+                           (undecided == 1 ? " is" : " are") + " not replicated yet");
 }
 
 void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::string>& problems) {
@@ -159,8 +161,9 @@ std::string file_count_text(const cluster& all, std::size_t nodes) {
     const std::string files = count == 0 ? "no files yet" : counted(count, "file", "files");
     if (all.size() == 1) return "the only node holds " + files;
     const bool are_all = nodes == all.size() && count != 0;
-    return std::to_string(nodes) + " of " + std::to_string(all.size()) + " nodes hold " + (are_all ? "the same " : "") +
-           files;
+    const std::string same_files = "the same " + (count == 1 ? "file" : files);
+    return std::to_string(nodes) + " of " + std::to_string(all.size()) + " nodes hold " +
+           (are_all ? same_files : files);
 }
 
 std::string sentence(const cluster& all, wall_time now) {
@@ -174,7 +177,8 @@ std::string sentence(const cluster& all, wall_time now) {
                    " nodes " + (all.reachable() == 1 ? "is" : "are") + " reachable" + since(lost, now) +
                    ", so edits wait";
         }
-        return "Not in sync: " + (waiting_for.empty() ? std::string("the nodes are electing a leader") : waiting_for);
+        return "Not in sync: " + (waiting_for.empty() ? std::string("the nodes are electing a leader")
+                                                      : name_of(all.status) + " waits for " + waiting_for);
     }
     std::vector<std::string> problems;
     add_own_problems(all, now, problems);
@@ -227,7 +231,7 @@ void add_conflicts(std::string& text, const object& status, wall_time now) {
     for (const auto* copy : copies) {
         if (named++ == paths_shown_max) break;
         add_line(text, "conflict",
-                 text_of(*copy, "path") + ": an edit of node " + text_of(*copy, "node") + ", kept" +
+                 text_of(*copy, "path") + ": a conflicting edit made on node " + text_of(*copy, "node") + ", kept" +
                      since(time_of(*copy, "age_ms"), now));
     }
     const std::uint64_t all = number_of(group_of(status, "counters"), "conflict_copies");

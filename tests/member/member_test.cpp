@@ -143,8 +143,8 @@ TEST_CASE("members form a cluster, and each applies what any of them proposes") 
 }
 
 TEST_CASE("a member stops at an entry that its node cannot read, and names it") {
-    const auto [command, said] = GENERATE(std::pair("unreadable", " of the log cannot be read, this node stops"),
-                                          std::pair("newer", " of the log has a newer format"));
+    const auto [command, said] = GENERATE(std::pair("unreadable", " of the Raft log cannot be read, this node stops"),
+                                          std::pair("newer", " of the Raft log has a newer format"));
     cluster c(1);
     plain_node& n = *c.nodes.front();
     n.propose("a");

@@ -125,8 +125,8 @@ TEST_CASE("a start that names other members than the state's cluster has is refu
     cluster c;
     member m(c, 1, {2});
     m.identity.founding = record_of({1, 2, 3});
-    CHECK(m.open() ==
-          "the options name a cluster of nodes 1 2, but the state in state 1 belongs to a cluster of nodes 1 2 3");
+    CHECK(m.open() == "this node is configured for a cluster of nodes 1 and 2, but the state in state 1 belongs to a "
+                      "cluster of nodes 1, 2 and 3. Start the node with its original peers");
 }
 
 TEST_CASE("a peer on another disk than the founding one does not count, and each new disk of its is told") {
@@ -163,7 +163,8 @@ TEST_CASE("a start ends where too many are of another cluster for a majority, un
     CHECK(m.failed.empty());
     SECTION("both of the others") {
         m.part.met_another_cluster(node_id(3));
-        CHECK(m.failed == "the state in state 1 belongs to another cluster than nodes 2 3");
+        CHECK(m.failed == "this node is not in the same cluster as nodes 2 and 3: its state directory state 1 belongs "
+                          "to another cluster. Check that path and the addresses of the peers");
     }
     SECTION("one came back") {
         m.part.connected(hello_of(2));

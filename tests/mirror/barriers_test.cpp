@@ -108,6 +108,15 @@ TEST_CASE("a path that a node cannot write is named once the other nodes are in 
     CHECK(a.results[0].missing == "node 2 cannot write d/f: permission denied");
 }
 
+TEST_CASE("a barrier that times out says what its own node waits for") {
+    asked a;
+    a.host.waits = "a leader";
+    a.host.at += 31s;
+    a.barriers_.turn();
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].missing == "this node waits for a leader");
+}
+
 TEST_CASE("a barrier that runs out of time names who is late and what cannot be written") {
     asked a;
     a.report(2, log_index(1), "d/f: permission denied");

@@ -444,7 +444,7 @@ TEST_CASE("a file that cannot be read is named, tried again without being told, 
     w.look(2);
     for (std::size_t i : {1u, 2u}) w.deliver(i);
     CHECK(w[1].sync->unwritable_at(lockstep::log_index(w.log().size())) ==
-          "known: the file or directory at this path cannot be replicated: cannot be read");
+          "known: a local file or directory is in the way and cannot be replicated: cannot be read");
     for (const char* name : {"born", "known"}) ::chmod(w.path(1, name).c_str(), 0600);
     // No event: time alone.
     w.runtime().advance(std::chrono::seconds(11));
@@ -776,7 +776,8 @@ TEST_CASE("a thing that cannot be replicated and stands where an entry belongs i
     }
     const lockstep::log_index last(w.log().size());
     REQUIRE(w[2].sync->first_behind());
-    CHECK(w[2].sync->unwritable_at(last) == "f: the file or directory at this path cannot be replicated: " + why);
+    CHECK(w[2].sync->unwritable_at(last) ==
+          "f: a local file or directory is in the way and cannot be replicated: " + why);
     CHECK(w[1].sync->unwritable_at(last).empty());
     native::remove(w.path(2, "f"));
     w.settle();

@@ -53,7 +53,8 @@ TEST_CASE("a new conflict copy is logged once and named until a user renames or 
     const std::vector<entry_id> touched{file(1, "").id, file(2, "").id};
     const auto lines = copies.applied(log_index(17), touched, tree, noon);
     REQUIRE(lines.size() == 1);
-    CHECK(lines[0] == "two nodes edited one file at once: the edit of node 2 is kept as notes.conflict-n2-17.txt");
+    CHECK(lines[0] == "conflicting edits of one file: the edit made on node 2 is kept as notes.conflict-n2-17.txt. "
+                      "Compare both files, then remove or rename this copy");
     CHECK(copies.applied(log_index(18), touched, tree, noon).empty());  // edited again: no new conflict
 
     const auto status = named(copies, tree, noon + 60'000'000'000);

@@ -203,7 +203,7 @@ TEST_CASE("a command proposed while there is no leader waits for one") {
     c.rt.advance(5s);
     CHECK(c.applied == 0);
     CHECK_FALSE(read);
-    CHECK(c.at(1).node->waiting_for() == "an answer from nodes 2 3");
+    CHECK(c.at(1).node->waiting_for() == "an answer from nodes 2 and 3");
     c.start(2);
     c.start(3);
     CHECK(c.all_have(1));
@@ -270,7 +270,7 @@ TEST_CASE("a node whose disk was wiped follows without voting") {
     std::filesystem::create_directory(c.directory(3));
     REQUIRE_FALSE(c.start(3).started->code);
     REQUIRE(c.all_have(1));
-    CHECK(c.at(3).observer.tell("node 3 follows without voting"));
+    CHECK(c.at(3).observer.tell("node 3 replicates but does not vote"));
 
     // It proposes and applies, but is no majority with one of the others.
     REQUIRE(c.propose(3, "b"));
@@ -289,7 +289,7 @@ TEST_CASE("a node whose state differs from the majority's stops and says so") {
     c.at(2).machine.astray = true;
     for (int i = 0; i < 8; ++i) REQUIRE(c.propose(2, std::to_string(i)));
     REQUIRE(c.rt.run_until([&] { return c.at(2).node->failed(); }));
-    CHECK(c.at(2).observer.tell("differs from the majority's"));
+    CHECK(c.at(2).observer.tell("differs from that of the majority"));
     CHECK(c.at(2).node->propose({}).error() == errc::halted);
     CHECK_FALSE(c.at(1).node->failed());
     CHECK_FALSE(c.at(3).node->failed());
@@ -358,12 +358,12 @@ TEST_CASE("a start on a state that is in use, another node's or another cluster'
     options.id = node_id(4);
     auto result = refused(options);
     CHECK(result.code == errc::wrong_node);
-    CHECK(result.text == c.directory(1) + ": belongs to node 1, not 4");
+    CHECK(result.text == c.directory(1) + ": belongs to node 1, not to node 4");
     options = c.options(1);
     options.peers.pop_back();
     result = refused(options);
     CHECK(result.code == errc::wrong_cluster);
-    CHECK(result.text.find("name a cluster of nodes 1 2, but the state in") != std::string::npos);
+    CHECK(result.text.find("configured for a cluster of nodes 1 and 2, but the state in") != std::string::npos);
     options.directory = c.directory(7);
     CHECK(refused(options).code == errc::not_found);
     options = c.options(1);
@@ -383,7 +383,7 @@ TEST_CASE("a member whose log is gone does not start with an empty one") {
     std::filesystem::remove_all(c.directory(1) + "/wal");
     const auto& started = *c.start(1).started;
     CHECK(started.code == errc::corrupt);
-    CHECK(started.text.find("the log in " + c.directory(1) + " is gone") == 0);
+    CHECK(started.text.find("the Raft log in " + c.directory(1) + " is missing") == 0);
 }
 
 TEST_CASE(
@@ -401,7 +401,7 @@ TEST_CASE(
     c.put_back(3, "backup");
     REQUIRE_FALSE(c.start(3).started->code);
     CHECK(c.at(3).observer.tell(
-        "was restored from a backup or copied: node 3 catches up with the others and does not vote any more"));
+        "was restored from a backup or copied: node 3 catches up with the other nodes and does not vote any more"));
     REQUIRE(c.propose(3, "said by the restored one"));
     REQUIRE(c.all_have(3));
 
@@ -419,7 +419,7 @@ TEST_CASE(
     auto options = c.options(3);
     options.state_moved = true;
     REQUIRE_FALSE(c.start(3, options).started->code);
-    CHECK(c.at(3).observer.tell("goes on with it as the newest state"));
+    CHECK(c.at(3).observer.tell("treats this state directory as up to date"));
     c.members.erase(1);
     REQUIRE(c.propose(2, "decided by nodes 2 and 3"));
     CHECK(c.all_have(4));
@@ -436,7 +436,7 @@ TEST_CASE("members that are restored together say that no leader can be elected,
         c.put_back(id, "backup" + std::to_string(id));
     }
     c.start_all();
-    const std::string_view why = "no leader can be elected: the states of nodes 1 2 3 are new or were restored";
+    const std::string_view why = "a voting majority: no leader can be elected, because nodes 1, 2 and 3 cannot vote";
     CHECK(c.rt.run_until([&] { return c.at(1).observer.tell(why); }));
     CHECK(c.at(1).node->waiting_for().starts_with(why));
     for (std::uint64_t id : {1u, 2u, 3u}) {
@@ -483,6 +483,6 @@ TEST_CASE("a node stops at a command that only a newer program can read, and nam
 
     c.start(1);
     REQUIRE(c.rt.run_until([&] { return c.at(1).node->failed(); }));
-    CHECK(c.at(1).observer.tell("entry " + std::to_string(newer.value) + " of the log has a newer format"));
+    CHECK(c.at(1).observer.tell("entry " + std::to_string(newer.value) + " of the Raft log has a newer format"));
     CHECK(c.at(1).machine.commands == std::vector<std::string>{"a"});
 }

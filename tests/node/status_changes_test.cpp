@@ -83,7 +83,7 @@ TEST_CASE("a file that cannot be read is logged once, though each look hides it 
         for (auto& line : node.pass(1)) all.push_back(line);
     }
     CHECK(all == lines{"secret is not replicated: cannot be read"});
-    CHECK(node.pass(10) == lines{"secret is replicated now, or was removed"});
+    CHECK(node.pass(10) == lines{"secret is no longer skipped: it can be replicated, or was removed"});
 }
 
 TEST_CASE("the end of a file's trouble is logged, whose beginning the node reported itself") {
@@ -91,7 +91,7 @@ TEST_CASE("the end of a file's trouble is logged, whose beginning the node repor
     node.status.unwritable.add("a", "permission denied");
     CHECK(node.pass(10).empty());
     node.status.unwritable = {};
-    CHECK(node.pass(10) == lines{"a is written now, or was removed"});
+    CHECK(node.pass(10) == lines{"a is no longer unwritable: it was written or removed"});
 }
 
 TEST_CASE("held files, which the node reports itself, are not logged as skipped") {
@@ -106,9 +106,9 @@ TEST_CASE("a barrier that waits is logged with what it waits for, and once none 
     node.status.barrier = waiting_barrier{1s, "node 3 is not in sync yet"};
     CHECK(node.pass(1).empty());
     node.status.barrier->age = 5s;
-    CHECK(node.pass(20) == lines{"a barrier waits: node 3 is not in sync yet"});
+    CHECK(node.pass(20) == lines{"a barrier is still waiting: node 3 is not in sync yet"});
     node.status.barrier = std::nullopt;
-    CHECK(node.pass(20) == lines{"no barrier waits any more"});
+    CHECK(node.pass(20) == lines{"the waiting barrier has ended"});
 }
 
 TEST_CASE("the end of a short failure to write is logged, because the node has logged its beginning") {
@@ -116,5 +116,5 @@ TEST_CASE("the end of a short failure to write is logged, because the node has l
     node.status.unwritable.add("a", "permission denied");
     CHECK(node.pass(1).empty());
     node.status.unwritable = {};
-    CHECK(node.pass(10) == lines{"a is written now, or was removed"});
+    CHECK(node.pass(10) == lines{"a is no longer unwritable: it was written or removed"});
 }

@@ -231,7 +231,7 @@ TEST_CASE("the state of another node, cluster or format is refused and left as i
     const auto before = text_of(identity);
     check_refused(run(s, run_with(dir, "--id", "2")), {"belongs to node 1"});
     check_refused(run(s, run_with(dir, "--peer", "2=127.0.0.1:5002")),
-                  {"--peer", "a cluster of nodes 1 2", dir, "belongs to a cluster of node 1"});
+                  {"--peer", "a cluster of nodes 1 and 2", dir, "belongs to a cluster of node 1"});
     CHECK(text_of(identity) == before);
 
     for (const std::size_t version_at : {16u, 24u}) {  // of the file's format, and of what it holds
@@ -251,8 +251,8 @@ TEST_CASE("the state of another node, cluster or format is refused and left as i
     // Without its log it would vote against its own votes, and lack what it acknowledged.
     const auto log = fs::path(dir) / ".lockstep" / "wal", aside = s.path / "wal";
     fs::rename(log, aside);
-    check_refused(run(s, run_with(dir)), {"the log in", "is gone"});
-    check_refused(run(s, run_with(dir)), {"the log in", "is gone"});
+    check_refused(run(s, run_with(dir)), {"the Raft log in", "is missing"});
+    check_refused(run(s, run_with(dir)), {"the Raft log in", "is missing"});
     fs::remove_all(log);
     fs::rename(aside, log);
     single again(s, dir);

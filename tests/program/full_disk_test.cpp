@@ -161,7 +161,7 @@ TEST_CASE(
     const auto ended = nodes.node[3]->end(SIGTERM);
     CHECK(ended.code == 0);
     INFO(ended.out);
-    CHECK(count(ended.out, "contents of large files wait until there is room") <= 2);
+    CHECK(count(ended.out, "replication of large files is paused") <= 2);
     CHECK(count(ended.out, "no space left") <= 4);
     nodes.start(3);
     CHECK(within(seconds(10), is_full));
@@ -237,8 +237,8 @@ TEST_CASE("where the chunk store has no room the node says so, waits with what n
     const auto ended = nodes.node[3]->end(SIGTERM);
     CHECK(ended.code == 0);
     INFO(ended.out);
-    CHECK(count(ended.out, "contents of large files wait until there is room") == 1);
-    CHECK(count(ended.out, "has room for contents again") == 1);
+    CHECK(count(ended.out, "replication of large files is paused") == 1);
+    CHECK(count(ended.out, "replication of large files resumes") == 1);
     CHECK(count(ended.out, "no space left") <= 2);
 }
 

@@ -68,8 +68,7 @@ TEST_CASE("an edit by another node keeps owner, group and attributes of a file, 
     if (has_note) CHECK(note_on(tool) == "mine");
     CHECK(status_of(nodes.dir[1] / "tool").st_uid == 0);
     const outcome ended = nodes.node[2]->end(SIGTERM);
-    CHECK((ended.out + ended.err).find("tool: another node changed it, so it lost its set-id bits") !=
-          std::string::npos);
+    CHECK((ended.out + ended.err).find("tool: lost its set-id bits") != std::string::npos);
 }
 
 TEST_CASE("what other nodes add to a setgid directory gets its group, and the directory stays one") {

@@ -1,4 +1,6 @@
 // The program at work, as a cluster of one: the smallest thing that a user can run.
+#include <lockstep/version.hpp>
+
 #include <tests/program/cluster.hpp>
 
 using namespace program_test;
@@ -83,6 +85,14 @@ TEST_CASE("the log of level debug names each change, and that of level info does
     }
 }
 
+TEST_CASE("the version is printed on stdout, with success") {
+    scratch s;
+    const auto version = run(s, {"--version"});
+    CHECK(version.code == 0);
+    CHECK(version.err.empty());
+    CHECK(version.out == "lockstep " LOCKSTEP_VERSION "\n");
+}
+
 TEST_CASE("help is given on stdout, with success") {
     scratch s;
     for (const arguments& asked : {arguments{"--help"}, {"run", "--help"}, {"status", "--help"}, {"barrier", "-h"}}) {
@@ -109,8 +119,8 @@ TEST_CASE("a node whose state is another cluster's ends and says so, the others 
     const auto ended = ours.node[1]->wait();
     INFO(ended.out << ended.err);
     CHECK(ended.code == 1);
-    CHECK(ended.err.find("the state in " + (theirs.dir[1] / ".lockstep").string() +
-                         " belongs to another cluster than nodes 2 3") != std::string::npos);
+    CHECK(ended.err.find("not in the same cluster as nodes 2 and 3: its state directory " +
+                         (theirs.dir[1] / ".lockstep").string() + " belongs to another cluster") != std::string::npos);
     CHECK(std::count(ended.err.begin(), ended.err.end(), '\n') == 1);
     CHECK(text_of(theirs.dir[1] / "file") == "of another cluster");
     CHECK(ours.barrier(2).code == 0);

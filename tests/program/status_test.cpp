@@ -45,7 +45,7 @@ TEST_CASE("the status begins with whether all nodes hold the same files") {
     CHECK(sentence(status) == "In sync: 3 of 3 nodes hold the same 12,408 files");
     CHECK(text(status).ends_with("\n\nnode 1 (leader): in sync\nnode 2: in sync\nnode 3: in sync\n"));
     status["files"] = 1;
-    CHECK(sentence(status) == "In sync: 3 of 3 nodes hold the same 1 file");
+    CHECK(sentence(status) == "In sync: 3 of 3 nodes hold the same file");
 }
 
 TEST_CASE("the status says which node lacks what, and since when") {
@@ -111,7 +111,8 @@ TEST_CASE("the status names what needs a person, with control characters escaped
     status["counters"].as_object()["skipped_files"] = 2;
     const std::string all = text(status);
     INFO(all);
-    CHECK(all.find("\nconflict     a\\x1b[2J\\x0a.conflict-n2-17: an edit of node 2, kept since ") != all.npos);
+    CHECK(all.find("\nconflict     a\\x1b[2J\\x0a.conflict-n2-17: a conflicting edit made on node 2, kept since ") !=
+          all.npos);
     CHECK(all.find("\nheld         gone: it is missing here\n") != all.npos);
     CHECK(all.find("\nskipped      pipe: not a file, directory or symbolic link\n") != all.npos);
     CHECK(count(all, "gone") == 1);
@@ -163,7 +164,7 @@ TEST_CASE("three nodes tell of a conflict, of an absent node and of a file that 
     nodes.write(1, "both.txt", "base");
     nodes.settle();
     const auto status = [&](std::size_t id) { return run(nodes.host, {"status", "--admin", nodes.admin[id]}).out; };
-    CHECK(status(2).starts_with("In sync: 3 of 3 nodes hold the same 1 file\n"));
+    CHECK(status(2).starts_with("In sync: 3 of 3 nodes hold the same file\n"));
 
     // Node 3 cannot learn of the first edit while it is stopped.
     nodes.node[3]->signal(SIGSTOP);
@@ -184,25 +185,26 @@ TEST_CASE("three nodes tell of a conflict, of an absent node and of a file that 
     const std::string all = status(1);
     INFO(all);
     CHECK(std::regex_search(
-        all, std::regex("\nconflict     both\\.conflict-n3-[0-9]+\\.txt: an edit of node 3, kept since ")));
+        all,
+        std::regex("\nconflict     both\\.conflict-n3-[0-9]+\\.txt: a conflicting edit made on node 3, kept since ")));
     CHECK(all.find("\nskipped      pipe: ") != all.npos);
     std::filesystem::remove(nodes.dir[1] / "pipe");
-    CHECK(logged("pipe is replicated now, or was removed"));
+    CHECK(logged("pipe is no longer skipped"));
     CHECK(logged("node 3 is reachable again"));
 
     const std::string log = nodes.node[1]->end(SIGTERM).out;
     INFO(log);
-    CHECK(count(log, "the edit of node 3 is kept as both.conflict-n3-") == 1);
+    CHECK(count(log, "the edit made on node 3 is kept as both.conflict-n3-") == 1);
     CHECK(count(log, "node 3 (" + nodes.listen[3] + ") is unreachable") == 1);
     CHECK(count(log, "node 3 is reachable again") == 1);
     CHECK(count(log, "pipe is not replicated: ") == 1);
-    CHECK(count(log, "pipe is replicated now, or was removed") == 1);
+    CHECK(count(log, "pipe is no longer skipped") == 1);
 }
 
 TEST_CASE("the status names a large file that is still being read") {
     object status = good_status();
     status["queue_depths"].as_object()["large_edits"] = 1;
     status["transfers"] = boost::json::parse(R"([{"path":"image", "what":"reading", "done":1, "bytes":9}])");
-    CHECK(sentence(status).starts_with("Not in sync: 1 edit of node 1 still on the way"));
+    CHECK(sentence(status).starts_with("Not in sync: 1 edit made on node 1 is not replicated yet"));
     CHECK(count(text(status), "image: reading, 1 of 9 bytes") == 1);
 }

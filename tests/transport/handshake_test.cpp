@@ -96,15 +96,19 @@ TEST_CASE("each refusal is described in one line that names the peer and its add
     const auto line = [&](refusal_reason why, hello from) {
         return describe(refusal_message{3, why, from}, self, peer);
     };
-    CHECK(line(refusal_reason::wrong_node, somebody) == "node 2 at host:8002 identifies itself as node 7");
+    CHECK(line(refusal_reason::wrong_node, somebody) ==
+          "node 2 at host:8002 identifies itself as node 7: check that peer's id and address");
     CHECK(line(refusal_reason::own_id, self) == "node 2 at host:8002 is this node itself: check that peer's address");
     CHECK(line(refusal_reason::own_id, {node_id(1), disk_id::from(9, 9), {}}) ==
           "node 2 at host:8002 has the same id as this node: 1");
-    CHECK(line(refusal_reason::wrong_cluster, somebody) == "node 2 at host:8002 belongs to another cluster");
+    CHECK(line(refusal_reason::wrong_cluster, somebody) ==
+          "node 2 at host:8002 belongs to another cluster: check that address and the state directories of both nodes");
     CHECK(line(refusal_reason::protocol, somebody) ==
-          "node 2 at host:8002 uses protocol version 3, this node uses version 2");
-    CHECK(line(refusal_reason::unknown_node, somebody) == "node 2 at host:8002 does not list node 1 as a peer");
+          "node 2 at host:8002 uses protocol version 3, this node uses version 2: upgrade the older node");
+    CHECK(line(refusal_reason::unknown_node, somebody) ==
+          "node 2 at host:8002 does not list node 1 as a peer: check the peer lists of both nodes");
     CHECK(line(refusal_reason::unknown_channel, somebody) ==
-          "node 2 at host:8002 does not know a channel that node 1 opened: upgrade it");
-    CHECK(line(static_cast<refusal_reason>(99), {node_id(2), {}, {}}) == "node 2 at host:8002 refused node 1");
+          "node 2 at host:8002 does not support a type of connection that node 1 opened: upgrade node 2");
+    CHECK(line(static_cast<refusal_reason>(99), {node_id(2), {}, {}}) ==
+          "node 2 at host:8002 refused a connection from node 1");
 }

@@ -643,7 +643,8 @@ TEST_CASE("an acceptor that sends frames or has another id is rejected") {
     accepted[0]->write(framing::frame_type::welcome, welcome_of(3));
     rt.run_until_idle();
     CHECK(accepted[0]->ended);
-    CHECK(a.problems == std::vector<std::string>{"node 2 at node2:1 identifies itself as node 3"});
+    CHECK(a.problems ==
+          std::vector<std::string>{"node 2 at node2:1 identifies itself as node 3: check that peer's id and address"});
     REQUIRE(rt.run_until([&] { return accepted.size() == 2; }));
     rt.run_until_idle();
     accepted[1]->write(framing::frame_type::welcome, welcome_of(2));

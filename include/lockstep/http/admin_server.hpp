@@ -152,9 +152,10 @@ private:
             using wrong = boost::beast::http::error;
             if (!error) return answer(parser_->release());
             keep_alive_ = false;
-            if (error == wrong::body_limit) return fail(http_status::payload_too_large, "the body is too large");
+            if (error == wrong::body_limit)
+                return fail(http_status::payload_too_large, "the request body is too large");
             if (error == wrong::header_limit || error == wrong::buffer_overflow)
-                return fail(http_status::request_header_fields_too_large, "the header is too large");
+                return fail(http_status::request_header_fields_too_large, "the request header is too large");
             // Answer only if something arrived that is not HTTP. Otherwise the connection was closed, broke or was
             // idle: just close it.
             if (error == wrong::end_of_stream || error == wrong::partial_message) return;
@@ -168,7 +169,7 @@ private:
             header_only_ = asked.method() == http::verb::head;
             const std::string target(asked.target());
             const std::string path = target.substr(0, target.find('?'));
-            if (shared_->stopped) return fail(http_status::service_unavailable, "stopping");
+            if (shared_->stopped) return fail(http_status::service_unavailable, "the node is stopping");
             if (path == "/status" || path == "/healthz") {
                 if (asked.method() != http::verb::get && asked.method() != http::verb::head)
                     return fail(http_status::method_not_allowed, "use GET", "GET, HEAD");
@@ -177,7 +178,7 @@ private:
             const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
             if (path != "/barrier" && !accepts && !restores)
                 return fail(http_status::not_found,
-                            "no such page: /status, /healthz, /barrier, /accept-removals, /restore-removals");
+                            "no such page; use /status, /healthz, /barrier, /accept-removals or /restore-removals");
             if (asked.method() != http::verb::post) return fail(http_status::method_not_allowed, "use POST", "POST");
             if (accepts || restores)
                 return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
@@ -216,7 +217,7 @@ private:
         void barrier(const std::string& parameters) {
             std::uint64_t ms = 30000;
             if (!read_timeout(parameters, ms))
-                return fail(http_status::bad_request, "timeout_ms is a number of milliseconds");
+                return fail(http_status::bad_request, "timeout_ms must be a number of milliseconds");
             if (shared_->barriers >= barriers_max)
                 return fail(http_status::service_unavailable, "too many barriers are open: wait for one to end");
             stream_.expires_never();

@@ -96,7 +96,8 @@ public:
           transport_(rt, streams), log_(rt, fs, options_.directory),
           membership_(options_.id, options_.peers, options_.directory, callbacks_for_membership()),
           identity_writes_(rt, [this] {
-              observe(report::level::error, "the disk of " + options_.directory + " is full: the node waits for room");
+              observe(report::level::error,
+                      "the disk of " + options_.directory + " is full: this node waits for free space");
           }) {}
     member(const member&) = delete;
     member& operator=(const member&) = delete;
@@ -109,7 +110,8 @@ public:
                                       const node_identity& identity) {
         if constexpr (requires { P::log_storage::exists(fs, directory); })
             if (identity.founding && !P::log_storage::exists(fs, directory))
-                return {make_error_code(errc::corrupt), "the log in " + directory + " is gone" + lost_state_advice};
+                return {make_error_code(errc::corrupt),
+                        "the Raft log in " + directory + " is missing" + lost_state_advice};
         return {};
     }
 
@@ -124,7 +126,7 @@ public:
     /// Opens the log, and ignores its entries up to `base`.
     void open_log(log_position base, unique_function<void()> opened) {
         auto done = [this, base, opened = std::move(opened)](recovered_log recovered, const storage_error& error) {
-            if (error.code) return refuse_start({error.code, "the log cannot be opened: " + text_of(error)});
+            if (error.code) return refuse_start({error.code, "the Raft log cannot be opened: " + text_of(error)});
             recovered_ = std::move(recovered);
             forget_before(recovered_, base);
             opened();
@@ -136,8 +138,8 @@ public:
         with_ = std::move(with);
         identity_writes_.start(std::exchange(with_.write_identity, {}));
         if (recovered_.torn_bytes > 0)
-            observe(report::level::warning, "the log ended in a write that never completed: " +
-                                                std::to_string(recovered_.torn_bytes) + " bytes cut");
+            observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
+                                                " bytes of an interrupted write at the end of the Raft log");
         if (auto wrong = membership_.open(identity(), recovered_); !wrong.empty())
             return refuse_start({errc::wrong_cluster, std::move(wrong), start_option::peers});
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
@@ -296,8 +298,8 @@ public:
 
     /// What the member waits for, for messages. Empty if it takes part in the cluster.
     std::string waiting_for() const {
-        if (!membership_.is_open()) return "its state to be opened";
-        if (waits_for_room()) return "room on the disk of " + options_.directory;
+        if (!membership_.is_open()) return "its state directory to be opened";
+        if (waits_for_room()) return "free space on the disk of " + options_.directory;
         if (!replica_) return membership_.waiting_for();
         if (auto why = without_majority(); !why.empty()) return why;
         return leader() == no_node ? "a leader" : "";
@@ -353,8 +355,9 @@ private:
     void begin() {
         transport_.set_cluster(membership_.cluster());
         if (membership_.follows_only() && !with_.copy_reported)
-            observe(report::level::warning, "this disk is not the one that the cluster was founded with: " +
-                                                nodes_text(std::set{options_.id}) + " follows without voting");
+            observe(report::level::warning, options_.directory +
+                                                " was emptied or replaced after the cluster was formed: " +
+                                                nodes_text(std::set{options_.id}) + " replicates but does not vote");
         replica_callbacks callbacks;
         callbacks.numbered = true;
         callbacks.send = [this](const raft::message& m) { send(m.to, m); };
@@ -365,10 +368,10 @@ private:
             if (!stopped_) std::visit([this](const auto& x) { this->on(x); }, e);
         };
         callbacks.fatal = [this](const storage_error& e) {
-            fail("writing the log failed, this node stops (" + e.detail + ": " + e.code.message() + ")");
+            fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")");
         };
         callbacks.damaged = [this](const storage_error& e) {
-            fail("the log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")");
+            fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")");
         };
         replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft,
                                                   membership_.initial(recovered_, with_.snapshot, rt_.random()),
@@ -394,16 +397,16 @@ private:
     void on(const raft::role_changed&) {}
     void on(const raft::leader_changed& e) {
         if (e.leader == no_node) return;
-        observe(report::level::info,
-                "node " + std::to_string(e.leader.value) + " leads term " + std::to_string(e.term.value));
+        observe(report::level::info, "node " + std::to_string(e.leader.value) + " leads the cluster in term " +
+                                         std::to_string(e.term.value));
         callbacks_.leader_elected();
     }
     void on(const raft::proposal_dropped&) { callbacks_.proposals_lost(); }
 
     void compare_digests() {
         if (auto index = digests_.outvoted(options_.id, membership_.voter_count()))
-            fail("this node's state differs from the majority's at index " + std::to_string(index->value) +
-                 ": it stops");
+            fail("this node's state differs from that of the majority of nodes at log index " +
+                 std::to_string(index->value) + ": this node stops");
     }
 
     // --- messages from other members ---------------------------------------------------------------------------------
@@ -456,9 +459,9 @@ private:
     }
 
     void tell_without_majority() {
-        std::string why = without_majority();
+        const std::string why = without_majority();
         const bool told = std::exchange(told_no_majority_, !why.empty());
-        if (!told && !why.empty()) observe(report::level::error, std::move(why));
+        if (!told && !why.empty()) observe(report::level::error, "this node waits for " + why);
     }
 
     member_options options_;

@@ -22,11 +22,16 @@
 
 namespace lockstep {
 
-/// Formats node ids for a message: "node 1" or "nodes 1 2".
+/// Formats node ids for a message: "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
 template <class Nodes>
 std::string nodes_text(const Nodes& nodes) {
     std::string text = nodes.size() == 1 ? "node" : "nodes";
-    for (node_id node : nodes) text += " " + std::to_string(node.value);
+    std::size_t named = 0;
+    for (node_id node : nodes) {
+        ++named;
+        text += named == 1 ? " " : named == nodes.size() ? " and " : ", ";
+        text += std::to_string(node.value);
+    }
     return text;
 }
 
@@ -96,15 +101,16 @@ public:
     }
 
     /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible. `option` names
-    /// the option with which an administrator declares a restored state the newest.
+    /// the option with which an administrator declares a restored state the newest. The text follows "waits for".
     std::string without_majority(std::string_view option) const {
         std::set<node_id> non_voting;
         for (const node_id node : voters())
             if (node == self_ ? follows_only() : !counts(node)) non_voting.insert(node);
         if (voter_count() - non_voting.size() > voter_count() / 2) return {};
-        return "no leader can be elected: the states of " + nodes_text(non_voting) +
-               " are new or were restored, so they do not vote. If the restored " +
-               "states are the newest, start these nodes with " + std::string(option);
+        return "a voting majority: no leader can be elected, because " + nodes_text(non_voting) +
+               " cannot vote with a new or restored state directory. If no node has newer data, start each restored "
+               "node once with " +
+               std::string(option);
     }
 
     /// The newest log format that every member can read. `own` is the newest that this node can read. A peer that has
@@ -156,7 +162,8 @@ public:
         if (!founded() || worked_) return;
         const std::size_t members = record().members.size();
         if (members - foreign_.size() > members / 2) return;
-        callbacks_.fail("the state in " + state_ + " belongs to another cluster than " + nodes_text(foreign_));
+        callbacks_.fail("this node is not in the same cluster as " + nodes_text(foreign_) + ": its state directory " +
+                        state_ + " belongs to another cluster. Check that path and the addresses of the peers");
     }
 
     void handle(node_id from, const founding_query&) { callbacks_.send(from, opened().answer()); }
@@ -209,8 +216,8 @@ private:
         listed.insert(self_);
         const auto members = voters();
         if (members == listed) return {};
-        return "the options name a cluster of " + nodes_text(listed) + ", but the state in " + state_ +
-               " belongs to a cluster of " + nodes_text(members);
+        return "this node is configured for a cluster of " + nodes_text(listed) + ", but the state in " + state_ +
+               " belongs to a cluster of " + nodes_text(members) + ". Start the node with its original peers";
     }
 
     membership_callbacks callbacks_;

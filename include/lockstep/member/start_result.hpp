@@ -12,7 +12,8 @@ namespace lockstep {
 enum class start_option : std::uint8_t { none, directory, state_directory, listen, peers, watcher };
 
 /// Advice appended to the message when a start fails because part of the state directory is missing.
-inline constexpr const char* lost_state_advice = ". (To start a new node, use an empty state directory)";
+inline constexpr const char* lost_state_advice =
+    ". To start over, use an empty state directory; in an existing cluster, the node then does not vote";
 
 struct start_result {
     error_code code;

@@ -119,10 +119,10 @@ public:
     }
 
     /// Ends expired barriers before the node has joined its cluster.
-    void expire(const std::string& missing) {
+    void expire(const std::string& waiting_for) {
         for (auto at = open_.begin(); at != open_.end();) {
             auto next = std::next(at);
-            if (*at->second.deadline <= host_.now()) finish(at, {false, missing});
+            if (*at->second.deadline <= host_.now()) finish(at, {false, waiting_text(waiting_for)});
             at = next;
         }
     }
@@ -132,8 +132,8 @@ public:
         const auto first = std::ranges::min_element(open_, {}, [](const auto& open) { return open.second.asked_at; });
         if (first == open_.end()) return;
         const open_barrier& open = first->second;
-        std::string missing = open.begun ? open.missing : host_.waiting_for();
-        if (missing.empty()) missing = open.begun ? host_.undecided() : "this node's start";
+        std::string missing = open.begun ? open.missing : waiting_text(host_.waiting_for());
+        if (missing.empty()) missing = host_.undecided();
         status.barrier = waiting_barrier{host_.now() - open.asked_at, std::move(missing)};
     }
 
@@ -157,6 +157,11 @@ private:
     };
     using report_key = std::pair<node_id, std::uint64_t>;  ///< the leader, and its number of the barrier
 
+    /// Makes a sentence of the host's waiting_for(), which is a phrase such as "a leader".
+    static std::string waiting_text(const std::string& waiting_for) {
+        return waiting_for.empty() ? "this node is still starting" : "this node waits for " + waiting_for;
+    }
+
     void begin(std::uint64_t id) {
         auto& open = open_.at(id);
         if (open.begun) return;
@@ -179,7 +184,7 @@ private:
     void confirm(std::uint64_t id) {
         auto at = open_.find(id);
         if (at == open_.end()) return;
-        at->second.missing = "no leader has confirmed the commit index yet";
+        at->second.missing = "no leader has confirmed yet which edits are committed";
         host_.confirm_committed([this, id](bool ok, log_index index) {
             auto open = open_.find(id);
             if (open == open_.end()) return;
@@ -193,7 +198,7 @@ private:
         auto& open = at->second;
         if (*open.deadline <= now) {
             const std::string waits = host_.waiting_for();  // for example, its directory is missing
-            if (!open.begun || !waits.empty()) return finish(at, {false, waits});
+            if (!open.begun || !waits.empty()) return finish(at, {false, waiting_text(waits)});
             return finish(at, {false, open.missing.empty() ? host_.undecided() : open.missing});
         }
         if (open.index && open.ask_at <= now) {

@@ -281,9 +281,10 @@ private:
     void give_up(const std::string& staged, time_point check_at) {
         if (!files_.keep(staged, check_at)) return;
         const sync::displaced_item item = located(files_.find(staged)->item);
-        callbacks_.observe({report::level::error, item.path + ": an edit of this file is kept in " +
-                                                      folder::join(item.volume, ".lockstep/staging/" + staged) +
-                                                      " because it cannot be replicated"});
+        callbacks_.observe(
+            {report::level::error, item.path + ": an edit of this file is kept in " +
+                                       folder::join(item.volume, ".lockstep/staging/" + staged) +
+                                       " because it cannot be replicated. Copy it from there if you need it"});
     }
 
     // --- unchanged files that a program may have open ---------------------------------------------------------------

@@ -53,10 +53,9 @@ public:
         for (const auto& [sequence, at] : doubts_) {
             if (at.until > rt_.now()) continue;
             return "an edit of " + tracker_.proposals().at(sequence).command.path +
-                   " is still undecided, long after its content was found damaged in the chunk store (" +
+                   " cannot be replicated: its content is damaged in the chunk store (" +
                    make_error_code(errc::corrupt).message() +
-                   "), and no other node has the missing chunks: this node stops. After a restart, it proposes the "
-                   "file as it is then";
+                   "), and no other node has supplied a copy. This node stops; restart it to read the file again";
         }
         return std::nullopt;
     }

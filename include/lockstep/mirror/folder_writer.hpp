@@ -367,7 +367,7 @@ private:
         if (outcome.rights_dropped)
             host_.callbacks().observe(
                 {report::level::warning,
-                 path + ": another node changed it, so it lost its set-id bits and capabilities"});
+                 path + ": lost its set-id bits and capabilities, because another node changed the file"});
         // A newer version may have been committed during the step. The disk now holds all changes up to the written
         // version, so barriers for these need not wait for the newer one.
         const auto* wanted = committed_.find(action.entry);

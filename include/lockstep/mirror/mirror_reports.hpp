@@ -25,8 +25,8 @@ public:
     void root_trouble(error_code why) {
         if (why == errc::too_many_open_files) {
             if (!std::exchange(told_no_files_, true))
-                observe_(
-                    {report::level::error, root_ + ": " + why.message() + ": files are read and written more slowly"});
+                observe_({report::level::error, root_ + ": " + why.message() +
+                                                    ": replication is slowed down. Raise the limit of open files"});
         } else if (!std::exchange(told_missing_, true)) {
             observe_({report::level::error, root_ + ": the directory or its marker file .lockstep/marker is missing (" +
                                                 why.message() +
@@ -36,18 +36,19 @@ public:
     }
     /// Call when the directory was read.
     void root_read() {
-        if (std::exchange(told_missing_, false)) observe_({report::level::info, root_ + ": the directory is back"});
+        if (std::exchange(told_missing_, false))
+            observe_({report::level::info, root_ + ": the directory is back, and replication resumes"});
     }
 
     /// `volumes` are the paths of file systems that store times in whole seconds.
     void coarse(const std::set<std::string>& volumes) {
         for (const std::string& volume : volumes)
             if (told_coarse_.insert(volume).second)
-                observe_({report::level::info,
-                          root_ + (volume.empty() ? "" : "/" + volume) +
-                              ": its file system keeps times in whole seconds, so two saves in one second look "
-                              "alike: this node reads "
-                              "each changed file again two seconds later, and a barrier reads it at once"});
+                observe_(
+                    {report::level::info, root_ + (volume.empty() ? "" : "/" + volume) +
+                                              ": its file system keeps times in whole seconds, so two saves can have "
+                                              "the same timestamp. This node therefore reads each changed file again "
+                                              "after two seconds, or at once for a barrier. No action is needed"});
     }
 
     /// Reports entries that are missing on this disk but stay in the cluster, and those that were found again.
@@ -67,7 +68,7 @@ public:
                                  !committed.is_ancestor(move.entry, move.where.parent);
         if (!is_too_long) return;
         observe_({report::level::warning, move.path + ": moved back to " + *committed.path_of(move.entry) +
-                                              ": at the new place, paths in it would be too long or too deep"});
+                                              ", because the move would make paths too long or too deep"});
     }
 
 private:

@@ -42,8 +42,8 @@ public:
         if (by_disk) {
             if (disk_ == why) return std::nullopt;
             disk_ = why;
-            return report{report::level::error, "the disk accepts no writes (" + why.message() + ", first at " + path +
-                                                    "): retrying until it does"};
+            return report{report::level::error, "the disk accepts no writes (" + why.message() + ", while writing " +
+                                                    path + "): this node keeps retrying"};
         }
         if (!fresh || items_.size() > named_max) return std::nullopt;
         return report{report::level::error, path + ": cannot be written: " + why.message()};

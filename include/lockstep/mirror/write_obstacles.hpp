@@ -151,7 +151,7 @@ private:
         } else if (const sync::held_entry* const held = held_above(id)) {
             named.add(path.value_or(tracker_.local().path_of(id).value_or(held->path)), sync::explain(*held));
         } else if (const std::string* const above = blocked_above(id); above && path) {
-            named.add(*path, "this node cannot use the directory " + *above);
+            named.add(*path, "the node cannot scan the directory " + *above);
         } else if (path && !tracker_.skipped().empty()) {
             // Something without a record is at the entry's path.
             if (tracker_.skipped().contains(*path) || is_taken_by_left_over(id, *path))
@@ -193,10 +193,10 @@ private:
     std::string in_the_way(const std::string& path) const {
         const auto& skipped = tracker_.skipped();
         const auto why = skipped.find(path), inside = skipped.lower_bound(path + "/");
-        std::string text = "the file or directory at this path cannot be replicated";
+        std::string text = "a local file or directory is in the way and cannot be replicated";
         if (why != skipped.end()) return text + ": " + sync::explain(why->second);
         if (inside == skipped.end() || !sync::lies_in(inside->first, path)) return text;
-        return text + ": it holds " + inside->first + ", " + sync::explain(inside->second);
+        return text + ": it contains " + inside->first + " (" + sync::explain(inside->second) + ")";
     }
 
     const folder::tree& committed_;

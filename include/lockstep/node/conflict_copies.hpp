@@ -65,8 +65,8 @@ private:
     };
 
     static std::string line(const std::string& path, node_id node) {
-        return "two nodes edited one file at once: the edit of node " + std::to_string(node.value) + " is kept as " +
-               path;
+        return "conflicting edits of one file: the edit made on node " + std::to_string(node.value) + " is kept as " +
+               path + ". Compare both files, then remove or rename this copy";
     }
 
     void add(const folder::entry& entry, const folder::conflict_mark& mark, std::int64_t made_ns) {

@@ -106,10 +106,13 @@ inline std::string copied_state_text(copied_state what, const std::string& where
                                      std::string_view option) {
     const std::string id = "node " + std::to_string(node.value);
     if (what == copied_state::newest)
-        return where + " was moved or restored: " + id + " goes on with it as the newest state";
+        return where + " was moved or restored: " + id +
+               " treats this state directory as up to date, not as an old backup. Later starts do not need " +
+               std::string(option);
     return where + " was restored from a backup or copied: " + id +
-           " catches up with the others and does not vote any more. If no node has " +
-           "anything newer, start it again with " + std::string(option);
+           " catches up with the other nodes and does not vote any more. If no node has newer data, start this node "
+           "once with " +
+           std::string(option);
 }
 
 }  // namespace lockstep

@@ -118,12 +118,15 @@ private:
             return callbacks_.fail("writing " + where_ + " failed, this node stops (" + why.message() + ")");
         if (why) {
             if (error_ != why && why != errc::halted)
-                callbacks_.observe({report::level::error, "the directory is not replicated yet: " + explain(why)});
+                callbacks_.observe(
+                    {report::level::error, "replication cannot start: this node waits for " + explain(why)});
             error_ = why;
             again_at_ = rt_.now() + retry_after_;
             return;
         }
-        if (error_) callbacks_.observe({report::level::info, "the directory can be replicated now"});
+        if (error_)
+            callbacks_.observe(
+                {report::level::info, "the disk and the directory are usable again: replication starts"});
         error_ = {};
         records_are_older_ = false;
         seen_ = {};

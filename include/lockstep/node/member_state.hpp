@@ -40,19 +40,19 @@ public:
 
         const auto bytes = storage::read_file(fs, state->directory_, identity_file_name);
         if (!bytes && bytes.error() != errc::not_found)
-            return failed(bytes.error(), "identity: " + bytes.error().message());
+            return failed(bytes.error(), "identity file: " + bytes.error().message());
         if (!bytes) {
             state->identity_.node = self;
             state->identity_.disk = fresh;
             if (auto written = state->write(state->identity_); !written)
-                return failed(written.error(), "identity: " + written.error().message());
+                return failed(written.error(), "identity file: " + written.error().message());
             return {{}, std::move(state), {}};
         }
         auto identity = decode_identity(shared_bytes::copy_of(byte_view(*bytes)));
-        if (!identity) return failed(identity.error(), "identity: " + identity.error().message());
+        if (!identity) return failed(identity.error(), "identity file: " + identity.error().message());
         if (identity->node != self)
-            return failed(errc::wrong_node, "belongs to node " + std::to_string(identity->node.value) + ", not " +
-                                                std::to_string(self.value));
+            return failed(errc::wrong_node, "belongs to node " + std::to_string(identity->node.value) +
+                                                ", not to node " + std::to_string(self.value));
         state->identity_ = std::move(*identity);
         const bool is_copy = is_copied_state(fs, state->directory_, state->identity_);
         const copied_state what =
@@ -60,7 +60,7 @@ public:
         // The first version of an identity does not contain the birth time of its file.
         if (what != copied_state::none || state->identity_.written_to == identity_file{})
             if (auto written = state->write(state->identity_); !written)
-                return failed(written.error(), "identity: " + written.error().message());
+                return failed(written.error(), "identity file: " + written.error().message());
         return {{},
                 std::move(state),
                 what == copied_state::none ? std::string() : copied_state_text(what, path, self, "state_moved")};

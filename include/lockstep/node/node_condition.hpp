@@ -80,7 +80,7 @@ struct node_condition {
 
     /// Why a barrier still waits for this node's own edits. Precondition: the mirror runs.
     std::string undecided() const {
-        const std::string text = "edits on this node are not decided yet";
+        const std::string text = "edits on this node are not committed yet";
         if (const auto why = mirror->tracker().written_without_end(); !why.empty()) return text + ": " + why;
         if (member.leader() == no_node) return text + ": there is no leader";
         mirror_status status;

@@ -173,7 +173,7 @@ private:
         if (command.kind == numbered_command::what::open) {
             member_.worked();
             if (!origin_.opening_applied(index, command, sessions_, rt_.now()))
-                member_.fail("another process has started with this node's id");
+                member_.fail("another process has started with this node's id: this node stops");
         } else if (auto applied = origin_.command_applied(command, what, rt_.now())) {
             rt_.post(alive_.guard([applied = std::move(applied), index] { applied(index); }));
         }

@@ -69,8 +69,9 @@ public:
         if (!inside && s.lies_in(options.state_directory, *root))
             return failed({errc::invalid_argument,
                            s.where_ +
-                               ": is inside the replicated directory, and would be replicated itself (by default " +
-                               options.directory + "/.lockstep holds the state)",
+                               " is inside the replicated directory and would be replicated itself. Choose a directory "
+                               "outside it, or use the default, " +
+                               options.directory + "/.lockstep",
                            start_option::state_directory});
         s.home_ = std::make_shared<directory>(std::move(*home));
         if (auto why = s.lock(*root, inside); why.code) return failed(std::move(why));
@@ -90,9 +91,8 @@ public:
             // and missing ones come back.
             sync::doubt_contents(out.disk);
             if (out.copied.empty())
-                out.copied =
-                    options.directory +
-                    " was restored from a backup: files that differ from the cluster's are kept as conflict copies";
+                out.copied = options.directory + " was restored from a backup: files that differ from the cluster's "
+                                                 "version are kept as conflict copies";
         }
         if (s.fresh_ || s.is_copy_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
@@ -232,8 +232,9 @@ private:
                 const auto control = fs_.open_directory_at(*here, sync::control_directory);
                 if (control && fs_.is_locked(*control, sync::lock_name))
                     return {errc::busy,
-                            root_path_ + " is inside the directory of another node, which is running (" +
-                                std::to_string(levels) + (levels == 1 ? " level" : " levels") + " above)",
+                            root_path_ + " is inside the directory of another node that is running (" +
+                                std::to_string(levels) + (levels == 1 ? " level" : " levels") +
+                                " above). Replicated directories must not be nested",
                             start_option::directory};
             }
         }
@@ -250,20 +251,20 @@ private:
                                   (control->mount == mount_point::yes || below->mount == mount_point::yes ||
                                    below->device != top->device);
             if (is_apart)
-                return {
-                    errc::cross_device,
-                    name +
-                        ".lockstep is on another file system, and files cannot be moved from there into the directory",
-                    start_option::directory};
+                return {errc::cross_device,
+                        name + ".lockstep is on another file system. It must be on the same one as the directory, "
+                               "because new files are renamed from there into place",
+                        start_option::directory};
             const auto able = sync::probe_file_system(fs_, staging);
             if (!able) return {};  // the disk may be full, which is reported later
             const std::string_view why = sync::refusal(*able);
             sometimes(probe::file_system_refused, !why.empty());
             if (!why.empty())
-                return {errc::unsupported, name + "its file system " + std::string(why), start_option::directory};
+                return {errc::unsupported, name + "its file system " + std::string(why) + ". Use another file system",
+                        start_option::directory};
             if (!able->exchanges)
-                told = name + "its file system cannot exchange two names: a file is missing for a moment while a "
-                              "newer version takes its place";
+                told = name + "its file system cannot exchange two names atomically, so a file disappears for a moment "
+                              "when this node replaces it with a newer version";
         }
         return {};
     }
@@ -275,7 +276,7 @@ private:
             if (!identity) return about_state(identity.error(), "/identity: ");
             if (identity->node != options.id)
                 return {errc::wrong_node,
-                        where_ + " belongs to node " + std::to_string(identity->node.value) + ", not " +
+                        where_ + " belongs to node " + std::to_string(identity->node.value) + ", not to node " +
                             std::to_string(options.id.value),
                         where_option_};
             identity_ = std::move(*identity);
@@ -286,7 +287,8 @@ private:
         // A node writes its identity first, so without an identity there can be no journal.
         if (fs_.status_at(*home_, journal_name))
             return {errc::corrupt,
-                    where_ + "/identity is missing, but other state of a node is there" + lost_state_advice,
+                    where_ + "/identity is missing, but the state directory contains a node's journal" +
+                        lost_state_advice,
                     where_option_};
         identity_.node = options.id;
         identity_.disk = fresh;
@@ -337,7 +339,8 @@ private:
             places +=
                 (places.empty() ? "" : ", ") + root_path_ + "/" + path + "/" + std::string(sync::kept_prefix) + "*";
         if (places.empty()) return {};
-        return places + ": these files may hold edits, but the records about them are lost. Check and remove them";
+        return places + ": these files may hold edits that were never replicated, and this node has lost its records "
+                        "of them. Copy what you need, then remove them";
     }
 
     /// Whether the marker belongs to this node, from an earlier or later copy of its state.
@@ -399,7 +402,7 @@ private:
             sometimes(probe::journal_begun_anew);
             out.disk = sync::replay_damaged_journal(journal_->salvage());
             out.warning = records.error.detail + ": " + records.error.code.message() +
-                          ". Created a new one. All files in the directory are compared " + "with the cluster's again";
+                          ". Created a new journal. This node compares all its files with the cluster's versions again";
             if (auto begun = journal_->rewrite(sync::compact_journal(out.disk)); !begun)
                 return about_state(begun.error(), "/" + std::string(journal_name) + ": ");
         } else if (records.error.code) {

@@ -28,8 +28,8 @@ public:
         for (const peer_status& peer : status.peers) see_peer(peer, now);
         see_paths(status, now);
         if (status.barrier && status.barrier->age >= begins_after)
-            see("barrier", now, {report::level::info, "a barrier waits: " + status.barrier->missing},
-                "no barrier waits any more");
+            see("barrier", now, {report::level::info, "a barrier is still waiting: " + status.barrier->missing},
+                "the waiting barrier has ended");
         return take_news(now);
     }
 
@@ -56,11 +56,12 @@ private:
             if (!is_held(status, skipped.path))
                 see("skipped " + skipped.path, now,
                     {report::level::warning, skipped.path + " is not replicated: " + skipped.why},
-                    skipped.path + " is replicated now, or was removed");
+                    skipped.path + " is no longer skipped: it can be replicated, or was removed");
         // The node has already reported why each unwritable path cannot be written.
         if (!status.works()) return;
         for (const skipped_path& waiting : status.unwritable.first)
-            see("unwritable " + waiting.path, now, {}, waiting.path + " is written now, or was removed");
+            see("unwritable " + waiting.path, now, {},
+                waiting.path + " is no longer unwritable: it was written or removed");
     }
 
     static bool is_held(const node_status& status, const std::string& path) {

@@ -139,7 +139,7 @@ private:
                         if (tree.error() == errc::newer_format)
                             return callbacks_.fail(newer_format_text("the snapshot at index " +
                                                                      std::to_string(job_->wanted.at.index.value) +
-                                                                     " of another node"));
+                                                                     " received from another node"));
                         if (!tree) return fail();
                         job_->snapshot.tree = std::move(*tree);
                         keep_own();

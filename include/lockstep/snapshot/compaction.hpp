@@ -99,7 +99,7 @@ private:
 
     void write() {
         trees_.write(saving_.tree, [this](std::optional<shared_bytes> manifest) {
-            if (!manifest) return fail("the tree could not be written");
+            if (!manifest) return fail("the snapshot could not be written to the chunk store");
             saving_.manifest = std::move(*manifest);
             const bool all = std::exchange(hurried_, false);
             const log_index drop_to =

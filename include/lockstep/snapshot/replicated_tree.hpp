@@ -70,7 +70,7 @@ public:
           log_contents_(member, state_, rt, exchange_, options.piece_bytes),
           compaction_(member, state_, rt, exchange_, trees_, log_contents_, options.compaction,
                       [this](const std::string& why) {
-                          observe(report::level::warning, "the log could not be shortened: " + why);
+                          observe(report::level::warning, "the Raft log could not be compacted: " + why);
                       }),
           catch_up_(member, state_, rt, exchange_, trees_, log_contents_, callbacks_for_catch_up()),
           collection_(member, rt, exchange_, store_, options.collection, callbacks_for_collection()) {}
@@ -227,10 +227,10 @@ private:
                        unique_function<void()> opened) {
         const std::string name = "the snapshot at index " + std::to_string(snapshot.at.index.value);
         if (const log_index base = member_.log_base(); base > snapshot.at.index)
-            return member_.refuse_start({errc::corrupt, "the log in " + options_.directory + " begins after index " +
-                                                            std::to_string(base.value) +
-                                                            ", but the snapshot file there is missing or older" +
-                                                            lost_state_advice});
+            return member_.refuse_start(
+                {errc::corrupt, "the Raft log in " + options_.directory + " begins after index " +
+                                    std::to_string(base.value) +
+                                    ", but the snapshot file there is missing or older than that" + lost_state_advice});
         if (snapshot.manifest.empty()) {
             state_.begin({}, std::move(write));
             return opened();
@@ -291,8 +291,10 @@ private:
         }
         if (std::exchange(told_full_, !has_room) == !has_room) return;
         if (has_room)
-            observe(report::level::info, "the disk of " + options_.directory + " has room for contents again");
-        else observe(report::level::error, explain_full() + ": contents of large files wait until there is room");
+            observe(report::level::info, options_.directory + " is writable again: replication of large files resumes");
+        else
+            observe(report::level::error,
+                    explain_full() + ": replication of large files is paused, and resumes once this is fixed");
     }
 
     static constexpr duration yield_pause = std::chrono::seconds(30);

@@ -277,7 +277,8 @@ private:
             size_ += record->size;
             ++records_;
         }
-        if (has_later_record(bytes)) return {{}, 0, corruption("damaged, but later records are intact"), true};
+        if (has_later_record(bytes))
+            return {{}, 0, corruption("a record is damaged, but later records are intact"), true};
         result.torn_bytes = bytes.size() - size_;
         sometimes(probe::journal_tail_torn, result.torn_bytes != 0);
         result.error = make_durable(f, unsynced.empty() ? size_ : unsynced.front().second, result.torn_bytes != 0);

@@ -23,8 +23,7 @@ struct file_system_abilities {
 /// Why no node can use this file system, or "" if it can. The text continues a sentence that begins with "its file
 /// system".
 inline std::string_view refusal(const file_system_abilities& able) noexcept {
-    if (!able.spares_others)
-        return "can neither rename without replacing files nor make hard links: new files could be overwritten";
+    if (!able.spares_others) return "supports neither RENAME_NOREPLACE nor hard links: new files could be overwritten";
     if (!able.keeps_inodes) return "changes inode numbers when files are renamed: the node could not recognise them";
     if (!able.keeps_names) return "changes the case of names: files would be renamed on all nodes";
     return {};

@@ -186,13 +186,18 @@ private:
         connection_->write(std::move(b));
         // The dialling node reports the other reasons, since the mistake is in its configuration.
         const std::string who = "node " + std::to_string(m.from.node.value);
-        if (why == refusal_reason::unknown_node) hub_->problem(who + " connects but is not a peer of this node");
+        if (why == refusal_reason::unknown_node)
+            hub_->problem("refused a connection from " + who +
+                          ": it is not a peer of this node. Check the peer lists of both nodes");
         if (why == refusal_reason::wrong_cluster) {
-            hub_->problem(who + " connects but belongs to another cluster");
+            hub_->problem(
+                "refused a connection from " + who +
+                ": it belongs to another cluster. Check its peer addresses and the state directories of both nodes");
             hub_->another_cluster(m.from.node);
         }
         if (why == refusal_reason::own_id && m.from.disk != hub_->self.disk)
-            hub_->problem("another node uses this node's id " + std::to_string(m.from.node.value));
+            hub_->problem("another node uses this node's id " + std::to_string(m.from.node.value) +
+                          ": give each node its own id");
     }
 
     void answer() {

@@ -37,8 +37,7 @@ public:
         alive_ = std::make_shared<int>(0);
         rt_.post([shared, alive = std::weak_ptr<int>(alive_), why = started.error()] {
             if (alive.expired()) return;
-            shared->problem("no file events from the kernel (" + why.message() + "): polling every second" +
-                            advice(why));
+            shared->problem("cannot use inotify (" + why.message() + "): polling every second" + advice(why));
         });
         return polling;
     }

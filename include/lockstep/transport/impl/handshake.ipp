@@ -127,17 +127,21 @@ LOCKSTEP_DECL std::string describe(const refusal_message& m, const hello& self, 
         case refusal_reason::own_id:
             if (m.from.disk == self.disk) return who + " is this node itself: check that peer's address";
             return who + " has the same id as this node: " + std::to_string(self.node.value);
-        case refusal_reason::wrong_cluster: return who + " belongs to another cluster";
+        case refusal_reason::wrong_cluster:
+            return who + " belongs to another cluster: check that address and the state directories of both nodes";
         case refusal_reason::protocol:
             return who + " uses protocol version " + std::to_string(m.version) + ", this node uses version " +
-                   std::to_string(protocol_version);
-        case refusal_reason::unknown_node: return who + " does not list " + me + " as a peer";
+                   std::to_string(protocol_version) + ": upgrade the older node";
+        case refusal_reason::unknown_node:
+            return who + " does not list " + me + " as a peer: check the peer lists of both nodes";
         case refusal_reason::unknown_channel:
-            return who + " does not know a channel that " + me + " opened: upgrade it";
+            return who + " does not support a type of connection that " + me + " opened: upgrade node " +
+                   std::to_string(peer.node.value);
         case refusal_reason::wrong_node: break;
     }
-    if (m.from.node == peer.node) return who + " refused " + me;
-    return who + " identifies itself as node " + std::to_string(m.from.node.value);
+    if (m.from.node == peer.node) return who + " refused a connection from " + me;
+    return who + " identifies itself as node " + std::to_string(m.from.node.value) +
+           ": check that peer's id and address";
 }
 
 }  // namespace lockstep::framing
