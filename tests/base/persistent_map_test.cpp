@@ -6,6 +6,7 @@
 #include <cmath>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace {
 
@@ -101,6 +102,41 @@ TEST_CASE("changing a persistent map does not change its copies") {
     for (int i = 0; i < 1000; i += 3) map.assign(i, -1);
     REQUIRE(copy.size() == 1000);
     for (int i = 0; i < 1000; ++i) REQUIRE(*copy.find(i) == i);
+}
+
+TEST_CASE("copies of a persistent map that are made, changed and dropped at random stay independent") {
+    random_generator random(1);
+    std::vector<std::pair<int_map, std::map<int, int>>> versions(4);
+    for (int step = 0; step < 20'000; ++step) {
+        auto& [map, model] = versions[random.below(versions.size())];
+        const int key = static_cast<int>(random.below(100));
+        if (random.one_in(20)) {
+            versions[random.below(versions.size())] = {map, model};
+        } else if (random.one_in(2)) {
+            REQUIRE(map.erase(key) == (model.erase(key) == 1));
+        } else {
+            map.assign(key, step);
+            model[key] = step;
+        }
+        for (const auto& version : versions) REQUIRE(same_items(version.first, version.second));
+    }
+}
+
+TEST_CASE("a persistent map without copies changes in place and stays balanced") {
+    persistent_map<int, int, counting_less> map;
+    map.assign(0, 0);
+    const int* const first = map.find(0);
+    for (int key = 1; key < 4096; ++key) {
+        map.assign(key, key);
+        REQUIRE(map.find(0) == first);
+    }
+    for (int key = 1; key < 4096; ++key)
+        if (key % 64 != 0) map.erase(key);
+    for (int key = 0; key < 4096; key += 64) {
+        counting_less::comparisons = 0;
+        REQUIRE(map.find(key));
+        CHECK(counting_less::comparisons <= 13);
+    }
 }
 
 TEST_CASE("iteration starts at any key, whether the keys were added in ascending or descending order") {

@@ -10,8 +10,9 @@ namespace {
 
 // Headers with these beginnings belong to nobody in particular; "boost/" is the rest of Boost.
 const std::vector<std::string> foreign_roots = {
-    "boost/asio", "boost/beast", "boost/json", "boost/locale", "boost/system", "boost/",  "cereal/",
-    "range/v3",   "openssl/",    "spdlog/",    "fmt/",         "CLI/",         "catch2/", "xxhash.h"};
+    "boost/asio",   "boost/beast", "boost/json", "boost/locale", "boost/smart_ptr",
+    "boost/system", "boost/",      "cereal/",    "range/v3",     "openssl/",
+    "spdlog/",      "fmt/",        "CLI/",       "catch2/",      "xxhash.h"};
 
 const names pure_areas = {"base", "concepts", "raft", "content", "folder"};
 
@@ -121,7 +122,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         return all;
     }();
     static const std::map<std::string, area_rule, std::less<>> table = {
-        {"base", {{}, {"boost/system", "xxhash.h"}}},
+        {"base", {{}, {"boost/smart_ptr", "boost/system", "xxhash.h"}}},
         {"concepts", {{"base"}, {}}},
         {"raft", {{"base"}, {}}},
         {"content", {{"base"}, {}}},

@@ -2,26 +2,28 @@
 // nodes. Use it to share state with other threads, or to keep and compare old versions. Otherwise std::map is faster.
 #pragma once
 
+#include <boost/smart_ptr/intrusive_ptr.hpp>
+#include <boost/smart_ptr/intrusive_ref_counter.hpp>
+
 #include <bit>
 #include <cstddef>
 #include <functional>
 #include <iterator>
-#include <memory>
 #include <utility>
 #include <vector>
 
 namespace lockstep {
 
 /// A weight-balanced tree (Adams; parameters of Hirai and Yamamoto, "Balancing weight-balanced trees", 2011). A change
-/// copies the keys and values on its path, so they should be cheap to copy.
+/// copies the nodes on its path that other maps share, so keys and values should be cheap to copy.
 ///
 /// Complexity: find, lower_bound, assign and erase are O(log n); copying is O(1). Thread safety: different maps can
 /// be used in different threads, even if they share nodes. Pointers and iterators are valid until this map is
-/// changed or destroyed.
+/// changed or destroyed. If a change throws, the map can only be cleared or destroyed; its copies are unaffected.
 template <class Key, class Value, class Less = std::less<>>
 class persistent_map {
     struct node;
-    using link = std::shared_ptr<const node>;
+    using link = boost::intrusive_ptr<node>;
 
 public:
     using value_type = std::pair<const Key, Value>;
@@ -84,12 +86,8 @@ public:
     /// Returns nullptr if the key is not in the map.
     template <class Q = Key>
     const Value* find(const Q& key) const {
-        const node* not_less = nullptr;  // one comparison for each level
-        for (const node* at = root_.get(); at;) {
-            if (Less{}(at->item.first, key)) at = at->right.get();
-            else not_less = std::exchange(at, at->left.get());
-        }
-        return not_less && !Less{}(key, not_less->item.first) ? &not_less->item.second : nullptr;
+        const node* const found = find_node(key);
+        return found ? &found->item.second : nullptr;
     }
 
     /// Returns the first item whose key is not less than `key`.
@@ -109,13 +107,14 @@ public:
     }
 
     /// Adds a key or replaces its value.
-    void assign(const Key& key, Value value) { root_ = assigned(root_, key, std::move(value)); }
+    void assign(Key key, Value value) { assign_in(root_, std::move(key), std::move(value)); }
 
     /// Removes a key. Returns false if it is not in the map.
     template <class Q = Key>
     bool erase(const Q& key) {
-        if (!find(key)) return false;
-        root_ = erased(root_, key);
+        const node* const found = find_node(key);
+        if (!found) return false;
+        erase_in(root_, Key(found->item.first));  // a copy, since `key` may refer to a node that is released on the way
         return true;
     }
 
@@ -161,13 +160,15 @@ public:
     }
 
 private:
-    struct node {
-        node(link l, const value_type& i, link r)
-            : left(std::move(l)), right(std::move(r)), item(i), size(size_of(left) + size_of(right) + 1) {}
+    struct node : boost::intrusive_ref_counter<node> {
+        node(link l, const value_type& i, link r) : left(std::move(l)), right(std::move(r)), item(i) { update_size(); }
+        void update_size() noexcept { size = size_of(left) + size_of(right) + 1; }
+
         link left, right;
         value_type item;
-        std::size_t size;
+        std::size_t size = 0;
     };
+    using side = link node::*;
 
     /// An unvisited part of the tree: a whole subtree, or a single node whose left subtree comes earlier in the walk.
     struct piece {
@@ -205,10 +206,20 @@ private:
         std::vector<piece> pieces_;
     };
 
+    template <class Q>
+    const node* find_node(const Q& key) const {
+        const node* not_less = nullptr;  // one comparison for each level
+        for (const node* at = root_.get(); at;) {
+            if (Less{}(at->item.first, key)) at = at->right.get();
+            else not_less = std::exchange(at, at->left.get());
+        }
+        return not_less && !Less{}(key, not_less->item.first) ? not_less : nullptr;
+    }
+
     static std::size_t size_of(const link& at) noexcept { return at ? at->size : 0; }
     static std::size_t weight(const link& at) noexcept { return size_of(at) + 1; }
     static link make(link left, const value_type& item, link right) {
-        return std::make_shared<const node>(std::move(left), item, std::move(right));
+        return link(new node(std::move(left), item, std::move(right)));
     }
 
     template <class ItemAt>
@@ -220,49 +231,74 @@ private:
         return make(std::move(left), item, built(middle + 1, last, item_at));
     }
 
-    /// Creates a node and rebalances it. Precondition: the subtrees are at most one insertion or
-    /// removal out of balance.
-    static link balanced(link left, const value_type& item, link right) {
+    /// Returns the node for a change, after replacing it with a copy if other maps share it. Precondition: no other map
+    /// shares the node that contains `at`.
+    static node& unshared(link& at) {
+        // use_count() is an acquire load, unlike that of shared_ptr: reads by a thread that released the node are over.
+        if (at->use_count() > 1) at = make(at->left, at->item, at->right);
+        return *at;
+    }
+
+    /// Makes the child on the side `heavy` the top of the subtree.
+    static void rotate(link& top, side heavy, side light) {
+        node& parent = unshared(top);
+        node& child = unshared(parent.*heavy);
+        link new_top = std::exchange(parent.*heavy, std::move(child.*light));
+        child.*light = std::exchange(top, std::move(new_top));
+        parent.update_size();
+        child.update_size();
+    }
+
+    /// Call after one insertion or removal below `top`. Precondition: no other map shares that node.
+    static void rebalance(link& top) {
         constexpr std::size_t delta = 3, gamma = 2;
-        if (weight(right) > delta * weight(left)) {
-            if (weight(right->left) < gamma * weight(right->right))
-                return make(make(std::move(left), item, right->left), right->item, right->right);
-            const link middle = right->left;
-            return make(make(std::move(left), item, middle->left), middle->item,
-                        make(middle->right, right->item, right->right));
-        }
-        if (weight(left) > delta * weight(right)) {
-            if (weight(left->right) < gamma * weight(left->left))
-                return make(left->left, left->item, make(left->right, item, std::move(right)));
-            const link middle = left->right;
-            return make(make(left->left, left->item, middle->left), middle->item,
-                        make(middle->right, item, std::move(right)));
-        }
-        return make(std::move(left), item, std::move(right));
+        node& parent = *top;
+        parent.update_size();
+        side heavy = &node::left, light = &node::right;
+        if (weight(parent.left) < weight(parent.right)) std::swap(heavy, light);
+        if (weight(parent.*heavy) <= delta * weight(parent.*light)) return;
+        const node& child = *(parent.*heavy);
+        if (weight(child.*light) >= gamma * weight(child.*heavy)) rotate(parent.*heavy, light, heavy);
+        rotate(top, heavy, light);
     }
 
-    static link assigned(const link& at, const Key& key, Value&& value) {
-        if (!at) return make(nullptr, value_type(key, std::move(value)), nullptr);
-        if (Less{}(key, at->item.first))
-            return balanced(assigned(at->left, key, std::move(value)), at->item, at->right);
-        if (Less{}(at->item.first, key))
-            return balanced(at->left, at->item, assigned(at->right, key, std::move(value)));
-        return make(at->left, value_type(key, std::move(value)), at->right);
+    static void assign_in(link& at, Key&& key, Value&& value) {
+        if (!at) {
+            at = make(nullptr, value_type(std::move(key), std::move(value)), nullptr);
+            return;
+        }
+        node& here = unshared(at);
+        if (Less{}(key, here.item.first)) assign_in(here.left, std::move(key), std::move(value));
+        else if (Less{}(here.item.first, key)) assign_in(here.right, std::move(key), std::move(value));
+        else here.item.second = std::move(value);
+        rebalance(at);
     }
 
-    template <class Q>
-    static link erased(const link& at, const Q& key) {
-        if (Less{}(key, at->item.first)) return balanced(erased(at->left, key), at->item, at->right);
-        if (Less{}(at->item.first, key)) return balanced(at->left, at->item, erased(at->right, key));
-        if (!at->left) return at->right;
-        if (!at->right) return at->left;
-        const node* next = at->right.get();
-        while (next->left) next = next->left.get();
-        return balanced(at->left, next->item, without_first(at->right));
+    /// Precondition: the key is in the subtree.
+    static void erase_in(link& at, const Key& key) {
+        node& here = unshared(at);
+        if (Less{}(key, here.item.first)) {
+            erase_in(here.left, key);
+        } else if (Less{}(here.item.first, key)) {
+            erase_in(here.right, key);
+        } else if (here.left && here.right) {
+            link next = take_first(here.right);
+            next->left = std::move(here.left);
+            next->right = std::move(here.right);
+            at = std::move(next);
+        } else {
+            at = std::move(here.left ? here.left : here.right);
+            return;
+        }
+        rebalance(at);
     }
-    static link without_first(const link& at) {
-        if (!at->left) return at->right;
-        return balanced(without_first(at->left), at->item, at->right);
+    /// Takes the node with the least key out of the subtree. No other map shares the result.
+    static link take_first(link& at) {
+        node& here = unshared(at);
+        if (!here.left) return std::exchange(at, std::move(here.right));
+        link first = take_first(here.left);
+        rebalance(at);
+        return first;
     }
 
     link root_;
