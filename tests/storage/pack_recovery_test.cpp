@@ -21,6 +21,27 @@ void flip(const std::string& path, std::size_t at) {
     spit(path, bytes);
 }
 
+/// The first `errors` reads that include the byte at `bad` fail.
+struct bad_sector_files : os::posix_file_system {
+    result<std::size_t> read_at(const file& f, std::uint64_t at, std::span<std::byte> out) {
+        if (errors == 0 || bad < at || bad >= at + out.size()) return posix_file_system::read_at(f, at, out);
+        --errors;
+        return make_error_code(errc::io_error);
+    }
+    std::uint64_t bad = 0;
+    std::uint64_t errors = 0;
+};
+
+/// Opens the packs of the fixture's store as a start does.
+storage::chunk_store_report recover_with_bad_sector(chunk_store_fixture& f, std::uint64_t bad, std::uint64_t errors) {
+    bad_sector_files fs;
+    fs.bad = bad;
+    fs.errors = errors;
+    storage::pack_recovery recovery(fs, files::path(f.directory()).parent_path(), 1 << 20, 1);
+    REQUIRE_FALSE(recovery.run().code);
+    return recovery.found().report;
+}
+
 }  // namespace
 
 TEST_CASE("a pack without a valid index is read completely and gets a new index") {
@@ -87,6 +108,25 @@ TEST_CASE("damage in a pack loses one chunk, and is reported with file, offset a
         REQUIRE_FALSE(f.reopen().code);
         for (std::uint64_t i = 1; i <= 6; ++i) CHECK(f.reads(i));
     }
+}
+
+TEST_CASE("an unreadable sector is reported, and the chunks around it stay") {
+    chunk_store_fixture f(storage::chunk_store_options{});
+    REQUIRE_FALSE(f.put_made(1, 20).code);
+    const auto report = recover_with_bad_sector(f, at_of(9) + 500, 1000);
+    CHECK(report.damaged > 0);
+    CHECK(report.torn_bytes == 0);
+    REQUIRE_FALSE(f.reopen().code);
+    for (std::uint64_t i = 1; i <= 20; ++i) CHECK(f.reads(i));
+}
+
+TEST_CASE("a single failed read of a pack loses no chunk") {
+    chunk_store_fixture f(storage::chunk_store_options{});
+    REQUIRE_FALSE(f.put_made(1, 20).code);
+    const auto report = recover_with_bad_sector(f, GENERATE(std::size_t{0}, at_of(0), at_of(19)), 1);
+    CHECK(report.damaged == 0);
+    REQUIRE_FALSE(f.reopen().code);
+    for (std::uint64_t i = 1; i <= 20; ++i) CHECK(f.reads(i));
 }
 
 TEST_CASE("a gap from an unfinished write is not reported as damage") {

@@ -72,15 +72,33 @@ public:
 
 private:
     static constexpr std::size_t window_bytes = std::size_t{1} << 20;
+    /// The page cache reads, and fails to read, in units of this size.
+    static constexpr std::size_t page_bytes = 4096;
 
     static bool is_damage(const error_code& code) noexcept {
         return code == errc::corrupt || code == errc::truncated || code == errc::io_error || code == errc::too_large;
     }
 
+    /// Like read_at(), but an I/O error affects only the pages that fail a second time. Their part of `out` is zero.
+    result<std::size_t> read_around_errors(file& from, std::uint64_t at, std::span<std::byte> out) {
+        const auto whole = fs_.read_at(from, at, out);
+        if (whole || whole.error() != errc::io_error) return whole;
+        for (std::size_t done = 0; done < out.size();) {
+            const auto to_page_end = page_bytes - static_cast<std::size_t>((at + done) % page_bytes);
+            const auto page = out.subspan(done, std::min(to_page_end, out.size() - done));
+            const auto got = fs_.read_at(from, at + done, page);
+            if (!got && got.error() != errc::io_error) return got;
+            if (got && *got < page.size()) return done + *got;
+            if (!got) std::ranges::fill(page, std::byte{0});
+            done += page.size();
+        }
+        return out.size();
+    }
+
     result<pack_format::pack_header> read_header(file& from) {
         byte_buffer bytes(pack_format::header_size);
-        const auto got = fs_.read_at(from, 0, bytes);
-        if (!got) return got.error() == errc::io_error ? make_error_code(errc::corrupt) : got.error();
+        const auto got = read_around_errors(from, 0, bytes);
+        if (!got) return got.error();
         return pack_format::decode_header(byte_view(bytes).first(*got));
     }
 
@@ -97,15 +115,14 @@ private:
         return pack_format::decode_index(bytes);
     }
 
-    /// Returns up to `count` bytes from `at` on. After an I/O error, the unread part of the buffer is zero.
+    /// Returns up to `count` bytes from `at` on. Unreadable pages are zero.
     result<byte_view> view(file& from, std::uint64_t at, std::size_t count, std::uint64_t file_bytes) {
         count = static_cast<std::size_t>(std::min<std::uint64_t>(count, file_bytes - at));
         if (at < window_at_ || at + count > window_at_ + window_.size()) {
             const auto most = std::min<std::uint64_t>(std::max(count, window_bytes), file_bytes - at);
             window_.assign(static_cast<std::size_t>(most), std::byte{0});
             window_at_ = at;
-            const auto got = fs_.read_at(from, at, window_);
-            if (!got && got.error() != errc::io_error) return got.error();
+            LOCKSTEP_TRY(read_around_errors(from, at, window_));
         }
         return byte_view(window_).subspan(static_cast<std::size_t>(at - window_at_), count);
     }
