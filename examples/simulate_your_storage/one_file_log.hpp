@@ -184,6 +184,8 @@ private:
     static lockstep::result<contents> load(FileSystem& fs, const std::string& path) {
         auto dir = fs.open_directory(path);
         if (!dir) return dir.error();
+        // The last process may have ended between its rename and the sync.
+        LOCKSTEP_TRY(fs.sync_directory(*dir));
         auto file = fs.open_file(*dir, "log", lockstep::open_mode::read, 0);
         if (!file && file.error() == lockstep::errc::not_found) return contents{};
         if (!file) return file.error();

@@ -179,6 +179,31 @@ TEST_CASE("the power fails once the records of a batch are durable: all that the
     }
 }
 
+TEST_CASE("a new file is not recorded if its directory cannot be opened for the sync") {
+    const errc error = GENERATE(errc::too_many_open_files, errc::io_error);
+    for (std::uint64_t seed = 1; seed <= 10; ++seed)
+        for (std::uint64_t call = 1; call <= 10; ++call) {
+            INFO("seed " << seed << ", call " << call);
+            batch_world w(seed);
+            auto write = w.fresh(disk_action::kind::write, "d/new", 20, id(2), folder::entry_type::file, 0644);
+            w.fill(write, "text");
+            bool failed_after_rename = false;
+            std::uint64_t opened = 0;
+            w.box().fail_at_call(call, error, [](sim::fs_call c) { return c == sim::fs_call::open_directory_at; });
+            w.box().set_before_call([&](sim::fs_call c) {
+                if (c == sim::fs_call::open_directory_at && ++opened == call)
+                    failed_after_rename = w.picture().contains("d/new");
+            });
+            const auto result = w.materialise({write});
+            w.box().set_before_call({});
+            CHECK(bool(result.fatal) == failed_after_rename);
+            w.box().fail_at_call(0, error);
+            REQUIRE(w.journal().append({}, true).has_value());
+            w.box().crash(crash_kind::power);
+            if (w.restart().state.synced.find(id(20))) CHECK(w.picture().contains("d/new"));
+        }
+}
+
 TEST_CASE("what a user wrote is recorded once it is durable, and not where it has left its place before that") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         INFO("seed " << seed);

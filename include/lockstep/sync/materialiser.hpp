@@ -5,6 +5,7 @@
 // record the new state of the disk. After a crash in between, recovery.hpp uses the intents to find out what happened.
 #pragma once
 
+#include <lockstep/sync/directory_sync.hpp>
 #include <lockstep/sync/disk_types.hpp>
 #include <lockstep/sync/failed_paths.hpp>
 #include <lockstep/sync/file_system_probe.hpp>
@@ -58,7 +59,7 @@ public:
 private:
     using kind = disk_action::kind;
 
-    static constexpr const char* journal_named = "the journal of synced records";
+    static constexpr const char* journal_named = "the journal in the state directory";
 
     /// Whether something was just mounted over the disk. A file written there would be missing once the disk is visible
     /// again, and would look removed. Call after opening staging, which is on the disk: a rename from there to
@@ -205,14 +206,10 @@ private:
         // own name is. A parent sorts before its children, so the loop does not visit what it inserts.
         for (std::string above : touched)
             while (!above.empty()) touched.insert(above = split_path(above).parent);
-        for (const auto& path : touched) {
-            auto opened = fs_.open_directory_at(*batch_.root, path);
-            if (!opened) {
-                if (opened.error() == errc::halted) return batch_.stop(opened.error(), "halted");
-                continue;  // a user has moved or removed the directory: the next scan finds that
-            }
-            if (auto synced = fs_.sync_directory(*opened); !synced) return batch_.stop(synced.error(), path);
-        }
+        batch_.staging.reset();  // frees a descriptor for the loop, in case the process is at its limit
+        for (const auto& path : touched)
+            if (auto synced = sync_directory_at(fs_, *batch_.root, path); !synced)
+                return batch_.stop(synced.error(), path);
         return !out_.fatal;
     }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/sync/directory_sync.hpp>
 #include <lockstep/sync/recovery/intents.hpp>
 #include <lockstep/sync/recovery/unrecorded_changes.hpp>
 #include <lockstep/sync/stray_files.hpp>
@@ -74,11 +75,8 @@ private:
             disk_.out.final = true;
             return true;
         };
-        for (const std::string& path : disk_.unsynced) {
-            auto opened = fs_.open_directory_at(*disk_.root, path);
-            if (opened && failed(fs_.sync_directory(*opened)))
-                return;  // a missing or inaccessible directory is scanned again
-        }
+        for (const std::string& path : disk_.unsynced)
+            if (failed(sync_directory_at(fs_, *disk_.root, path))) return;
         for (const auto& [volume, staging] : disk_.volumes)
             if (failed(fs_.sync_directory(*staging))) return;
     }
