@@ -1,5 +1,4 @@
-// What the smallest parts cost: checksums and content names, cutting a content into chunks, a turn of the consensus core, the codec, an append to the
-// write-ahead log.
+// Microbenchmarks: checksums, content hashes, chunking, the consensus core, the codec, and write-ahead log appends.
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/random.hpp>
 #include <lockstep/base/sha256.hpp>
@@ -49,7 +48,7 @@ void sha256_of(benchmark::State& state) {
     state.SetBytesProcessed(state.iterations() * state.range(0));
 }
 
-/// A content of so many bytes, of which no piece is like another.
+/// Cuts random data into chunks. The argument is its size in bytes.
 void chunker_cut(benchmark::State& state) {
     const auto bytes = random_bytes(static_cast<std::size_t>(state.range(0)));
     std::int64_t chunks = 0;
@@ -63,7 +62,7 @@ void chunker_cut(benchmark::State& state) {
     state.SetBytesProcessed(state.iterations() * state.range(0));
 }
 
-/// As a large file is read: cut, and each chunk named.
+/// Cuts data into chunks and hashes each, as when a large file is read.
 void chunker_cut_and_name(benchmark::State& state) {
     const auto bytes = random_bytes(static_cast<std::size_t>(state.range(0)));
     for (auto _ : state)
@@ -75,7 +74,7 @@ void chunker_cut_and_name(benchmark::State& state) {
     state.SetBytesProcessed(state.iterations() * state.range(0));
 }
 
-/// Three cores whose messages and writes take no time: what is left is their own work.
+/// Three consensus cores with instant messages and writes, so that only their CPU time is measured.
 class cores {
 public:
     cores() {
@@ -90,12 +89,12 @@ public:
         while (first.state_role() != raft::role::leader || first.applied_index().value == 0) {
             now_ = first.deadline();
             first.step(raft::input::wake{}, now_);
-            // Enough for votes and their answers: waking it before they are counted would begin anew.
+            // Let the election finish: another wake before the votes are counted would restart it.
             for (int i = 0; i < 10; ++i) turn();
         }
     }
 
-    /// Proposes so many entries at the leader, as one input, and goes on until all of them are applied there.
+    /// Proposes `count` entries as one input, and runs until the leader has applied them.
     void commit(std::size_t count) {
         raft::core& leader = members_.at(node_id(1));
         now_ += std::chrono::microseconds(100);
@@ -182,7 +181,7 @@ void codec_decode_command(benchmark::State& state) {
     state.SetBytesProcessed(state.iterations() * state.range(0));
 }
 
-/// From the call to its answer, through the lane and on a disk: below the directory for temporary files.
+/// Times an append from call to callback, including the lane and the disk. The log is in the temporary directory.
 void wal_append(benchmark::State& state) {
     std::string path = (std::filesystem::temp_directory_path() / "lockstep-micro-XXXXXX").string();
     if (::mkdtemp(path.data()) == nullptr) return state.SkipWithError("no temporary directory");

@@ -1,5 +1,4 @@
-// Many small files with contents that are a function of their number, spread over directories; and whether two
-// directories hold the same.
+// Generates many small files with deterministic contents, and compares directory trees.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -14,17 +13,17 @@ class file_set {
 public:
     static constexpr std::size_t per_directory = 100;
 
-    /// `prefix`: of the directories' names, so that two sets can stand side by side.
+    /// `prefix` begins the names of the top directories, so that two sets can share a root.
     file_set(std::string prefix, std::size_t count) : prefix_(std::move(prefix)), count_(count) {}
 
     std::size_t count() const noexcept { return count_; }
     std::size_t bytes() const;
-    /// In tens of directories below tens of directories.
+    /// The file's directory, two levels deep. Each top directory holds up to 30 directories.
     std::filesystem::path directory_of(std::size_t file) const;
     std::filesystem::path path(std::size_t file) const { return directory_of(file) / std::to_string(file); }
     /// 100 to 2000 bytes that no other file has.
     lockstep::byte_buffer contents(std::size_t file) const;
-    /// All of them, one after the other, as an archive would be unpacked.
+    /// Writes all files in sequence, like unpacking an archive.
     void write(const std::filesystem::path& root) const;
 
 private:
@@ -34,10 +33,10 @@ private:
     std::size_t count_;
 };
 
-/// As an editor would write it, without a sync.
+/// Writes the file without a sync, as an editor would.
 void write_small_file(const std::filesystem::path& path, lockstep::byte_view bytes);
 
-/// The first difference between two directories, the nodes' own state left out; empty where there is none.
+/// Describes the first difference between two directory trees, ignoring `.lockstep`. Empty if they are equal.
 std::string difference(const std::filesystem::path& a, const std::filesystem::path& b);
 
 }  // namespace bench

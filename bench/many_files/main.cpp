@@ -1,5 +1,5 @@
-// many_files: what many small files cost three nodes, at growing numbers of them: the first scan, as many created live,
-// a restart, and one edit among them. The time per file at each number shows what grows faster than the files do.
+// many_files: measures three nodes with growing numbers of small files. The phases are the first scan, creating as many
+// files again, a restart, and single edits. The time per file reveals costs that grow faster than linearly.
 #include "run.hpp"
 
 #include <bench/replication_latency/child.hpp>
@@ -35,7 +35,7 @@ struct arguments {
     std::string directory = std::filesystem::temp_directory_path().string();
 };
 
-/// A directory of this run, removed with all that is in it.
+/// A temporary directory. The destructor removes it with its contents.
 class work_directory {
 public:
     explicit work_directory(const std::string& where) : path_(where + "/lockstep-bench-XXXXXX") {
@@ -135,7 +135,7 @@ int run(const arguments& given) {
 }
 
 int main(int argc, char** argv) {
-    // The other role of this program, which it gives to itself: --node file ARGUMENTS...
+    // The benchmark starts its nodes by running itself with: --node file ARGUMENTS...
     if (argc > 2 && std::string(argv[1]) == "--node" && std::string(argv[2]) == "file")
         return run_file_node({argv + 3, argv + argc});
     arguments given;

@@ -14,7 +14,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// "VmHWM:   1234 kB" of /proc/PID/status, in bytes.
+/// Converts a line of /proc/PID/status, such as "VmHWM: 1234 kB", to bytes.
 std::uint64_t kib_field(const std::string& line) {
     return std::stoull(line.substr(line.find_first_of("0123456789"))) * 1024;
 }
@@ -50,7 +50,7 @@ bool node_set::settled(std::size_t node, std::uint64_t files) {
     if (!boost::json::parse(nodes_[node]->line(120s)).as_object().at("ok").as_bool()) return false;
     const auto said = status(node);
     bool good = said.at("state").as_string() == "ready" && said.at("files").to_number<std::uint64_t>() == files;
-    // Barriers count the nodes that answer: all must be among them.
+    // A barrier covers only reachable nodes, so all peers must be connected.
     for (const auto& peer : said.at("peers").as_array()) good = good && peer.as_object().at("connected").as_bool();
     return good;
 }
@@ -73,7 +73,7 @@ node_set::usage node_set::usage_of(std::size_t node) const {
     }
     std::string text;
     std::getline(std::ifstream(process + "/stat"), text);
-    // Behind the name, in brackets: the state is field 3, and fields 14 and 15 are the times, in ticks.
+    // Field 3 follows the process name in parentheses. Fields 14 and 15 are user and system time, in ticks.
     std::istringstream fields(text.substr(text.rfind(')') + 1));
     std::string skipped;
     for (int field = 3; field < 14; ++field) fields >> skipped;

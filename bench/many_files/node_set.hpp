@@ -1,5 +1,4 @@
-// Three nodes, each a process of its own, that can be ended and started again on the same directories; and what the
-// kernel says of their memory and time.
+// Three node processes that can be restarted on the same directories, and their memory and CPU usage.
 #pragma once
 
 #include <bench/replication_latency/child.hpp>
@@ -26,18 +25,18 @@ public:
     void stop() { nodes_.clear(); }
 
     boost::json::object status(std::size_t node);
-    /// Until all nodes are connected and have `files` files, and every edit made so far is on the disk of each.
-    /// Throws `failure` where that takes longer than `limit`.
+    /// Waits until all nodes are connected, have `files` files, and have every earlier edit on disk. Throws `failure`
+    /// after `limit`.
     void await(std::uint64_t files, clock::duration limit);
 
-    /// Of a process since it was started.
+    /// Resource usage of a process since its start.
     struct usage {
-        std::uint64_t peak_bytes = 0;      ///< resident, at the most
-        std::uint64_t resident_bytes = 0;  ///< now
-        double cpu_seconds = 0;            ///< in user mode and in the kernel
+        std::uint64_t peak_bytes = 0;      ///< peak resident set size
+        std::uint64_t resident_bytes = 0;  ///< current resident set size
+        double cpu_seconds = 0;            ///< user plus system time
     };
     usage usage_of(std::size_t node) const;
-    /// Of all of them together.
+    /// Total CPU time of all nodes.
     double cpu_seconds() const;
 
 private:

@@ -14,7 +14,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// More than any machine should need: 100 ms a file.
+/// A generous timeout: one minute plus 100 ms per file.
 clock::duration limit_for(std::size_t files) { return 60s + 100ms * files; }
 
 std::uint64_t number(const boost::json::object& object, const char* key) {
@@ -37,7 +37,7 @@ many_files_result::step finish(node_set& nodes, clock::time_point since, double 
     return done;
 }
 
-/// Each time another file at another node; the next one begins when all is at rest again.
+/// Times single edits, rotating through files and nodes. The cluster settles before each next edit.
 summary edit_one_by_one(node_set& nodes, const file_set& set, int edits, std::uint64_t files) {
     samples times;
     for (int edit = 0; edit < edits; ++edit) {

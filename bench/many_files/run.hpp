@@ -1,4 +1,4 @@
-// The four things that are done with many files, at one number of them, and what they took.
+// Runs the four phases of the benchmark for one number of files.
 #pragma once
 
 #include <bench/replication_latency/measure.hpp>
@@ -12,17 +12,17 @@ namespace bench {
 struct many_files_result {
     struct step {
         double seconds = 0;
-        double cpu_seconds = 0;                     ///< of the nodes together: other work on the machine does not count
-        std::array<std::uint64_t, 3> peak_bytes{};  ///< resident, of each node since it was started
+        double cpu_seconds = 0;                     ///< total of all nodes; excludes other processes
+        std::array<std::uint64_t, 3> peak_bytes{};  ///< each node's peak resident set size since its start
     };
     std::size_t files = 0;
-    std::uint64_t bytes = 0;                        ///< of all of them; the same again is created live
-    step scan;                                      ///< first start, with all files on node 1 -> all on all nodes
-    step live;                                      ///< as many again are created -> all on all nodes
-    step restart;                                   ///< all nodes started anew, with all that in place -> in step
-    std::uint64_t restart_read = 0;                 ///< files that a node read to hash them then: the most of any
-    summary edit;                                   ///< one of them is edited -> visible on the last node
-    std::array<std::uint64_t, 3> resident_bytes{};  ///< at the end
+    std::uint64_t bytes = 0;                        ///< total size of the files; `live` adds as much again
+    step scan;                                      ///< first start, until all nodes have node 1's files
+    step live;                                      ///< creating as many files again, until all nodes have them
+    step restart;                                   ///< restart of all nodes, until they are up to date
+    std::uint64_t restart_read = 0;                 ///< most files that any node read and hashed in the restart
+    summary edit;                                   ///< time from one edit until the last node shows it
+    std::array<std::uint64_t, 3> resident_bytes{};  ///< each node's resident set size at the end
     std::uint64_t log_bytes = 0;                    ///< on the first node's disk at the end
     std::uint64_t chunk_bytes = 0;
     std::uint64_t tree_bytes = 0;
@@ -30,7 +30,7 @@ struct many_files_result {
     double per_file_us(double seconds) const { return seconds * 1e6 / static_cast<double>(files); }
 };
 
-/// Everything that it makes stands below `directory`, and is removed before it returns.
+/// Works below `directory`, and removes that directory before it returns.
 many_files_result measure_many_files(std::size_t files, int edits, const std::filesystem::path& directory);
 
 }  // namespace bench

@@ -60,8 +60,8 @@ std::optional<clock::time_point> arrivals::wait(clock::duration limit) {
     for (;;) {
         take_events();
         if (missing_.empty()) {
-            // An event that comes while the bytes are compared may be the one that made them right: then they are
-            // compared once more, and its time counts.
+            // A file may become correct during the comparison. Its event then triggers another comparison, and sets the
+            // arrival time.
             verify();
             take_events();
             if (missing_.empty() && to_verify_.empty()) return last_;

@@ -1,5 +1,4 @@
-// Notices when files that were written to one directory are there, with the same bytes, in others. The kernel tells of
-// names that come (inotify); whether the bytes are the same is looked at.
+// Detects when files written to one directory arrive in the others, using inotify and a comparison of contents.
 #pragma once
 
 #include "measure.hpp"
@@ -18,18 +17,18 @@ namespace bench {
 
 class arrivals {
 public:
-    /// Files are expected in all of `directories`, which exist.
+    /// Watches `directories`, which must exist.
     explicit arrivals(std::vector<std::filesystem::path> directories);
     ~arrivals();
     arrivals(const arrivals&) = delete;
     arrivals& operator=(const arrivals&) = delete;
 
-    /// From now on these are waited for, in the directories but the one with number `origin`. `contents` outlives it.
+    /// Expects `contents` in every directory except number `origin`. `contents` must stay valid while waiting.
     void expect(std::size_t origin, const std::map<std::string, lockstep::byte_buffer>& contents);
-    /// When the last file was there, by the event that told of it; nothing where that takes longer than `limit`: ask
-    /// again to go on waiting.
+    /// Returns the time of the event for the last file to arrive, or nullopt after `limit`. Call it again to keep
+    /// waiting.
     std::optional<clock::time_point> wait(clock::duration limit);
-    /// A file that was missing, or not the same, when it was looked at last.
+    /// The path of a file that was missing or different at the last check. Empty if there is none.
     std::string missing() const;
 
 private:
@@ -40,8 +39,8 @@ private:
     std::map<int, std::size_t> watches_;
     int inotify_ = -1;
     const std::map<std::string, lockstep::byte_buffer>* contents_ = nullptr;
-    std::set<std::pair<std::size_t, std::string>> missing_;    ///< no event since it was expected, or looked at
-    std::set<std::pair<std::size_t, std::string>> to_verify_;  ///< an event told of it
+    std::set<std::pair<std::size_t, std::string>> missing_;    ///< no event since expect() or a failed comparison
+    std::set<std::pair<std::size_t, std::string>> to_verify_;  ///< reported by an event, not compared yet
     std::set<std::pair<std::size_t, std::string>> verified_;
     clock::time_point last_{};
 };

@@ -1,4 +1,4 @@
-// A process of this same program in another role, told what to do and answering in lines over pipes.
+// A child process that runs this program in another role. Commands and answers are lines sent over pipes.
 #pragma once
 
 #include "measure.hpp"
@@ -10,7 +10,7 @@
 
 namespace bench {
 
-/// Killed when it is destroyed; it dies with this process in any case.
+/// The destructor kills the process. The kernel kills it if the parent dies first.
 class child {
 public:
     /// Runs this program as `--node ARGUMENTS...`.
@@ -20,9 +20,9 @@ public:
     ~child();
 
     void tell(const std::string& line);
-    /// The next line; throws `failure` where none comes within `limit`, or the process has ended.
+    /// Returns the next line. Throws `failure` after `limit`, or if the process has exited.
     std::string line(clock::duration limit);
-    /// Whether line() would return at once; waits for it up to `limit`.
+    /// Waits up to `limit` for output. Returns whether a line is buffered or the pipe is readable.
     bool has_line(clock::duration limit);
     pid_t pid() const noexcept { return pid_; }
 
@@ -34,12 +34,12 @@ private:
     std::string buffer_;
 };
 
-/// SIGINT and SIGTERM become a `failure` at the next wait, so that processes and files are cleared away.
+/// Makes the next wait after SIGINT or SIGTERM throw `failure`, so that destructors clean up processes and files.
 void catch_interrupts();
-/// Waits until `fd` can be read. False: not within `limit`. Throws `failure` when interrupted.
+/// Waits until `fd` is readable. Returns false after `limit`. Throws `failure` when interrupted.
 bool wait_readable(int fd, clock::duration limit);
 
-/// Ports of the loopback that nothing listens on just now.
+/// Returns loopback ports that are free at the time of the call.
 std::vector<int> free_ports(std::size_t count);
 
 }  // namespace bench

@@ -1,4 +1,4 @@
-// The process that replicates entries of no meaning: what a user of the library without folders would write.
+// The node process of the commit benchmark. It replicates dummy entries, using the library without folders.
 #include "commits.hpp"
 #include "node_loop.hpp"
 
@@ -40,8 +40,8 @@ public:
         });
     }
 
-    /// "run IN_FLIGHT MILLISECONDS": keeps so many entries proposed and not yet applied; the first tenth does not
-    /// count.
+    /// Handles "run IN_FLIGHT MILLISECONDS": keeps IN_FLIGHT entries proposed but not yet applied. The first tenth of
+    /// the time is warm-up.
     void order(const std::string& line) {
         std::istringstream words(line);
         std::string verb;
@@ -113,13 +113,12 @@ private:
         replica_->propose({lockstep::shared_bytes(std::move(bytes))});
     }
 
-    /// Each entry that is applied makes room for the next, which is proposed on a turn of its own as a client's
-    /// would be.
+    /// Records the entry's latency. Proposes the next entry in a separate turn of the event loop, as a client would.
     void applied(const raft::entry& e) {
         if (e.kind != raft::entry_kind::command || !running_) return;
         std::uint64_t number = 0;
         std::memcpy(&number, e.data.data(), sizeof number);
-        if (proposed_.empty() || proposed_.front().number != number) return;  // of a run that was abandoned
+        if (proposed_.empty() || proposed_.front().number != number) return;  // from an abandoned run
         const auto now = clock::now();
         if (now >= counts_from_) times_.add(microseconds(now - proposed_.front().at));
         proposed_.pop_front();

@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Three processes of which one leads.
+/// A cluster of three commit_node processes.
 class commit_cluster {
 public:
     explicit commit_cluster(const std::filesystem::path& directory) {
@@ -28,7 +28,7 @@ public:
                 throw failure("commit: " + said);
     }
 
-    /// What the leader says of a run, after "result "; throws where nobody led through it.
+    /// Runs one measurement on the leader and returns its JSON result. Throws if no node stays leader for a whole run.
     std::string run(std::size_t in_flight, clock::duration time) {
         const auto order = "run " + std::to_string(in_flight) + " " +
                            std::to_string(std::chrono::ceil<std::chrono::milliseconds>(time).count());
@@ -42,7 +42,7 @@ public:
                 if (said.rfind("result ", 0) == 0) return said.substr(7);
                 last = said;
             }
-            // Nobody leads yet: an election is decided by one of them saying so, or by the time it takes.
+            // No leader yet. Wait briefly for a node to announce its election, then retry.
             for (auto& node : nodes_)
                 if (node->has_line(100ms)) break;
         }

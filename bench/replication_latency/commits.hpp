@@ -1,4 +1,4 @@
-// Commits: three processes, each a replica over the real transport, log and event loop, without folders.
+// The commit benchmark: three replica processes with the real transport, log and event loop, without folders.
 #pragma once
 
 #include "floor.hpp"
@@ -23,7 +23,7 @@ std::vector<commit_case> commit_cases();
 std::vector<case_result> measure_commits(const std::vector<commit_case>& cases, clock::duration time, int floor_times,
                                          const std::filesystem::path& directory, floor_probe& probe);
 
-/// One of the processes: ID DIRECTORY LISTEN PEER... (PEER: ID=HOST:PORT).
+/// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT.
 int run_commit_node(const std::vector<std::string>& arguments);
 
 }  // namespace bench

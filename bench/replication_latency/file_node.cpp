@@ -1,4 +1,4 @@
-// The process that keeps a directory: the node of the program `lockstep`, asked over pipes instead of HTTP.
+// The node process of the file benchmarks: the node of the `lockstep` program, controlled over pipes instead of HTTP.
 #include "files.hpp"
 #include "node_loop.hpp"
 

@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 using contents_type = std::map<std::string, lockstep::byte_buffer>;
 
 constexpr std::size_t nodes_count = 3;
-/// A file that has not arrived by then is asked after; and after the second, it is given up.
+/// After `patience`, ask the origin whether it skipped the file. After `arrival_limit`, give up.
 constexpr auto patience = 1s;
 constexpr auto arrival_limit = 120s;
 
@@ -51,14 +51,14 @@ public:
         return boost::json::parse(nodes_[node]->line(30s)).as_object();
     }
 
-    /// Everything that was written at `node` is on the disk of every node that answers.
+    /// Waits until every edit made at `node` is on the disk of every reachable node.
     void barrier(std::size_t node) {
         nodes_[node]->tell("barrier");
         const auto said = boost::json::parse(nodes_[node]->line(70s)).as_object();
         if (!said.at("ok").as_bool()) throw failure("files: " + std::string(said.at("missing").as_string()));
     }
 
-    /// Why this node does not replicate a file, in its own words; empty where it does not say so.
+    /// The node's reason for not replicating `path`. Empty if it does not report the file as skipped.
     std::string skipped(std::size_t node, const std::string& path) {
         const auto said = status(node);
         for (const auto& item : said.at("skipped").as_array())
@@ -68,7 +68,7 @@ public:
     }
 
 private:
-    /// Barriers count the nodes that answer: all three must be among them before anything is measured.
+    /// Waits until all nodes are ready and connected, because a barrier covers only reachable nodes.
     void await_all() {
         const auto until = clock::now() + 60s;
         for (;;) {
@@ -89,7 +89,7 @@ private:
     std::vector<std::unique_ptr<child>> nodes_;
 };
 
-/// Bytes that were never there before: nothing may be saved by having them already.
+/// Returns new random bytes, so that deduplication cannot save any work.
 lockstep::byte_buffer fresh_bytes(std::size_t count, lockstep::random_generator& random) {
     lockstep::byte_buffer bytes(count);
     for (std::size_t at = 0; at < count; at += sizeof(std::uint64_t)) {
@@ -99,7 +99,7 @@ lockstep::byte_buffer fresh_bytes(std::size_t count, lockstep::random_generator&
     return bytes;
 }
 
-/// As an editor would write it, without a sync.
+/// Writes the file without a sync, as an editor would.
 void write_file(const std::filesystem::path& path, lockstep::byte_view bytes) {
     const int fd = ::open(path.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, 0644);
     bool good = fd >= 0;
@@ -124,7 +124,7 @@ public:
         arrivals_.emplace(std::move(watched));
     }
 
-    /// The nodes take turns at being the one that is written to. False: there will be no times.
+    /// Takes one sample. The nodes take turns as the origin. Returns false if the files are skipped or do not arrive.
     bool sample(int number, case_result& result) {
         const std::size_t origin = static_cast<std::size_t>(number) % nodes_count;
         contents_type contents;

@@ -1,5 +1,4 @@
-// Files: three processes, each a whole node on a directory; from a file's close on one to its bytes on the last of the
-// other two.
+// The file benchmark: three complete nodes, timed from closing a file on one until both others have its content.
 #pragma once
 
 #include "floor.hpp"
@@ -13,10 +12,10 @@ namespace bench {
 
 struct file_case {
     std::string name;
-    std::size_t files = 1;  ///< of one sample, written one after the other
-    std::size_t bytes = 0;  ///< of each
+    std::size_t files = 1;  ///< files per sample, written in sequence
+    std::size_t bytes = 0;  ///< size of each file
     int times = 1;
-    int floor_every = 1;  ///< so many samples the floor is measured once
+    int floor_every = 1;  ///< samples per measurement of the floor
 };
 
 std::vector<file_case> file_cases(bool quick);
@@ -24,7 +23,7 @@ std::vector<file_case> file_cases(bool quick);
 std::vector<case_result> measure_files(const std::vector<file_case>& cases, const std::filesystem::path& directory,
                                        floor_probe& probe);
 
-/// One of the processes: ID DIRECTORY LISTEN PEER... (PEER: ID=HOST:PORT).
+/// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT.
 int run_file_node(const std::vector<std::string>& arguments);
 
 }  // namespace bench

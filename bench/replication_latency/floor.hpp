@@ -1,4 +1,4 @@
-// The floor: what the bare operations cost on this machine, in this directory, now.
+// Measures the floor: the cost of the bare disk and network operations, on the same machine and in the same run.
 #pragma once
 
 #include "child.hpp"
@@ -9,12 +9,11 @@
 
 namespace bench {
 
-/// Files of a sample from so many bytes on are removed behind it, smaller ones with all the rest at the end: a
-/// file system may be slow to make files while others have just been removed (ext4 without a journal searches
-/// inodes then).
+/// Files of at least this size are removed after each sample; smaller ones stay until the end. Removals can slow down
+/// file creation: ext4 without a journal then searches longer for an inode.
 constexpr std::size_t removed_from = std::size_t{1} << 20;
 
-/// Samples of each part of a floor; taken beside those of a case, they share its weather.
+/// Samples of each part of the floor. They are taken alongside a case's samples, under the same machine load.
 class floor_samples {
 public:
     void add_fdatasync(double us) { fdatasync_.add(us); }
@@ -28,31 +27,31 @@ private:
 
 class floor_probe {
 public:
-    /// Files are made in `directory`, and removed.
+    /// Creates its files in `directory`. The destructor removes that directory.
     explicit floor_probe(std::filesystem::path directory);
     ~floor_probe();
     floor_probe(const floor_probe&) = delete;
     floor_probe& operator=(const floor_probe&) = delete;
 
-    /// What durability on one disk and the word of it to another process cost: one write and fdatasync of `bytes`
-    /// into a file that is filled with zeros already, as a log's next write, and one round trip that carries as many.
+    /// Times one write and fdatasync of `bytes` into a zero-filled file, like a log append. Also times one round trip
+    /// that sends `bytes` to another process.
     void durable_message(floor_samples& to, std::size_t bytes, int times);
-    /// What it takes to have `files` files of `bytes` in three directories, each durable and appearing whole: write to
-    /// another name, fsync, rename, one after the other.
+    /// Times creating `files` files of `bytes` in each of three directories, in sequence. Each file is written under a
+    /// temporary name, fsynced and renamed.
     void three_copies(floor_samples& to, std::size_t bytes, std::size_t files, int times);
 
 private:
     double round_trip(const std::vector<char>& message);
 
     std::filesystem::path directory_;
-    std::map<std::size_t, std::size_t> at_;  ///< where the next write into the file of a size goes
+    std::map<std::size_t, std::size_t> at_;  ///< next write offset in each preallocated file, by file size
     std::uint64_t copies_ = 0;
     int listener_ = -1;
     int socket_ = -1;
     child echo_;
 };
 
-/// The other end of the round trips; does not return before its connection ends.
+/// Answers the round trips until the connection closes.
 int run_echo(int port);
 
 }  // namespace bench

@@ -1,4 +1,4 @@
-// replication_latency: how long a commit and a file take on three nodes, beside what the bare operations take.
+// replication_latency: measures commit and file latency on three nodes, compared with bare disk and network operations.
 #include "child.hpp"
 #include "commits.hpp"
 #include "files.hpp"
@@ -34,7 +34,7 @@ int complain(const std::string& text, int code) {
     return code;
 }
 
-/// A directory of this run, removed with all that is in it.
+/// A temporary directory. The destructor removes it with its contents.
 class work_directory {
 public:
     explicit work_directory(const std::string& where) : path_(where + "/lockstep-bench-XXXXXX") {
@@ -149,7 +149,7 @@ int run(const arguments& given) {
     return 0;
 }
 
-/// The other roles of this program, which it gives to itself: --node ROLE ARGUMENTS...
+/// Runs a child process. The benchmark starts these by running itself with: --node ROLE ARGUMENTS...
 int run_node(std::vector<std::string> given) {
     const std::string role = given.empty() ? "" : given.front();
     if (!given.empty()) given.erase(given.begin());

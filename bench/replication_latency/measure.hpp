@@ -1,4 +1,4 @@
-// What is measured and how it is summed up: samples of time, the floor beside them, and what came of a case.
+// Types for measurements: time samples, their summaries, floors, and the results of cases.
 #pragma once
 
 #include <algorithm>
@@ -17,11 +17,11 @@ namespace bench {
 
 using clock = std::chrono::steady_clock;
 
-/// One line for a person; ends the program.
+/// A fatal error with a one-line message for the user.
 struct failure : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
-/// Of a system call, which left why in errno.
+/// Throws `failure` for a failed system call, with the text of errno.
 [[noreturn]] inline void fail(const std::string& what) { throw failure(what + ": " + std::strerror(errno)); }
 
 inline double microseconds(clock::duration d) { return std::chrono::duration<double, std::micro>(d).count(); }
@@ -39,7 +39,7 @@ public:
         for (const double v : values_) all += v;
         return all;
     }
-    /// Nearest rank: of 100 samples the 99th is the second largest. 0 of none.
+    /// Uses the nearest rank: p99 of 100 samples is the second largest. Returns 0 without samples.
     double percentile(double p) {
         if (values_.empty()) return 0;
         if (!sorted_) std::sort(values_.begin(), values_.end());
@@ -62,7 +62,7 @@ struct summary {
 
 inline summary summarise(samples& s) { return {s.count(), s.percentile(50), s.percentile(99), s.percentile(100)}; }
 
-/// The median time of each bare operation without which the promise cannot be kept.
+/// The median time of each bare operation that durable replication requires.
 struct floor_times {
     double fdatasync_us = 0;
     double round_trip_us = 0;
@@ -71,19 +71,19 @@ struct floor_times {
 };
 
 struct case_result {
-    std::string name;           ///< as --only takes it
+    std::string name;           ///< the name that --only accepts
     std::size_t in_flight = 0;  ///< commits only
-    std::size_t files = 0;      ///< files only, of one sample
+    std::size_t files = 0;      ///< files per sample; file cases only
     std::size_t bytes_each = 0;
     std::string outcome;  ///< "measured", or why there are no times
-    std::string why;      ///< more of that, in the node's words
+    std::string why;      ///< the node's reason for skipping a file, or the missing path
     summary times;
-    double per_second = 0;  ///< commits, or files
+    double per_second = 0;  ///< commits or files per second
     double bytes_per_second = 0;
     floor_times floor;
 
     bool measured() const { return outcome == measured_text; }
-    /// What every visible change costs more than its floor; 0 where nothing was measured.
+    /// The median latency divided by the floor, or 0 if nothing was measured.
     double ratio() const { return measured() && floor.total_us() > 0 ? times.p50_us / floor.total_us() : 0; }
 
     static constexpr const char* measured_text = "measured";
@@ -94,7 +94,7 @@ struct expectation {
     std::string what;
     std::string unit;
     double limit = 0;
-    bool at_least = false;           ///< else: below
+    bool at_least = false;           ///< if false, the value must be below `limit`
     std::optional<double> measured;  ///< none: the case was not run, or has no times
     bool met() const { return measured && (at_least ? *measured >= limit : *measured < limit); }
 };

@@ -1,4 +1,4 @@
-// What the processes of a cluster share: their arguments, and lines that come and go while the event loop runs.
+// Shared by the node processes: argument parsing, and line-based input and output on the event loop.
 #pragma once
 
 #include <lockstep/concepts/transport.hpp>
@@ -26,7 +26,7 @@ struct node_arguments {
     std::vector<lockstep::peer_address> peers;
 };
 
-/// ID DIRECTORY LISTEN PEER..., as the program gives them to itself.
+/// Parses ID DIRECTORY LISTEN PEER..., as passed by the parent process.
 inline node_arguments read_node_arguments(const std::vector<std::string>& given) {
     node_arguments out;
     out.id = lockstep::node_id(std::stoull(given.at(0)));
@@ -39,7 +39,7 @@ inline node_arguments read_node_arguments(const std::vector<std::string>& given)
     return out;
 }
 
-/// One answer: a line on standard output, in one write.
+/// Writes one line to standard output, unbuffered.
 inline void say(std::string line) {
     line += '\n';
     for (std::size_t at = 0; at < line.size();) {
@@ -49,7 +49,7 @@ inline void say(std::string line) {
     }
 }
 
-/// Hands each line of standard input to `order`; the loop ends with the input.
+/// Passes each line of standard input to `order`. Stops the event loop at the end of the input.
 class orders {
 public:
     orders(lockstep::asio_runtime& rt, std::function<void(const std::string&)> order)

@@ -1,5 +1,5 @@
-// The plot: a row for each case on one logarithmic axis of time, the floor as a bar from the left, and on the same row
-// the median, the 99th percentile and the longest.
+// Draws the SVG plot, with one row per case on a logarithmic time axis. Each row shows the floor as a bar, and marks
+// the median, the 99th percentile and the maximum.
 #include "output.hpp"
 
 #include <cmath>

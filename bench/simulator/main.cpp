@@ -1,5 +1,5 @@
-// How fast the simulator is, of one core's time: the queue of events alone, whole runs with faults and checkers, and the
-// judging of histories. Prints the table that docs/performance.md shows, or JSON.
+// Measures the simulator's speed in CPU time: the event queue alone, whole runs with faults and checkers, and history
+// checking. Prints the table of docs/performance.md, or JSON.
 #include <sim/commands/allocations.hpp>
 #include <sim/commands/isolated_run.hpp>
 #include <sim/history/history_file.hpp>
@@ -22,10 +22,10 @@ namespace {
 using namespace lockstep;
 using namespace lockstep::sim;
 
-/// One line of the table. A rate of 0 has no sense for it.
+/// One row of the table. A value of 0 means that the column does not apply.
 struct measured {
     std::string what;
-    double seconds = 0;  ///< of a core
+    double seconds = 0;  ///< CPU time
     double virtual_seconds = 0;
     double runs = 0;
     double events = 0;
@@ -37,8 +37,7 @@ struct measured {
 
 double cpu_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
 
-/// A chain of events for each of `chains` nodes, each of which also sets a timer and takes the one before back: as a
-/// consensus does with its election timer.
+/// Runs one chain of events for each of `chains` nodes. Every event also resets a timer, like Raft's election timer.
 measured queue_of_events(std::uint64_t count) {
     constexpr std::uint64_t chains = 64;
     world w(1);
@@ -83,7 +82,7 @@ measured runs_of(std::string what, const drawing& how, std::uint64_t seeds, std:
     return m;
 }
 
-/// Nothing where a file cannot be read.
+/// Times checking the histories in `files`. Sets `failed` if one cannot be read, parsed or decided.
 measured histories(const std::vector<std::string>& files) {
     measured m;
     m.what = "judging " + std::to_string(files.size()) + " histories; events are operations";
