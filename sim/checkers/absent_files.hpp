@@ -1,5 +1,5 @@
-// What a node cannot see for a while is not removed: the files on a disk that was not mounted, or that another one covered, are still
-// in the tree when they are there again, unless a user did away with them elsewhere.
+// Checks that files which a node temporarily cannot see are not removed. When an unmounted or covered disk returns, its
+// files must still be in the tree, unless a user replaced or removed them elsewhere.
 // Source: docs/operating.md, "Mounted disks".
 #pragma once
 
@@ -18,14 +18,15 @@ class absent_files {
 public:
     absent_files(world& w, const edit_history& history) : world_(w), history_(history) {}
 
-    /// `hidden` holds them; `newest` is the tree of the node that has applied the most.
+    /// `hidden` is the directory that is visible again. `newest` is the tree of the node that has applied the most.
     void came_back(node_id node, const disk_inode& hidden, const folder::tree& newest) {
         std::set<std::uint64_t> kept;
         newest.for_each([&](const folder::entry& e) { kept.insert(edit_history::key(e.hash)); });
         for_each_file(hidden, [&](const disk_inode& file) {
             const edit_history::closed_content* c = history_.find(file.content);
             if (!c || !c->committed || c->given_up || c->move_lost) return;
-            // One that was moved is in no tree until its node has found it at its new place: nothing_lost judges that at the end.
+            // A moved file may be missing from the tree until its node finds the new path. nothing_lost checks such
+            // files at the end of the run.
             if (c->moved_at != time_point{}) return;
             ++looks_;
             if (kept.contains(edit_history::key(file.content))) return;

@@ -1,5 +1,5 @@
-// An acknowledgement is a promise about a disk: when it is said, the term of the leader it is said to is durable, and so is
-// everything up to the index it names, alike with that leader's log. As long as that term is the node's, none of it is truncated.
+// Checks that a follower acknowledges only durable state. The leader's term and all entries up to the acknowledged
+// index must be on its disk and match the leader's log. The follower must not truncate them while it is in that term.
 // Source: Ongaro 3.5, 10.2.1; docs/traps.md 3, 16 (rabbitmq/ra #637), 19, 20 (braft #119).
 #pragma once
 
@@ -26,7 +26,7 @@ public:
         const promise& p = promises_[w.node];
         if (w.what.term != p.term) return;
         const log_index kept =
-            std::max(w.log.base().index, record_.snapshot(w.node).index);  // in a state that is durable
+            std::max(w.log.base().index, record_.snapshot(w.node).index);  // covered by a durable snapshot
         log_index at = w.gone.from;
         for (const entry_mark& gone : w.gone.marks) {
             const entry_mark* now = w.log.at(at);
@@ -47,7 +47,7 @@ private:
         log_index index;
     };
 
-    /// What the leader of the newest term says that its log is.
+    /// Reconstructs the terms in the newest leader's log from its appends.
     void note(lockstep::term t, const raft::append_request& append) {
         if (t < leaders_term_) return;
         if (t > leaders_term_) leaders_log_.clear();
@@ -78,11 +78,11 @@ private:
                               std::to_string(wanted.value) + " stands, and holds one of term " +
                               std::to_string(held.value));
     }
-    /// 0: not known.
+    /// The term of the leader's entry at `index`, or 0 if unknown.
     lockstep::term leaders_term(const raft::message& m, log_index index) const {
         const bool said = m.term == leaders_term_ && index.value < leaders_log_.size();
         if (said && leaders_log_[index.value].value != 0) return leaders_log_[index.value];
-        // A leader that has heard of a newer term since may have another log by now.
+        // A leader that has moved to a newer term may have changed its log.
         if (!record_.won(m.to, m.term) || record_.log(m.to).term() != m.term) return {};
         return record_.log(m.to).term_at(index).value_or(lockstep::term{});
     }
@@ -90,7 +90,7 @@ private:
     const raft_record& record_;
     std::map<node_id, promise> promises_;
     lockstep::term leaders_term_;
-    std::vector<lockstep::term> leaders_log_;  ///< by index; 0: not said
+    std::vector<lockstep::term> leaders_log_;  ///< term by index; 0 if no append showed it
 };
 
 }  // namespace lockstep::sim

@@ -1,5 +1,5 @@
-// An append is what its head says: its entries begin behind prev, without a gap, their terms never fall and are not above the
-// message's, and what it says stands before them is what its sender sends or holds there.
+// Checks that appends are well formed. Entries follow prev_index without a gap, and their terms neither decrease nor
+// exceed the message's term. If prev_index is committed, prev_term matches the sender's disk.
 // Source: Ongaro 3.5; docs/traps.md 22 (openraft #1795).
 #pragma once
 
@@ -30,7 +30,7 @@ public:
                              e.index);
             before = {e.index, e.term};
         }
-        // What a leader had before its term it never changes: its disk may only be behind.
+        // A leader never changes entries from before its term, so its disk can only lag behind its log.
         const auto held = record_.log(node).term_at(append->prev_index);
         if (held && *held != append->prev_term && append->prev_index <= record_.committed().index)
             wrong(node,

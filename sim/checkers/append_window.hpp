@@ -1,7 +1,6 @@
-// What a leader has under way to a follower is bounded: before it says one more append with entries, fewer of them than the options
-// say are not acknowledged, and fewer bytes. Counted from frames. An append that does not go on where the last one ended begins
-// anew: its leader takes what was under way for lost. So does the one after an append that no transport took: it may be that one
-// which began anew.
+// Checks, by counting frames, that a leader's unacknowledged appends to a follower stay within the configured number
+// and bytes. The count restarts if an append does not continue the previous one: the leader considers those in flight
+// lost. It also restarts after the transport refuses an append, which may have been such a retransmission.
 // Source: Ongaro's thesis 10.2.1; docs/traps.md 41 (scylla #31402).
 #pragma once
 
@@ -62,21 +61,21 @@ public:
         const auto found = ways_.find({m.what.to, m.what.from});
         if (!reply || found == ways_.end() || found->second.term != m.what.term) return;
         way& w = found->second;
-        // A refusal says up to where the logs may be alike: so much came, too, though the acknowledgement was lost.
+        // Rejections count too. Their hint shows which appends arrived even though the acknowledgements were lost.
         for (; !w.under_way.empty() && w.under_way.front().first <= reply->index; w.under_way.pop_front())
             w.bytes -= w.under_way.front().second;
     }
 
 private:
     struct way {
-        lockstep::term term;                                      ///< of the leader
-        log_index last;                                           ///< that it sent
-        std::deque<std::pair<log_index, std::size_t>> under_way;  ///< where each append ends, and its bytes
+        lockstep::term term;                                      ///< the leader's term
+        log_index last;                                           ///< the last index sent
+        std::deque<std::pair<log_index, std::size_t>> under_way;  ///< last index and bytes of each append
         std::size_t bytes = 0;
     };
 
     raft::options options_;
-    std::map<std::pair<node_id, node_id>, way> ways_;  ///< from a leader to a follower
+    std::map<std::pair<node_id, node_id>, way> ways_;  ///< by (leader, follower)
 };
 
 }  // namespace lockstep::sim

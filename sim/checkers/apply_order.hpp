@@ -1,6 +1,6 @@
-// Application goes one way: a process begins behind the snapshot that its disk holds, and applies each index once, in order; what
-// an installed state covers is skipped, and nothing else. An installed state is durable before it counts, and the log on the
-// disk never begins behind the snapshot.
+// Checks that a process applies each index once and in order, starting after the snapshot on its disk. It may skip only
+// entries that an installed snapshot covers. A snapshot must be durable before it is installed, and there must be no
+// gap between the snapshot and the durable log.
 // Source: Ongaro 5; docs/traps.md 37 (tikv #12618), 38 (openraft #2116), "Raft: always".
 #pragma once
 

@@ -1,5 +1,6 @@
-// A barrier that passes promises that every content which was closed at its node before it was asked for is committed, and on the disk of
-// every node that the leader reaches: once for each name of its file, as hard links are files of their own elsewhere.
+// Checks the guarantee of a passed barrier. Every content closed on its node before the request must be committed, and
+// be on the disk of every node that the leader reaches. A file with hard links must be there once per name, because
+// other nodes store each link as a separate file.
 // Source: docs/operating.md, "Barriers".
 #pragma once
 
@@ -19,18 +20,18 @@ namespace lockstep::sim {
 
 class barrier_promise {
 public:
-    /// `committed`: of how many entries the log says that they have that content.
+    /// `committed` returns the number of tree entries that were committed with a content.
     barrier_promise(world& w, std::string root, const edit_history& history,
                     std::function<std::size_t(std::uint64_t content_key)> committed)
         : world_(w), root_(std::move(root)), history_(history), committed_(std::move(committed)) {}
 
-    /// Names of one file, which nobody has open for writing.
+    /// The hard links of a file that is not open for writing.
     struct linked_file {
         std::uint64_t serial = 0;
         std::uint64_t content_key = 0;
         std::vector<std::string> paths;
     };
-    /// What is to be remembered when a barrier is asked for.
+    /// The state recorded when a barrier is requested.
     struct question {
         time_point at{};
         std::vector<linked_file> linked;
@@ -44,11 +45,12 @@ public:
         return q;
     }
 
-    /// `own`: the disk of the node that was asked. `reached`: the disks of all nodes, where none can be out of reach.
+    /// `own` is the disk of the node that received the request. `reached` lists the disks of all nodes, and is given
+    /// only if no node can be unreachable.
     void passed(node_id node, const question& q, const sim_disk& own,
                 const std::vector<const sim_disk*>& reached = {}) {
-        std::vector<std::map<std::uint64_t, std::size_t>> there(
-            reached.size());  // also what a node has put out of the way for a moment
+        // Files per content on each disk, including files that a node has temporarily moved aside.
+        std::vector<std::map<std::uint64_t, std::size_t>> there(reached.size());
         for (std::size_t i = 0; i < reached.size(); ++i) {
             const auto add = [&](const disk_inode& top) {
                 for_each_file(top, [&](const disk_inode& file) { ++there[i][edit_history::key(file.content)]; });
@@ -58,7 +60,7 @@ public:
         }
         const auto names = names_left(q, own);
         for (const auto& [key, c] : history_.contents()) {
-            // Moved since, it may be found where it is now by a look that came after the barrier.
+            // A file that was moved after the request is exempt: only a later scan may find its new path.
             if (c.node != node || c.at >= q.at || c.moved_at >= q.at || c.given_up || c.maybe_lost || c.move_lost)
                 continue;
             const auto linked = names.find(key);
@@ -86,7 +88,7 @@ private:
             file.paths.push_back(at);
         }
     }
-    /// By content, how many names still stand for the file as it was when the barrier was asked for.
+    /// Counts, per content, the hard links whose inode and content are unchanged since the barrier was requested.
     static std::map<std::uint64_t, std::size_t> names_left(const question& q, const sim_disk& disk) {
         std::map<std::uint64_t, std::size_t> names;
         for (const linked_file& file : q.linked) {

@@ -1,7 +1,9 @@
-// Memory stays within its named bounds, whatever peers, clients and users do: what it is given (node_sizes.hpp: what is not committed,
-// what is being applied, the log in memory, queues; folder_checkers.hpp: what waits for contents, is proposed, or is kept to be written;
-// replicated_cluster.hpp: what clients wait for) is looked at now and then, and is at most what the options say. What is under way
-// between nodes is counted by append_window.hpp and pull_window.hpp; how many connections and frames there may be, tests/transport looks at.
+// Checks periodically that memory use stays within the configured bounds, whatever peers, clients and users do.
+// The sizes come from:
+// - node_sizes.hpp: uncommitted entries, entries being applied, the log in memory and send queues;
+// - folder_checkers.hpp: entries that wait for chunks, proposals and the content cache;
+// - replicated_cluster.hpp: unanswered client requests.
+// append_window.hpp and pull_window.hpp check data in flight. tests/transport checks limits on connections and frames.
 // Source: docs/architecture.md, "Everything is bounded"; docs/traps.md 41 (scylla #31402).
 #pragma once
 
@@ -15,8 +17,8 @@
 
 namespace lockstep::sim {
 
-/// One bounded thing of one node, as it is now. The bound is what its name in the options says, with one item more where the
-/// last one that is let in may be of any size.
+/// The current size of one bounded resource of a node. `bound` is the value of the option `name`, plus one item if the
+/// last item admitted may have any size.
 struct bounded_size {
     node_id node;
     const char* name = "";
@@ -28,7 +30,7 @@ class bounds final : public checker {
 public:
     using look = std::function<void(std::vector<bounded_size>&)>;
 
-    /// Looked at after each `every` events.
+    /// Takes a sample once per `every` events.
     explicit bounds(look l, std::uint64_t every = 256) : look_(std::move(l)), every_(every) {}
 
     void after_event(world& w) override {

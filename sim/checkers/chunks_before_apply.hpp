@@ -1,5 +1,6 @@
-// No node applies a command that names chunks before it has all of them, its manifest too: what is acknowledged is there to be
-// built from, and to be given to others. A node without room for them is excused: it takes what a majority has already committed.
+// Checks that a node has a command's manifest and all its chunks before it applies the command. The node needs them to
+// build the file and to serve its peers. A node without space for them is exempt: it accepts entries that a majority
+// has already committed.
 // Source: docs/architecture.md, "The log carries decisions, chunks carry contents".
 #pragma once
 
@@ -17,7 +18,7 @@ namespace lockstep::sim {
 
 class chunks_before_apply {
 public:
-    /// `holds`: whether a node's store has it. `damaged`: what that node keeps may be gone.
+    /// `holds` tells whether a node's store has a chunk. `damaged` tells whether a node may have lost stored data.
     chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds,
                         std::function<bool(node_id)> damaged)
         : world_(w), holds_(std::move(holds)), damaged_(std::move(damaged)) {}
@@ -38,7 +39,7 @@ public:
                                                  command->path);
     }
 
-    /// Contents in chunks that were applied.
+    /// The number of applied commands whose chunks were checked.
     std::uint64_t looks() const noexcept { return looks_; }
 
 private:

@@ -1,5 +1,6 @@
-// Nothing is called committed, and nothing is applied, before the disks of a majority hold it together with an entry of the
-// term that counts them; the leader's own disk is one of them, not more. What is applied is what those disks hold.
+// Checks that no entry is reported as committed, or applied, before it is durable on a majority. That majority must
+// also hold an entry of the committing term. The leader's disk counts like any other. The applied entry must be the one
+// on those disks.
 // Source: Ongaro 3.6.2, 10.2.1; docs/traps.md 13, 14, 21 (openraft #1802).
 #pragma once
 

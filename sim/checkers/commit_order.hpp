@@ -1,5 +1,5 @@
-// A commit goes one way: what a node calls committed while its process runs never falls, and is never below what it applied or
-// the state that it began with; nor does what it tells one peer of that within a term.
+// Checks that a node's commit index never decreases while its process runs, and is never below its applied index or its
+// initial snapshot. Within a term, the commit index in its heartbeats to a peer never decreases either.
 // Source: Ongaro 3.5, 5.1; docs/traps.md, "Raft: always".
 #pragma once
 
@@ -25,7 +25,7 @@ public:
     }
     void applied(const seen_apply& a) override { known_committed(a.node, a.entry.index); }
     void installed(node_id node, log_position at, std::uint64_t) override { known_committed(node, at.index); }
-    /// Its leaders begin anew with it, at any time.
+    /// Exempts heartbeats to a wiped node, because a leader may reset that node's progress at any time.
     void wiped(node_id node) override { wiped_.insert(node); }
 
     void said(const seen_message& m) override {
@@ -53,8 +53,8 @@ private:
                         std::to_string(before.value));
     }
 
-    std::map<node_id, log_index> committed_;                   ///< by the process that runs
-    std::map<std::pair<node_id, node_id>, told_so_far> told_;  ///< by the first, to the second
+    std::map<node_id, log_index> committed_;                   ///< commit index of each running process
+    std::map<std::pair<node_id, node_id>, told_so_far> told_;  ///< by (sender, receiver)
     std::set<node_id> wiped_;
 };
 

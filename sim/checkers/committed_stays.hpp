@@ -1,6 +1,6 @@
-// Committed entries are for ever: no disk on which one stands lets go of it, by truncation or otherwise, but for a log that
-// begins behind it. A disk that was stalled may do late what a leader of an earlier term had its node do: as long as it has not come to the
-// term that committed the entry, it is none of the majority that holds it.
+// Checks that no disk drops a committed entry, except by moving the start of its log past the entry. A disk that has
+// not reached the committing term is exempt, because it is not part of the committing majority. Such a disk may have
+// stalled, and be late with a truncation that an earlier leader caused.
 // Source: Ongaro 3.6.1; docs/traps.md 15 (redpanda #25018).
 #pragma once
 

@@ -1,5 +1,5 @@
-// All checkers of the consensus, and the observations that feed them: what a simulated cluster has one of. watch() ties it to
-// a machine; what is applied, its owner tells.
+// All consensus checkers of a simulated cluster, and the observations that feed them. watch() attaches a machine. The
+// owner reports applied entries through seen().
 #pragma once
 
 #include <sim/checkers/ack_durability.hpp>
@@ -37,7 +37,7 @@
 
 namespace lockstep::sim {
 
-/// Lifetime: until the last event of the world; it and the machines may go in any order.
+/// Must live until the world's last event. It and the machines may then be destroyed in any order.
 class consensus_checkers {
 public:
     /// All members of the cluster vote; `options` are those that its nodes run with.
@@ -62,7 +62,7 @@ public:
     observations& seen() noexcept { return seen_; }
     const raft_record& record() const noexcept { return seen_.record(); }
 
-    /// Before its first start. `state`: the directory in which its node keeps its log and, if it has such, its snapshot.
+    /// Call before the machine first starts. `state` is the directory that holds the node's log and snapshot, if any.
     void watch(machine& m, const std::string& state) {
         const node_id id = m.id();
         watched& w = machines_[id];
@@ -84,7 +84,7 @@ private:
     struct watched {
         machine* box = nullptr;
         std::unique_ptr<wal_image> log;
-        std::unique_ptr<log_ledger> ledger;  ///< of a log that is not ours, and cannot be read
+        std::unique_ptr<log_ledger> ledger;  ///< for a custom log, whose files the checkers cannot parse
         std::unique_ptr<snapshot_image> snapshot;
     };
 

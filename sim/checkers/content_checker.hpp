@@ -1,6 +1,6 @@
-// Checks that every content that the committed state names is on the disks of a majority at every moment: in the log, or in
-// the chunk store with all its chunks. A disk that was damaged is taken for one of that majority: what it has had it may have
-// lost. The others of it have it all the same.
+// Checks that every content in the committed tree is always on a majority of disks, in the log or
+// completely in the chunk store. A damaged disk counts as a holder, since it may have lost the content.
+// The rest of the majority must still have it.
 // Source: docs/decisions/0015 and 0016.
 #pragma once
 
@@ -18,13 +18,13 @@
 
 namespace lockstep::sim {
 
-/// One machine as it is after an event.
+/// The state of one machine after an event.
 struct content_view {
     node_id node;
-    bool known = false;                               ///< it runs, and its log and store are open
-    bool damaged = false;                             ///< its disk lost something of what was on it
-    log_index base, durable;                          ///< of its log; of one that is down, as it was last seen
-    std::function<bool(const content_hash&)> stored;  ///< a chunk is in its store
+    bool known = false;                               ///< the node runs, and its log and store are open
+    bool damaged = false;                             ///< its disk has lost data
+    log_index base, durable;                          ///< log range; the last one seen if the node is down
+    std::function<bool(const content_hash&)> stored;  ///< whether its store has a chunk
 };
 
 class content_checker final : public checker {
@@ -33,7 +33,7 @@ public:
 
     explicit content_checker(look l) : look_(std::move(l)) {}
 
-    /// An entry that some node applied. The first one to get there counts.
+    /// Call for each entry that any node applies. Only the first call for an index has an effect.
     void applied(const raft::entry& e) {
         if (e.index != at_ + 1) return;
         at_ = e.index;
@@ -56,7 +56,7 @@ public:
     }
     void at_end(world& w) override { check(w); }
 
-    /// How often it was looked whether a content is where it has to be.
+    /// The number of checks for a content on a majority.
     std::uint64_t looks() const noexcept { return looks_; }
 
 private:
@@ -77,7 +77,7 @@ private:
         });
     }
 
-    /// One that is down has what its log and its snapshot named when it was last seen.
+    /// A node that is down is assumed to hold the contents of its log and snapshot as last seen.
     bool holds(const content_view& v, const folder::entry& e) const {
         if (!v.known) return v.durable >= e.content_version;
         if (e.manifest == content_hash{})
@@ -92,7 +92,7 @@ private:
     look look_;
     folder::tree committed_;
     log_index at_;
-    std::map<content_hash, std::vector<content_hash>> chunks_;  ///< of manifests: their own name, and what they list
+    std::map<content_hash, std::vector<content_hash>> chunks_;  ///< by manifest: its own hash and those of its chunks
     std::uint64_t events_ = 0;
     std::uint64_t looks_ = 0;
 };

@@ -1,5 +1,5 @@
-// What one disk durably holds of a consensus log, as its durable writes left it: term, vote, where the log begins, and of
-// each entry its term and a digest. A value that checkers compare with what its node said; it knows no core and no file.
+// A model of the durable part of one node's Raft log: term, vote, base, and each entry's term and digest. It is built
+// from durable writes and depends on neither the core nor a file format. Checkers compare it with the node's messages.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -19,7 +19,7 @@ namespace lockstep::sim {
 /// An entry without its bytes.
 struct entry_mark {
     lockstep::term term;
-    std::uint64_t digest = 0;  ///< of kind and data
+    std::uint64_t digest = 0;  ///< checksum of kind and data
     friend bool operator==(const entry_mark&, const entry_mark&) = default;
 };
 inline entry_mark mark_of(lockstep::term term, std::uint64_t kind, byte_view data) {
@@ -29,25 +29,25 @@ inline entry_mark mark_of(const raft::entry& e) {
     return mark_of(e.term, static_cast<std::uint64_t>(e.kind), e.data.view());
 }
 
-/// One durable unit: hard state with entries, or with a new beginning of the log.
+/// One atomic write: the hard state together with entries or with a new log base.
 struct durable_write {
     lockstep::term term;
     node_id voted_for;
-    log_index first;  ///< of `entries`; what stood there or behind is gone
+    log_index first;  ///< index of the first of `entries`; old entries from here on are truncated
     std::vector<entry_mark> entries;
-    std::optional<log_position> base;  ///< the log begins behind it
-    bool anew = false;                 ///< and nothing else of it is left
+    std::optional<log_position> base;  ///< the log starts after this position
+    bool anew = false;                 ///< with `base`: all entries are discarded
 };
 
 class durable_log {
 public:
     lockstep::term term() const noexcept { return term_; }
     node_id voted_for() const noexcept { return voted_for_; }
-    /// Entries up to it may be gone.
+    /// Entries up to this position may have been dropped.
     const log_position& base() const noexcept { return base_; }
     log_index last() const noexcept { return begin_ + marks_.size() - 1; }
     lockstep::term last_term() const noexcept { return marks_.empty() ? base_.term : marks_.back().term; }
-    /// The first entry whose mark is known; behind last() where there is none.
+    /// The index of the first entry whose mark is known, or last() + 1 if there is none.
     log_index first() const noexcept { return begin_; }
 
     const entry_mark* at(log_index index) const noexcept {
@@ -58,14 +58,14 @@ public:
         const entry_mark* const mark = at(index);
         return mark ? std::optional(mark->term) : std::nullopt;
     }
-    /// It has that entry, or begins behind it.
+    /// Whether the log contains the entry or starts after it.
     bool holds(log_position p) const { return p.index <= base_.index || term_at(p.index) == p.term; }
-    /// What the write did away with: the marks of the entries that stood at `w.first` and behind, or behind a base that
-    /// began the log anew. `cut_from` says where the first of them stood.
+    /// The entries that a write truncated: those from `w.first` on, or those after the base of a log reset. `from` is
+    /// the index of the first one.
     struct cut {
         log_index from;
         std::vector<entry_mark> marks;
-        lockstep::term before = {};  ///< the term of the disk until then
+        lockstep::term before = {};  ///< the durable term before the write
     };
     cut apply(const durable_write& w) {
         const lockstep::term before = std::exchange(term_, w.term);
@@ -80,7 +80,7 @@ public:
             begin_behind(*w.base);
         } else if (!w.entries.empty()) {
             if (marks_.empty() && w.first > begin_)
-                begin_ = w.first;  // what was before is in segments that were removed
+                begin_ = w.first;  // earlier entries were in segments that have been removed
             gone = take_from(w.first);
             LOCKSTEP_ASSERT(w.first == last() + 1);
             marks_.insert(marks_.end(), w.entries.begin(), w.entries.end());

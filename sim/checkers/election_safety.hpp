@@ -1,5 +1,5 @@
-// Election safety: who speaks as the leader of a term is the one for whom a majority voted durably in it, and so there is at
-// most one. Nobody is named by the empty id.
+// Election safety: a node acts as leader of a term only if a majority durably voted for it in that term. Hence a term
+// has at most one leader. Also checks that no message has the empty id as its sender or receiver.
 // Source: Ongaro and Ousterhout, figure 3; docs/traps.md 12.
 #pragma once
 

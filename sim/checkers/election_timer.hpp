@@ -1,7 +1,10 @@
-// A leader that is heard is left alone: after a heartbeat, an append or an offer of a snapshot of the elected leader of its term,
-// which it answered, be it with a refusal, a node does not stand for the shortest election time-out, by its own clock, whatever its
-// disk does meanwhile. An answer proves what it names: a refusal, that the append was taken in which it refuses; an acknowledgement
-// of more than ever before in the term and than a snapshot holds, that one of what reaches so far was, the first of it at least.
+// Checks that a message from the current leader resets the election timer, however slow the disk is.
+// After a heartbeat, append or snapshot offer that it answered, a node must not campaign for the minimum
+// election timeout on its own clock.
+//
+// Replies show which messages the node has processed. A rejection proves this for the rejected append. An
+// acknowledgement above both the snapshot and the term's earlier acknowledgements proves it for the first message that
+// reached its index.
 // Source: Ongaro 3.4, 4.2.3; docs/traps.md 9 (redpanda #30817).
 #pragma once
 
@@ -21,7 +24,7 @@ namespace lockstep::sim {
 
 class election_timer final : public witness {
 public:
-    /// `clock`: what a node's monotonic clock shows.
+    /// `clock` reads a node's monotonic clock.
     election_timer(world& w, const raft_record& record, const raft::options& options,
                    std::function<time_point(node_id)> clock)
         : witness(w), record_(record), options_(options), clock_(std::move(clock)) {}
@@ -31,7 +34,7 @@ public:
     void heard(const seen_message& m) override {
         seen& node = nodes_[m.what.to];
         const auto* reply = m.get<raft::vote_reply>();
-        // With a grant it may be a candidate of that term already, for all that can be seen.
+        // A granted pre-vote counts as raising the term: the node may already be a candidate in it.
         const bool pre = m.get<raft::vote_request>() || (reply && reply->pre && !reply->granted);
         if (!pre) node.term = std::max(node.term, m.what.term);
         const lockstep::term own = std::max(node.term, record_.log(m.what.to).term());
@@ -40,7 +43,7 @@ public:
         const time_point now = clock_(m.what.to);
         if (const auto* beat = m.get<raft::heartbeat>()) {
             node.heard = now;
-            node.told(beat->commit, now);  // which it has
+            node.told(beat->commit, now);  // the node's log reaches this index
         } else if (const auto* offer = m.get<raft::snapshot_offer>()) {
             node.told(offer->at.index, now);
         } else if (const auto* append = m.get<raft::append_request>()) {
@@ -49,14 +52,15 @@ public:
     }
     void said(const seen_message& m) override {
         seen& node = nodes_[m.what.from];
-        // What it decided before it took the heartbeat in leaves before the answer. That to a former leader names no round.
+        // Messages produced before the heartbeat was processed leave before its reply. A reply to a
+        // former leader has round 0.
         if (const auto* reply = m.get<raft::heartbeat_reply>(); reply && reply->round != 0 && node.heard)
             node.answers(*node.heard);
         if (const auto* reply = m.get<raft::append_reply>();
             reply && m.what.term == node.led && record_.won(m.what.to, node.led)) {
             if (!reply->rejected) node.acknowledges(reply->index, kept(m.what.from));
             else if (reply->hint_term.value != 0)
-                node.refuses(reply->rejected_prev);  // else maybe to a former leader, which gets no hint
+                node.refuses(reply->rejected_prev);  // without a hint, it may be a reply to a former leader
         }
         const auto* request = m.get<raft::vote_request>();
         if (!request || !request->pre || !node.answered) return;
@@ -68,18 +72,18 @@ public:
     }
 
 private:
-    /// What was heard of the leader and could let it acknowledge its log up to `end`.
+    /// A message from the leader that could make the node acknowledge its log up to `end`.
     struct reach {
-        std::optional<log_index> prev;  ///< of an append
+        std::optional<log_index> prev;  ///< set for appends only
         log_index end;
         time_point at;
     };
     struct seen {
         lockstep::term term;
-        std::optional<time_point> heard;     ///< the last heartbeat
-        std::optional<time_point> answered;  ///< the last of what was answered
-        lockstep::term led;                  ///< the term of what follows
-        std::vector<reach> reaching;         ///< as it was heard; without what is acknowledged, and what was refused
+        std::optional<time_point> heard;     ///< arrival of the last heartbeat
+        std::optional<time_point> answered;  ///< arrival of the last message that was answered
+        lockstep::term led;                  ///< the term to which the fields below apply
+        std::vector<reach> reaching;         ///< messages not yet acknowledged or rejected, in arrival order
         log_index acknowledged;
 
         void follows_in(lockstep::term t) {
@@ -107,7 +111,7 @@ private:
         }
     };
 
-    /// An append that ends below that is answered with it.
+    /// The index that the node's snapshot or log base covers. An append that ends below it is answered with this index.
     log_index kept(node_id node) const {
         return std::max(record_.log(node).base().index, record_.snapshot(node).index);
     }

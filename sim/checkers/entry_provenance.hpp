@@ -1,5 +1,5 @@
-// Only who was elected in a term makes entries of it: wherever an entry is seen first, on a disk or in an append, it is seen at the
-// winner of its term.
+// Checks that only the elected leader of a term creates entries of that term. Each entry must first appear on that
+// leader's disk or in one of its appends.
 // Source: hashicorp/raft #695; docs/traps.md 23.
 #pragma once
 
@@ -40,7 +40,7 @@ private:
     }
 
     const raft_record& record_;
-    std::map<lockstep::term, log_index> ends_;  ///< the last one seen of each term
+    std::map<lockstep::term, log_index> ends_;  ///< the highest index seen for each term
     lockstep::term term_{~std::uint64_t{0}};
     log_index* end_ = nullptr;
 };

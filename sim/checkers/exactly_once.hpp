@@ -1,6 +1,6 @@
-// Each command of a session counts once, in order, and none of a session that a later one fenced: what a node keeps of the sessions
-// after each entry is what a count of its own says, and an entry that does not count changes nothing. A session's number is
-// durable before it is used, and no two runs of a node use the same.
+// Checks that each command of a session takes effect once and in order, and never after a later session has fenced it.
+// After each entry, a node's session table must match the checker's own model, and an ignored entry must change
+// nothing. A session number must be durable before it is used, so that no two runs of a node share one.
 // Source: Ongaro 6.3; docs/formats/commands.md; docs/traps.md 40.
 #pragma once
 
@@ -13,15 +13,15 @@
 
 namespace lockstep::sim {
 
-/// A command as it stands in the log.
+/// A command's log index, session and sequence number.
 struct numbered_entry {
     log_index index;
     session_id session;
     std::uint64_t sequence = 0;
-    bool opens = false;  ///< the session
+    bool opens = false;  ///< the command opens the session
 };
 
-/// Of one node's commands: its session, and the last of it that counted.
+/// A node's current session, and the sequence number of its last command that took effect.
 struct session_mark {
     std::uint64_t number = 0;
     std::uint64_t last = 0;
@@ -32,7 +32,8 @@ class exactly_once final : public witness {
 public:
     using witness::witness;
 
-    /// A node applied `e`. What it keeps of the session's node since, and digests of its state before and after.
+    /// Call after `node` has applied `e`. `kept` is its resulting session record for the command's author. `before` and
+    /// `after` are digests of its state.
     void applied(node_id node, const numbered_entry& e, session_mark kept, std::uint64_t before, std::uint64_t after) {
         const verdict v = judge(e);
         const std::string what =
@@ -52,7 +53,7 @@ public:
     }
     using witness::applied;
 
-    /// A node saw its own session opened, with this number on its disk.
+    /// Call when a node applies the opening of its own session. `durable` is the session number on its disk.
     void opened(node_id node, std::uint64_t number, std::uint64_t durable) {
         if (durable < number)
             wrong(node,
@@ -66,7 +67,7 @@ private:
         bool known = false;
     };
 
-    /// By the first node that gets there; the others have to come to the same.
+    /// Computes the expected result when the first node applies an index, and reuses it for the other nodes.
     const verdict& judge(const numbered_entry& e) {
         if (e.index.value >= verdicts_.size()) verdicts_.resize(e.index.value + 1);
         verdict& v = verdicts_[e.index.value];

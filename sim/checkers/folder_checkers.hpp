@@ -1,5 +1,5 @@
-// The checkers of a replicated directory that need more than the disks: what they watch on each machine, and what they are told of
-// what nodes apply.
+// The checkers of a replicated directory that need more than the disks' contents. They observe each machine and are
+// notified of the entries that nodes apply.
 #pragma once
 
 #include <sim/checkers/bounds.hpp>
@@ -36,11 +36,12 @@
 
 namespace lockstep::sim {
 
-/// `Node` is a folder_node. Lifetime: until the last event of the world; it and the machines may go in any order.
+/// `Node` is a folder_node. This object must live until the world's last event. It and the machines may then be
+/// destroyed in any order.
 template <class Node>
 class folder_checkers {
 public:
-    /// Null where none runs on that machine.
+    /// Returns null if no node is running on that machine.
     using find_node = std::function<const Node*(node_id)>;
 
     folder_checkers(world& w, std::string root, const edit_history& history, const tunables& tuned, find_node node)
@@ -52,7 +53,7 @@ public:
         w.add_checker(bounds_);
     }
 
-    /// `changed` is told each path that users see and the node changes.
+    /// `changed` is called with each user-visible path that the node changes.
     void watch(machine& m, std::function<void(const std::string& path)> changed) {
         const node_id id = m.id();
         watched& w = machines_[id];
@@ -75,18 +76,18 @@ public:
         sessions_.applied(id, {e.index, command->session, command->sequence, opens}, {kept.number, kept.last}, before,
                           digest);
         if (!opens || command->session.node != id) return;
-        if (wiped_.contains(id)) return;  // it applies anew what it opened on the disk that it had
+        if (wiped_.contains(id)) return;  // a wiped node replays sessions that it opened with its previous disk
         if (const auto durable = durable_session(machines_.at(id).box->disk()))
             sessions_.opened(id, command->session.number, *durable);
     }
-    /// All that a node keeps is gone.
+    /// The node has lost all its stored state.
     void wiped(node_id id) { wiped_.insert(id); }
     void installed(node_id id, const folder::tree& tree) {
         machines_.at(id).state = tree.digest();
         tree.for_each([this](const folder::entry& e) { committed_[edit_history::key(e.hash)].insert(e.id); });
     }
-    /// A new process of a node begins with what its log and its snapshot say. `damaged`: its records of the files may be wrong,
-    /// and it may have begun them anew.
+    /// Call when a node's process starts from its log and snapshot. `damaged` means that its file records may be wrong
+    /// or may have been reset.
     void started(node_id id, bool damaged) {
         pulls_.started(id);
         machines_.at(id).state = 0;
@@ -94,7 +95,7 @@ public:
         else machines_.at(id).visible->restarted();
     }
 
-    /// What nodes say and hear beside the consensus.
+    /// said() and heard() observe the messages that are not part of Raft.
     void said(node_id from, node_id to, const envelope_body& what) {
         if (const auto* q = std::get_if<chunk_query>(&what)) pulls_.asked(from, to, *q);
     }
@@ -102,7 +103,7 @@ public:
         if (const auto* a = std::get_if<chunk_answer>(&what)) pulls_.answered(from, to, *a);
     }
 
-    /// Some entry of the log has this content, or a state that was installed.
+    /// Whether a committed log entry or an installed snapshot has this content.
     bool is_committed(std::uint64_t content_key) const { return committed_.contains(content_key); }
     /// How many entries have, or had, this content.
     std::size_t entries_with(std::uint64_t content_key) const {
@@ -121,7 +122,7 @@ private:
         machine* box = nullptr;
         std::unique_ptr<confinement> inside;
         std::unique_ptr<visible_files> visible;
-        std::uint64_t state = 0;  ///< a digest of it, after what was applied last; 0: not known
+        std::uint64_t state = 0;  ///< digest of the tree after the last applied entry; 0 if unknown
     };
 
     visible_files::decisions decisions_of(node_id id) {
@@ -146,7 +147,7 @@ private:
         return d;
     }
 
-    /// What the node's record of itself says durably; nothing while it is being replaced.
+    /// The durable session number in the node's identity file, or nullopt while that file is being replaced.
     std::optional<std::uint64_t> durable_session(sim_disk& disk) const {
         const inode_ptr state = disk.find(root_ + "/.lockstep");
         const inode_ptr file = disk.find(root_ + "/.lockstep/identity");
@@ -166,7 +167,8 @@ private:
             sizes.push_back({id, "waiting_bytes_max", node->gate().waiting_bytes(), gate_max});
             sizes.push_back({id, "content_cache_bytes", node->contents().bytes(), tuned_.node.content_cache_bytes});
             if (!node->sync()) continue;
-            // More: large files that were being read when the room ended, and a second proposal of what was moved to a taken place.
+            // Allow for large files that were being read when the limit was reached, and for the second proposal of a
+            // move to an occupied path.
             const std::uint64_t more = tuned_.node.large_files_at_once + 1;
             const proposed all = contents_proposed(*node);
             sizes.push_back({id, "proposals_max", all.contents, tuned_.node.proposals_max + more});
@@ -177,7 +179,8 @@ private:
     struct proposed {
         std::uint64_t contents = 0, bytes = 0, largest = 0;
     };
-    /// A directory that is gone is proposed with all that was in it, at once: that is small, and bounded by what was there.
+    /// `contents` excludes removals. A removed directory is proposed at once with everything in it, but those commands
+    /// are small and bounded by the directory's size.
     static proposed contents_proposed(const Node& node) {
         proposed all;
         for (const auto& [sequence, proposal] : node.sync()->tracker().proposals()) {
@@ -187,7 +190,7 @@ private:
         }
         return all;
     }
-    /// What one command may take: a content that rides in it, or a manifest, and what is said of it.
+    /// The maximum size of one command: an inline content or a manifest, plus metadata.
     static constexpr std::uint64_t entry_bytes_max = 1 << 20;
     static constexpr std::uint64_t gate_bytes_max =
         std::remove_cvref_t<decltype(std::declval<const Node&>().gate())>::waiting_bytes_max;
@@ -202,8 +205,8 @@ private:
     std::set<node_id> wiped_;
     bounds bounds_;
     std::map<node_id, watched> machines_;
-    std::map<std::uint64_t, std::set<entry_id>>
-        committed_;  ///< by key of a content in the log, or in a state that was installed: entries with it
+    /// For each content key in the log or in an installed snapshot, the tree entries with that content.
+    std::map<std::uint64_t, std::set<entry_id>> committed_;
 };
 
 }  // namespace lockstep::sim

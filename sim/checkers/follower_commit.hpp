@@ -1,6 +1,6 @@
-// A follower's commit is the smaller of its leader's and of what it verified: a leader names to a follower no more than that one
-// acknowledged to it in this term; and what a node that does not lead applies, it was told to be committed, by a leader
-// whose messages reached as far, and has on its own disk.
+// Checks that a follower's commit index exceeds neither its leader's nor the verified part of its own log. A
+// heartbeat's commit index must not exceed the follower's acknowledgements in that term. A follower may apply an entry
+// only if it is on its disk, and a leader whose messages reached that index reported it committed.
 // Source: Ongaro 3.5; docs/traps.md 18 (etcd-io/raft #139).
 #pragma once
 
@@ -36,7 +36,7 @@ public:
         seen& node = nodes_[m.what.to];
         if (const auto* reply = m.get<raft::append_reply>(); reply && !reply->rejected) {
             acknowledged& known = acks_[{m.what.to, m.what.from}];
-            if (m.what.term < known.term) return;  // late, and to a former leader
+            if (m.what.term < known.term) return;  // a late reply from an earlier term
             if (m.what.term > known.term) known = {m.what.term, {}};
             known.index = std::max(known.index, reply->index);
         } else if (const auto* append = m.get<raft::append_request>()) {
@@ -64,13 +64,13 @@ public:
 
 private:
     struct seen {
-        log_index told;    ///< committed
-        bool led = false;  ///< it counts by itself
+        log_index told;    ///< the highest index that the node may consider committed
+        bool led = false;  ///< the process has been leader, so it may have committed entries itself
         lockstep::term term;
-        log_index reached{};  ///< by what was heard in that term
+        log_index reached{};  ///< the highest index that messages of `term` have covered
 
         void told_that(lockstep::term t, log_index commit, log_index reaches) {
-            if (t < term) return;  // it is over: nobody heeds it, and what was heard since holds
+            if (t < term) return;  // nodes ignore messages of older terms
             reached = t == term ? std::max(reached, reaches) : reaches;
             term = t;
             told = std::max(told, std::min(commit, reached));
@@ -82,7 +82,7 @@ private:
     };
     const raft_record& record_;
     std::map<node_id, seen> nodes_;
-    std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< to the first, by the second
+    std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 
 }  // namespace lockstep::sim

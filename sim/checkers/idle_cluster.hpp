@@ -1,5 +1,5 @@
-// An idle cluster stays idle: where nobody edits and all is settled, no command is proposed, nothing is appended, no name or
-// content changes on a disk, and there is little more to do than to send heartbeats.
+// Checks that a settled cluster without edits stays idle. It must propose no command, append no entry, change no name
+// or content on a disk, and do little more than send heartbeats.
 // Source: docs/traps.md 39, "The watched directory" 13.
 #pragma once
 
@@ -17,7 +17,8 @@ namespace lockstep::sim {
 
 class idle_cluster final : public witness {
 public:
-    /// `pings`: how often connections are proven. `split_one_in`: so many deliveries bring only some of what is under way on a stream; 0: none.
+    /// `pings` is the ping interval of connections. One in `split_one_in` deliveries carries only part of a stream's
+    /// pending bytes; 0 means none.
     idle_cluster(world& w, const raft_record& record, const raft::options& options, duration pings,
                  std::uint64_t split_one_in = 4)
         : witness(w), nodes_(record.size()), options_(options), pings_(pings),
@@ -28,16 +29,16 @@ public:
         since_ = world_.now();
         events_ = world_.events_executed();
     }
-    /// A node ended itself, over damage that it came upon: there is much to do, and no more to see here.
+    /// Cancels the check because a node found damage and stopped, which causes legitimate work.
     void disturbed() { idle_ = false; }
-    /// Looks at how much there was to do, and does not look any more.
+    /// Checks the number of events since begin(), and ends the idle period.
     void end() {
         if (!std::exchange(idle_, false)) return;
         const auto seconds = static_cast<double>((world_.now() - since_).count()) / 1e9;
         const auto beats = seconds / (static_cast<double>(options_.heartbeat_interval.count()) / 1e9);
         const auto events = world_.events_executed() - events_;
         const auto nodes = static_cast<double>(nodes_);
-        // A leader's to each other; and each to each other, on two connections.
+        // Heartbeats from the leader to each follower, plus pings from each node to each other on two connections.
         const double messages =
             beats * (nodes - 1) + seconds * 1e9 / static_cast<double>(pings_.count()) * 2 * nodes * (nodes - 1);
         const double allowed =
@@ -55,7 +56,7 @@ public:
         if (append && !append->entries.empty())
             wrong(m.what.from, "appends while the cluster is idle,", append->entries.front().index);
         if (m.get<raft::forwarded_proposal>()) wrong(m.what.from, "proposes while the cluster is idle");
-        // Where a lost heartbeat or two are enough for it, an election is no surprise.
+        // Elections are allowed if one or two lost heartbeats are enough to cause one.
         const bool patient = options_.election_timeout_min >= 3 * options_.heartbeat_interval;
         if (patient && m.get<raft::vote_request>()) wrong(m.what.from, "stands for election while the cluster is idle");
     }
@@ -68,8 +69,8 @@ public:
     }
 
 private:
-    /// A heartbeat or ping to one other and its answer, on a stream: some ten events each, and more where it comes in many pieces.
-    /// What a node does by the clock besides: ticks, polls.
+    /// The event budget. A heartbeat or ping and its reply take tens of events, and more if the stream delivers them in
+    /// pieces. `events_a_second` covers each node's ticks and polls.
     static constexpr double events_a_message = 60;
     static constexpr double whole_message = 45;
     static constexpr double events_a_second = 200;

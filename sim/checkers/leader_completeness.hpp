@@ -1,5 +1,5 @@
-// Leader completeness: who wins a term has all that was committed in earlier ones. It claimed as much when it asked for votes,
-// and once its first own entry is on its disk, so is all of that.
+// Leader completeness: the winner of a term has every entry committed in earlier terms. Its vote requests must claim
+// such a log. Once its first own entry is durable, those entries must be durable too.
 // Source: Ongaro and Ousterhout, figure 3; Ongaro 3.6.1.
 #pragma once
 
@@ -23,7 +23,7 @@ public:
     void persisted(const seen_write& w) override {
         const lockstep::term t = w.what.term;
         if (t > term_) won(t);
-        // Its log as it was when it won, with something of its own behind.
+        // Wait for the leader's first own entry. Only then must its disk hold the whole log with which it won.
         if (w.node != leader_ || t != term_ || leads_ || w.log.last_term() != t) return;
         leads_ = true;
         if (!w.log.holds(had_to_have_))
@@ -51,10 +51,10 @@ private:
 
     const raft_record& record_;
     std::map<std::pair<lockstep::term, node_id>, log_position> claims_;
-    lockstep::term term_;       ///< the last that was won
-    node_id leader_;            ///< in it
-    bool leads_ = false;        ///< an entry of its own is on its disk
-    log_position had_to_have_;  ///< when it was won
+    lockstep::term term_;       ///< the latest term that has a winner
+    node_id leader_;            ///< the winner of term_
+    bool leads_ = false;        ///< an entry of term_ is on the leader's disk
+    log_position had_to_have_;  ///< the last committed entry when term_ was won
 };
 
 }  // namespace lockstep::sim

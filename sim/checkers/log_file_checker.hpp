@@ -1,5 +1,5 @@
-// Checks that a file which is kept open and written on and on shows on every disk only as it stood at some moment: never a
-// splice of two, never half a write.
+// Checks that every replica of an open, continuously written file equals the original at some moment. A replica must
+// never mix two states or contain part of a write.
 // Source: docs/traps.md, "The watched directory" 9 and 11.
 #pragma once
 
@@ -17,7 +17,7 @@ public:
     log_file_checker(std::map<node_id, const sim_disk*> disks, std::string root)
         : disks_(std::move(disks)), root_(std::move(root)) {}
 
-    /// Outlives the run.
+    /// `writer` must outlive the run.
     void add(const log_writer& writer) { writers_.push_back(&writer); }
 
     void after_event(world& w) override {
@@ -25,7 +25,7 @@ public:
     }
     void at_end(world& w) override { check(w); }
 
-    /// How often a state was seen that was not there at the look before.
+    /// How often a check found a file changed since the previous check.
     std::uint64_t states() const noexcept { return states_; }
 
 private:

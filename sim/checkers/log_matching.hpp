@@ -1,5 +1,5 @@
-// Log matching: entries of one index and term, on any disk and in any append, are the same, and so are all before them. It
-// follows from this: each is alike everywhere, and stands behind an entry of the same term everywhere.
+// Log matching: entries with the same index and term are identical on every disk and in every append, and so are all
+// earlier entries. By induction, it is enough to compare each entry and the term of its predecessor.
 // Source: Ongaro and Ousterhout, figure 3.
 #pragma once
 

@@ -1,5 +1,5 @@
-// What a leader knows of a follower grows: within its term it never asks again for what that follower acknowledged to it,
-// whatever stale rejections arrive, unless the follower's disk is another one.
+// Checks that a leader's match index for a follower never decreases within a term. Even after stale rejections, the
+// leader must not resend acknowledged entries, unless the follower's disk was replaced.
 // Source: Ongaro 3.5; docs/traps.md 17 (etcd #1207).
 #pragma once
 
@@ -17,14 +17,14 @@ class match_progress final : public witness {
 public:
     match_progress(world& w, const raft_record& record) : witness(w), record_(record) {}
 
-    /// Whether it counts for the cluster or not: its leader may ask for all of it, at any time.
+    /// Exempts a wiped node, voter or not: a leader may resend the whole log to it at any time.
     void wiped(node_id node) override { wiped_.insert(node); }
 
     void heard(const seen_message& m) override {
         const auto* reply = m.get<raft::append_reply>();
         if (!reply || reply->rejected || !record_.won(m.what.to, m.what.term)) return;
         acknowledged& known = acks_[{m.what.to, m.what.from}];
-        if (m.what.term < known.term) return;  // late, and to a former leader
+        if (m.what.term < known.term) return;  // a late reply from an earlier term
         if (m.what.term > known.term) known = {m.what.term, {}};
         known.index = std::max(known.index, reply->index);
     }
@@ -45,7 +45,7 @@ private:
     };
     const raft_record& record_;
     std::set<node_id> wiped_;
-    std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< to the first, by the second
+    std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 
 }  // namespace lockstep::sim

@@ -1,5 +1,5 @@
-// What a node's own process changes on its machine's disk, told apart from what users and faults do there. The ground of the
-// checkers of what users may see.
+// Separates the disk changes of a node's process from those of users and faults. The checkers of user-visible changes
+// derive from this observer.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -10,7 +10,7 @@
 
 namespace lockstep::sim {
 
-/// Where a directory stands: its path from the top of the disk; none where it hangs nowhere any more.
+/// The absolute path of a directory, or nullopt if it is no longer reachable from the disk's root.
 inline std::optional<std::string> path_on(const sim_disk& disk, const disk_inode& directory) {
     if (&directory == disk.root().get()) return std::string();
     std::string path;
@@ -28,8 +28,8 @@ inline bool is_below(std::string_view path, std::string_view top) {
     return path.starts_with(top) && (path.size() == top.size() || path[top.size()] == '/');
 }
 
-/// The changes of names and contents by a node, one a call, after it was made. Lifetime: until the last change of the disk;
-/// the two may go in any order.
+/// Calls node_changed() after each change that a node makes to a name or content. Must live until the disk's last
+/// change. The two may then be destroyed in any order.
 class node_changes : public disk_observer {
 public:
     explicit node_changes(sim_disk& disk) : disk_(disk) { disk_.add_observer(*this); }

@@ -1,4 +1,4 @@
-// What of any node is looked at for its bounds: of its core, and of its queues to others.
+// Collects the bounded sizes that every kind of node has: those of its Raft core and its send queues.
 #pragma once
 
 #include <sim/checkers/bounds.hpp>
@@ -13,7 +13,7 @@
 
 namespace lockstep::sim {
 
-/// `entry_bytes_max`: what one command may take. One frame finds room in an empty queue, whatever its size.
+/// `entry_bytes_max` is the maximum size of one command. An empty queue accepts one frame of any size.
 template <class Transport>
 void add_sizes_of(const raft::core& core, const Transport& transport, const tunables& tuned,
                   std::uint64_t entry_bytes_max, std::vector<bounded_size>& sizes) {
@@ -26,7 +26,7 @@ void add_sizes_of(const raft::core& core, const Transport& transport, const tuna
     const std::uint64_t bulk_max = std::max<std::uint64_t>(bulk, tuned.node.piece_bytes + entry_bytes_max);
     sizes.push_back({id, "uncommitted_bytes_max", core.uncommitted_bytes(), o.uncommitted_bytes_max + entry_bytes_max});
     sizes.push_back({id, "apply_bytes_max", core.applying_bytes(), o.apply_bytes_max + entry_bytes_max});
-    // What is not durable has to be kept.
+    // Entries that are not yet durable must stay in memory, so they may exceed the bound.
     const std::size_t window = core.window_bytes();
     sizes.push_back({id, "window_bytes_max", window > o.window_bytes_max ? core.durable_window_bytes() : window,
                      o.window_bytes_max});

@@ -1,6 +1,8 @@
-// Checks, at the end of a run, that no content is lost that a user closed, unless a user who had it before him did away with it,
-// or the power went before anybody synced it and the cluster did not have it yet; or took a move of it that was not synced: what
-// became of its old place may be in the cluster already, and no file system promises that order.
+// Checks, at the end of a run, that every content that a user closed still exists. The exceptions are:
+// - A user who had the content replaced, changed or removed it.
+// - The power failed before the content was synced, and it was not committed.
+// - A power failure undid an unsynced move of the file. A later change to its old path may already be committed,
+//   and no file system guarantees that the move becomes durable first.
 // Source: README, "What it promises".
 #pragma once
 
@@ -15,7 +17,7 @@ namespace lockstep::sim {
 
 class nothing_lost final : public checker {
 public:
-    /// `disk` is any of those that are alike at the end.
+    /// `disk` is any of the disks that must be equal at the end.
     nothing_lost(const sim_disk& disk, std::string root, const edit_history& history)
         : disk_(disk), root_(std::move(root)), history_(history) {}
 

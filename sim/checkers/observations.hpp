@@ -1,5 +1,5 @@
-// The one place that what is seen of a cluster's consensus goes through: it keeps the record of the disks, and tells each
-// witness. Whoever runs a cluster calls it, by hand or through consensus_checkers.hpp.
+// Receives every observation of a cluster's consensus, updates the raft_record and notifies each witness. The code that
+// runs the cluster calls it, directly or through consensus_checkers.hpp.
 #pragma once
 
 #include <sim/checkers/raft_record.hpp>
@@ -21,11 +21,11 @@ public:
     observations(const observations&) = delete;
     observations& operator=(const observations&) = delete;
 
-    /// Told in order of addition. Outlives this.
+    /// Witnesses are notified in the order in which they were added. `w` must outlive this object.
     void add(witness& w) { witnesses_.push_back(&w); }
     const raft_record& record() const noexcept { return record_; }
 
-    /// What is seen to be wrong by who observes.
+    /// Fails the run with a violation that the caller detected.
     void wrong(node_id node, const std::string& what) {
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " " + what);
     }
@@ -48,14 +48,15 @@ public:
         tell(from, to, frame, &witness::heard, on_other_heard);
     }
 
-    /// Told of frames that hold something else than a message of the consensus.
+    /// Called for frames that hold something other than a Raft message.
     using other_function = std::function<void(node_id from, node_id to, const envelope_body&)>;
     other_function on_other_said, on_other_heard;
 
-    /// That nodes sent, whatever was in them.
+    /// The number of frames of any kind that nodes have sent.
     std::uint64_t frames() const noexcept { return frames_; }
 
-    /// Between a wipe and the next start only a person writes to the disk, who puts a backup back: the node did none of that.
+    /// Witnesses do not see writes between a wipe and the next start: those come from an operator who
+    /// restores a backup.
     void persisted(node_id node, const durable_write& what) {
         const auto gone = record_.persisted(node, what);
         if (wiped_.contains(node)) return;

@@ -1,5 +1,5 @@
-// A log_storage that tells what it said to be durable, for logs whose files checkers cannot read: a user's own policy. What it
-// comes back with after a crash has to be what some prefix of the appends made, at least up to the last one that it acknowledged.
+// A log_storage wrapper that reports acknowledged writes, for custom logs whose files the checkers cannot parse. After
+// a crash, the recovered log must equal the result of a prefix of the appends that includes every acknowledged one.
 #pragma once
 
 #include <sim/checkers/durable_log.hpp>
@@ -17,15 +17,15 @@
 
 namespace lockstep::sim {
 
-/// What one disk was asked to keep, over all incarnations of its node. Lifetime: outlives their logs.
+/// The log writes requested on one disk, across all restarts of its node. Must outlive the logs that use it.
 class log_ledger {
 public:
-    /// `persisted` is told each write that became durable, in order; `broken` what a log may not do.
+    /// `persisted` is called for each write that becomes durable, in order. `broken` reports a contract violation.
     log_ledger(std::function<void(durable_write)> persisted, std::function<void(std::string)> broken)
         : persisted_(std::move(persisted)), broken_(std::move(broken)) {}
 
     void asked(durable_write w) { pending_.push_back(std::move(w)); }
-    /// The first write that was asked for and is not durable yet.
+    /// Marks the oldest pending write as durable.
     void acknowledged() {
         if (pending_.empty()) return;
         durable_write w = std::move(pending_.front());
@@ -33,7 +33,7 @@ public:
         (void)log_.apply(w);
         persisted_(std::move(w));
     }
-    /// What a new incarnation found. Of what was under way, some may have come to the disk.
+    /// Checks the log recovered after a restart. Some of the pending writes may have reached the disk.
     void found(const recovered_log& now) {
         durable_log maybe = log_;
         std::size_t kept = 0;
@@ -51,7 +51,7 @@ public:
     }
 
 private:
-    /// What was dropped may be there again, and may be gone.
+    /// Ignores a dropped prefix, which may or may not reappear after a crash.
     static bool agrees(const durable_log& disk, const recovered_log& found) {
         if (disk.term() != found.term || disk.voted_for() != found.voted_for || disk.last() != found.last_index)
             return false;
@@ -69,7 +69,7 @@ private:
     std::deque<durable_write> pending_;
 };
 
-/// `Runtime` says which ledger the logs of its node write to, by `log_ledger* ledger()`; null: none.
+/// `Runtime` supplies the node's ledger through `log_ledger* ledger()`. If that returns null, nothing is recorded.
 template <log_storage Log>
 class observed_log {
 public:

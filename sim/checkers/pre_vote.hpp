@@ -1,6 +1,7 @@
-// Pre-votes change nothing: a node comes to a higher term by hearing of it in a message that is no pre-vote, in the rejection
-// of one, or in a snapshot; or by standing, and then for the one term that a majority, itself among it, granted. So the term of
-// a node that reaches nobody grows by at most one. A grant carries the term asked for, a rejection the voter's own.
+// Checks that pre-votes do not change terms. A node may learn a higher term from a snapshot, or from any
+// message except a pre-vote request or grant. It may campaign only in a term for which a majority,
+// including itself, granted pre-votes. So an isolated node's term grows by at most one. A grant carries
+// the requested term, and a rejection the voter's own.
 // Source: Ongaro 9.6; docs/traps.md 5, 6, 7.
 #pragma once
 
@@ -37,7 +38,7 @@ public:
         node_terms& known = nodes_[w.node];
         const lockstep::term t = w.what.term, before = w.gone.before;
         if (t <= before) return;
-        // Told, and what may not be needed any more once it is durable.
+        // Find the justification for the new term. Once the term is durable, the records up to it can be dropped.
         const bool told = known.heard.contains(t) || record_.snapshot(w.node).term == t;
         const bool may_stand = record_.is_majority(known.granted[t].size() + 1);
         const bool stands = w.what.voted_for == w.node;
@@ -54,9 +55,9 @@ public:
 
 private:
     struct node_terms {
-        std::set<lockstep::term> heard;                       ///< above the durable one
-        std::map<lockstep::term, std::set<node_id>> granted;  ///< to it, likewise
-        std::map<node_id, std::set<lockstep::term>> asked;    ///< of it
+        std::set<lockstep::term> heard;                       ///< received terms above the durable term
+        std::map<lockstep::term, std::set<node_id>> granted;  ///< pre-votes granted to this node, by term
+        std::map<node_id, std::set<lockstep::term>> asked;    ///< terms of received pre-vote requests, by sender
     };
     const raft_record& record_;
     std::map<node_id, node_terms> nodes_;

@@ -1,5 +1,5 @@
-// Logs that part are brought together in a number of probes that grows with their terms and not with their entries: the places
-// where a follower says that the logs may agree go down once for each term that one of the two has, at most.
+// Checks that the probes needed to reconcile diverged logs grow with the number of terms, not of entries. A follower's
+// rejection hint may decrease at most once for each term in the two logs.
 // Source: Ongaro and Ousterhout 5.3; docs/traps.md 24.
 #pragma once
 
@@ -34,12 +34,12 @@ public:
     }
 
 private:
-    /// What a log has in memory and not on its disk yet.
+    /// An allowance for terms that are in a log in memory but not yet on its disk.
     static constexpr std::size_t free_steps = 4;
 
     struct search {
-        lockstep::term term;  ///< of the leader
-        log_index lowest;     ///< place where the follower said that they may agree
+        lockstep::term term;  ///< the leader's term
+        log_index lowest;     ///< the follower's lowest hint so far
         std::size_t steps = 0;
     };
 

@@ -1,6 +1,6 @@
-// What a node asked of another one for chunks and has no answer to is bounded, and so is each question: an answer never overruns who
-// asked. Counted from frames. A question that is older than half of the time in which an answer has to come counts no more, nor
-// does one from before a connection was made.
+// Checks, by counting frames, that the number and size of a node's unanswered chunk queries to a peer are
+// bounded. So answers cannot overwhelm the node. A query stops counting after half the answer timeout, or
+// when the node makes a new connection.
 // Source: docs/architecture.md, "Everything is bounded"; docs/traps.md 41 (scylla #31402).
 #pragma once
 
@@ -25,7 +25,7 @@ public:
     pull_window(world& w, count_connects connects, content::pull_options options = {})
         : world_(w), connects_(std::move(connects)), options_(options) {}
 
-    /// A process of the node begins.
+    /// Call when the node's process starts.
     void started(node_id node) {
         std::erase_if(ways_, [node](const auto& known) { return known.first.first == node; });
     }
@@ -50,11 +50,11 @@ public:
 
 private:
     struct way {
-        std::uint64_t connects = 0;                ///< at its last question
-        std::map<std::uint64_t, time_point> open;  ///< when each was asked
+        std::uint64_t connects = 0;                ///< the node's connection count at its last query
+        std::map<std::uint64_t, time_point> open;  ///< send time by query id
     };
 
-    /// What was asked right before a node heard that a way had broken, which is another one by now, is asked again.
+    /// Twice the option: a node that learns late of a broken connection repeats queries already sent on the new one.
     std::size_t per_peer() const { return 2 * options_.queries_per_peer; }
     void wrong(node_id node, std::uint64_t count, const char* what, node_id of, std::uint64_t bound) {
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " has " + std::to_string(count) +
@@ -65,7 +65,7 @@ private:
     world& world_;
     count_connects connects_;
     content::pull_options options_;
-    std::map<std::pair<node_id, node_id>, way> ways_;  ///< from who asks to who is asked
+    std::map<std::pair<node_id, node_id>, way> ways_;  ///< by (requester, peer)
 };
 
 }  // namespace lockstep::sim

@@ -1,5 +1,6 @@
-// A leader that lost its quorum falls silent, so that those who hear it and each other can elect: it says no heartbeat that asks
-// for an answer unless a majority, itself among it, was heard by it within the longest election time-out, or it won just now.
+// Checks that a leader without a quorum stops sending heartbeats, so that its followers can elect another. A heartbeat
+// that requests a reply needs contact with a majority, including the leader, within the maximum election timeout. A
+// newly elected leader is exempt.
 // Source: Ongaro 6.2 (check-quorum); docs/traps.md 11 (openraft #2080).
 #pragma once
 
@@ -36,7 +37,7 @@ public:
         std::size_t near = 1;
         for (const auto& [node, at] : l.heard) near += now - at <= patience_;
         if (record_.is_majority(near)) l.alone_since.reset();
-        else if (!l.alone_since) l.alone_since = now;  // one that stood still may say something before it looks
+        else if (!l.alone_since) l.alone_since = now;  // a paused leader may send before it checks its quorum
         else if (now - *l.alone_since > grace_)
             wrong(m.what.from, "goes on as leader" + in_term(m.what.term) + ", and heard " + std::to_string(near - 1) +
                                    " of " + std::to_string(record_.size() - 1) + " others within an election time-out");
@@ -47,7 +48,7 @@ private:
         lockstep::term term;
         time_point since{};
         std::map<node_id, time_point> heard;
-        std::optional<time_point> alone_since;  ///< when it spoke first without having heard a majority
+        std::optional<time_point> alone_since;  ///< time of the first heartbeat sent without a quorum
     };
     const raft_record& record_;
     duration patience_;

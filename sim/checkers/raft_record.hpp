@@ -1,5 +1,5 @@
-// What the disks of a cluster prove, by counting: who won each term, and what is committed. Checkers compare it with what
-// nodes say and apply.
+// Derives each term's winner and the committed entries from the cluster's disks. Checkers compare this record with the
+// messages that nodes send and the entries that they apply.
 #pragma once
 
 #include <sim/checkers/durable_log.hpp>
@@ -18,35 +18,36 @@ public:
     }
 
     const durable_log& log(node_id node) const { return members_.at(node).log; }
-    /// A disk that was wiped after it took part counts for nothing that comes to it any more.
+    /// Whether new votes and entries on this disk count toward a quorum. False if it was wiped after taking part.
     bool counts(node_id node) const { return members_.at(node).counts; }
     bool is_majority(std::size_t nodes) const noexcept { return 2 * nodes > members_.size(); }
     std::size_t size() const noexcept { return members_.size(); }
-    /// The state of that position is durable on the node's disk by itself.
+    /// The position of the node's durable snapshot.
     const log_position& snapshot(node_id node) const { return members_.at(node).snapshot; }
 
-    /// For whom a majority voted durably; no_node: nobody, yet.
+    /// The node for which a majority durably voted in `t`, or no_node if there is none yet.
     node_id winner(lockstep::term t) const {
         if (t == last_won_.first) return last_won_.second;
         const auto found = winners_.find(t);
         return found == winners_.end() ? no_node : found->second;
     }
-    /// Terms that somebody won.
+    /// The number of terms that have a winner.
     std::size_t elections() const noexcept { return winners_.size(); }
     bool won(node_id node, lockstep::term t) const { return node != no_node && winner(t) == node; }
 
-    /// The last entry that disks of a majority took in the term that made it: with it, all before are decided. What came to
-    /// a disk in a later term counts with an entry of that one (Ongaro 3.6.2); what came in time goes on counting, since the
-    /// leader of that term, with a slow disk, may be the last to have it.
+    /// The last entry that a majority of disks stored during the entry's own term. It commits all earlier entries. An
+    /// entry stored in a later term counts only with an entry of that term (Ongaro 3.6.2). A copy stored in time keeps
+    /// counting after its node changes terms, because the leader's own disk may be the last to finish.
     const log_position& committed() const noexcept { return committed_; }
-    /// Null: not committed, or nobody that held it then had it in its log any more.
+    /// Null if the entry is not committed, or if all its holders had already compacted it when it was committed.
     const entry_mark* committed_at(log_index index) const noexcept {
         if (index.value == 0 || index.value > marks_.size()) return nullptr;
         const entry_mark& mark = marks_[index.value - 1];
         return mark.term.value == 0 ? nullptr : &mark;
     }
 
-    /// The term in which disks of a majority took it, or what followed it. Precondition: committed_at() gives something.
+    /// The term in which the entry was committed, directly or by a later entry. Precondition:
+    /// committed_at() is not null.
     lockstep::term committed_in(log_index index) const { return terms_[index.value - 1]; }
 
     durable_log::cut persisted(node_id node, const durable_write& w) {
@@ -62,7 +63,8 @@ public:
         }
         return gone;
     }
-    /// What it took before was acknowledged, maybe: to those that count it, it goes on counting for the terms that it came in.
+    /// Entries stored before the wipe keep counting for their terms, because a leader may hold
+    /// acknowledgements for them.
     void wiped(node_id node) {
         member& m = members_.at(node);
         m = {{}, std::move(m.own), {}, m.counts && m.log.term().value == 0};
@@ -72,8 +74,8 @@ public:
 private:
     struct member {
         durable_log log;
-        std::vector<log_position>
-            own;  ///< of each term that may still commit, the last entry that came in it; ascending
+        /// For each term that may still commit, its last entry that was stored during that term. Ascending.
+        std::vector<log_position> own;
         log_position snapshot;
         bool counts = true;
 
@@ -91,7 +93,7 @@ private:
         const auto same = [&](const auto& vote) { return vote.second == candidate; };
         if (!is_majority(static_cast<std::size_t>(std::count_if(votes.begin(), votes.end(), same)))) return;
         winners_.emplace(t, candidate);
-        votes_.erase(t);  // those of earlier ones may still be won: a disk was slow to take a vote
+        votes_.erase(t);  // earlier terms may still be won, if a disk is slow to store a vote
         last_won_ = {t, candidate};
     }
 
@@ -121,8 +123,8 @@ private:
     std::map<lockstep::term, node_id> winners_;
     std::pair<lockstep::term, node_id> last_won_;
     log_position committed_;
-    std::vector<entry_mark> marks_;      ///< of committed entries, from index 1 on
-    std::vector<lockstep::term> terms_;  ///< in which they were, likewise
+    std::vector<entry_mark> marks_;      ///< the committed entries, from index 1 on
+    std::vector<lockstep::term> terms_;  ///< the term in which each was committed
     std::vector<log_index> ends_;        ///< scratch
 };
 

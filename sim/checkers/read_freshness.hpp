@@ -1,6 +1,6 @@
-// A read sees everything that anybody had seen when it was asked for: its index is at least all that any node had applied by
-// then. That is what waiting for an entry of the own term and for answers to later heartbeats is for. Of those that go to a leader
-// over the network; what a leader answers itself shows in the histories of clients (sim/replicated/linearizability_checker.hpp).
+// Checks that a read's index is at least the highest index that any node had applied when the read was requested. A
+// leader ensures this by waiting for a commit in its own term and for replies to later heartbeats. Only forwarded reads
+// are checked here. sim/replicated/linearizability_checker.hpp covers a leader's local reads.
 // Source: Ongaro 6.4; docs/traps.md 32 (etcd #7331), 33 (etcd #20418).
 #pragma once
 
@@ -41,8 +41,8 @@ private:
                   at);
     }
 
-    log_index applied_;                         ///< by anybody
-    std::map<read_name, log_index> forwarded_;  ///< to leaders, and what was applied then
+    log_index applied_;                         ///< the highest index that any node has applied
+    std::map<read_name, log_index> forwarded_;  ///< the value of applied_ when each read was forwarded
 };
 
 }  // namespace lockstep::sim

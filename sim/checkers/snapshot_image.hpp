@@ -1,5 +1,5 @@
-// Reads from a node's simulated disk which state it keeps durably beside its log: the record of its newest snapshot. Nodes
-// that keep none have none.
+// Reads the position of a node's newest durable snapshot from the record on its simulated disk. A node without
+// snapshots has no such record.
 #pragma once
 
 #include <sim/disk/found_directory.hpp>
@@ -16,7 +16,7 @@
 
 namespace lockstep::sim {
 
-/// Lifetime: until the last change of the disk; the two may go in any order.
+/// Must live until the disk's last change. The two may then be destroyed in any order.
 class snapshot_image final : public disk_observer {
 public:
     /// `directory` holds the record, as a file called "snapshot".
@@ -28,13 +28,13 @@ public:
     snapshot_image& operator=(const snapshot_image&) = delete;
 
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
-    /// A record is durable once its content is, and then its name.
+    /// A record's content is synced first, so the sync of its directory makes it durable.
     void synced(const disk_inode& inode) override {
         if (inode.is_directory() && directory_.path().ends_with(inode.name)) look();
     }
-    /// The power went: a name that was not durable may have come to the disk nevertheless.
+    /// After a power failure, an unsynced name may have reached the disk anyway.
     void power_lost() { look(); }
-    /// What a program finds that starts now, whether it is durable or not.
+    /// The position that a starting process would read, whether or not it is durable.
     log_position found() const {
         const inode_ptr file = record();
         return file ? read(file->content).value_or(log_position{}) : log_position{};
@@ -64,7 +64,7 @@ private:
     sim_disk& disk_;
     found_directory directory_;
     std::function<void(log_position)> kept_;
-    std::uint64_t serial_ = 0;  ///< of the file that was read
+    std::uint64_t serial_ = 0;  ///< serial of the last record file read
 };
 
 }  // namespace lockstep::sim

@@ -1,4 +1,5 @@
-// State-machine safety: at each index all nodes apply the same entry and come to the same state, by applying or by installing it.
+// State-machine safety: at each index, all nodes apply the same entry and reach the same state. This includes nodes
+// that install a snapshot.
 // Source: Ongaro and Ousterhout, figure 3.
 #pragma once
 

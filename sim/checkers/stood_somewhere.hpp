@@ -1,5 +1,5 @@
-// Checks that each content that the cluster takes stood in some file as a whole: that a user had written it by some moment, closed or
-// not, or that a loss of power left it. What a node read while it changed, half old and half new, never stood anywhere.
+// Checks that each committed content was the complete content of some file at some moment. A user's write, with or
+// without a close, or a power failure must have produced it. This detects torn reads that mix old and new bytes.
 // Source: docs/traps.md, "The watched directory" 11.
 #pragma once
 
@@ -15,7 +15,7 @@
 
 namespace lockstep::sim {
 
-/// What is in the files of a disk now, also in those that a node has put aside, or in a directory that is away.
+/// Records the current content of every file on a disk, including files moved aside and files in hidden directories.
 inline void note_all(const sim_disk& disk, edit_history& history) {
     const auto note = [&](const disk_inode& top) {
         for_each_file(top, [&](const disk_inode& file) { history.stood(file.content); });
@@ -26,13 +26,13 @@ inline void note_all(const sim_disk& disk, edit_history& history) {
 
 class stood_somewhere {
 public:
-    /// `damaged`: reads of that node's disk may give what does not stand there.
+    /// `damaged` tells whether reads from a node's disk may return corrupt data.
     stood_somewhere(world& w, const edit_history& history, std::function<bool(node_id)> damaged)
         : world_(w), history_(history), damaged_(std::move(damaged)) {}
     stood_somewhere(const stood_somewhere&) = delete;
     stood_somewhere& operator=(const stood_somewhere&) = delete;
 
-    /// Each entry is looked at once, when the first node gets to it.
+    /// Checks each entry once, when the first node applies it.
     void applied(const raft::entry& e) {
         if (e.index <= looked_at_) return;
         looked_at_ = e.index;

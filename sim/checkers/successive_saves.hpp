@@ -1,5 +1,5 @@
-// Successive edits of one node are never in conflict with each other, however its process was stopped in between: a file that one
-// program alone saves has no conflict copies, and shows the last save in the end.
+// Checks that successive edits on one node never conflict with each other, however its process was stopped in between.
+// A file that only one program saves must have no conflict copies from that node, and must end up with the last save.
 // Source: docs/replication.md, "Conflicts".
 #pragma once
 
@@ -14,12 +14,12 @@ namespace lockstep::sim {
 
 class successive_saves final : public checker {
 public:
-    /// `disk` is any of those that are alike at the end. `excused`: the records of that node were damaged or are a copy, or its
-    /// disk had no room for some.
+    /// `disk` is any of the disks that must be equal at the end. `excused` tells whether a node's records were damaged,
+    /// restored from a copy, or left incomplete by a full disk.
     successive_saves(const sim_disk& disk, std::string root, std::function<bool(node_id)> excused)
         : disk_(disk), root_(std::move(root)), excused_(std::move(excused)) {}
 
-    /// Outlives the run.
+    /// `s` must outlive the run.
     void add(const saver& s) { savers_.push_back(&s); }
 
     void at_end(world& w) override {
@@ -28,7 +28,7 @@ public:
         for (const saver* s : savers_) {
             if (!s->is_sure() || s->saves() == 0 || excused_(s->node())) continue;
             const std::string name = s->name();
-            // Another node may keep beside it what a loss of power left there.
+            // Another node may legitimately make a conflict copy of data that a power failure left in its replica.
             const std::string own = ".conflict-n" + std::to_string(s->node().value) + "-";
             for (const auto& [other, inode] : top->entries)
                 if (other.starts_with(name + ".") && other.find(own) != other.npos)

@@ -1,5 +1,5 @@
-// Files whose committed names a disk cannot have, because it ignores case and another file has the name. Such a disk is compared with
-// the others by the committed names.
+// Support for case-insensitive disks, on which a file's committed name may collide with the name of another file. Such
+// a disk is compared with the others by the committed names.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -12,13 +12,13 @@ namespace lockstep::sim {
 
 inline bool is_taken(const skipped_path& p) { return p.why == make_error_code(errc::name_taken).message(); }
 
-/// Whether the node's disk is behind only by such names.
+/// Whether the node reports unwritable paths, and all of them are name collisions.
 inline bool lacks_names_only(const node_status& s) {
     return !s.unwritable.first.empty() && std::ranges::all_of(s.unwritable.first, is_taken);
 }
 
-/// The committed path of the file that the node's disk has at `path`. It differs from `path` only if the node reports that its disk cannot
-/// have the committed name.
+/// The committed path of the file that the node's disk has at `path`. It differs from `path` only if the node reports
+/// that its disk cannot have the committed name.
 template <class Node>
 std::string committed_path(const Node& node, const std::string& path) {
     const auto entry = node.sync() ? node.sync()->tracker().local().resolve(path) : std::nullopt;

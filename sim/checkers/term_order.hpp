@@ -1,5 +1,5 @@
-// Terms go one way: on a disk the term never falls, whatever restarts come, and it is at least that of the last entry; and a
-// message carries at least the durable term of who says it.
+// Checks that a node's durable term never decreases, even across restarts, and is at least the term of its last entry.
+// A message must carry at least its sender's durable term.
 // Source: Ongaro 3.3; docs/traps.md 4, 10, "Raft: always".
 #pragma once
 
@@ -30,7 +30,7 @@ public:
 
     void said(const seen_message& m) override {
         if (m.get<raft::forwarded_proposal>() || m.get<raft::read_request>() || m.get<raft::read_reply>())
-            return;  // no terms
+            return;  // these messages carry no term
         const auto* reply = m.get<raft::vote_reply>();
         if (reply && reply->pre && reply->granted) return;  // carries the term that was asked for
         const lockstep::term durable = record_.log(m.what.from).term();

@@ -1,5 +1,5 @@
-// Checks that at the end of a run, and whenever it is asked, all disks show the same tree: names, types, modes, contents, and
-// modification times of files. No temporary name of a move is left. A disk that ignores case may hold a file under a
+// Checks, on request and at the end of a run, that all disks hold the same tree: names, types, modes, contents and file
+// modification times. No temporary name of a move may remain. A disk that ignores case may hold a file under a
 // temporary name, if its node reports that.
 // Source: README, "What it promises".
 #pragma once
@@ -17,8 +17,8 @@
 
 namespace lockstep::sim {
 
-/// A directory as text, a line a name, for comparing and for people. What a node keeps for itself is left out. Times are told as a
-/// disk with stamps of that grain keeps them.
+/// Describes a directory tree with one line per path, for comparisons and messages. Omits `.lockstep` directories.
+/// Times are reduced to the time stamp granularity `grain_ns`.
 inline std::map<std::string, std::string> tree_of(const sim_disk& disk, const std::string& root,
                                                   std::int64_t grain_ns = 1) {
     volume coarsest;
@@ -27,7 +27,7 @@ inline std::map<std::string, std::string> tree_of(const sim_disk& disk, const st
     const std::function<void(const disk_inode&, const std::string&)> walk = [&](const disk_inode& d,
                                                                                 const std::string& path) {
         for (const auto& [name, inode] : d.entries) {
-            if (name == ".lockstep") continue;  // of the node, at the top and on each mounted disk
+            if (name == ".lockstep") continue;  // the node's own directory, in the root and on each mounted disk
             const std::string at = path + "/" + name;
             std::string line = std::to_string(static_cast<int>(inode->type));
             if (inode->type != file_type::symlink) line += " mode " + std::to_string(inode->mode & 0777);
@@ -52,7 +52,7 @@ public:
     /// reports that its disk cannot have the committed name.
     std::function<std::string(node_id, const std::string& path)> committed_path;
 
-    /// The first path that is not alike on all disks, or on those of `among`; empty: there is none.
+    /// Describes the first path that differs between the disks of `among`, or all disks by default. Empty if none does.
     std::string difference(const std::set<node_id>& among = {}) const {
         std::map<std::string, std::string> first;
         node_id first_node;
@@ -69,7 +69,7 @@ public:
         return {};
     }
 
-    /// A path that ends with a name that nodes give while they move something; empty: there is none.
+    /// Returns a path that still has the temporary name of a move, or an empty string.
     std::string temporary_name(const std::set<node_id>& among = {}) const {
         for (const auto& [node, disk] : disks_) {
             if (!among.empty() && !among.contains(node)) continue;

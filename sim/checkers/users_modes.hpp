@@ -1,5 +1,5 @@
-// Checks, at the end of a run, that each directory has a mode that some user gave it: a node that works in a closed one opens it for a
-// moment, and that is never taken for an edit.
+// Checks, at the end of a run, that each directory has a mode that some user set. A node temporarily adds permissions
+// to work in a restricted directory, and must never replicate that as an edit.
 // Source: docs/traps.md, "The watched directory".
 #pragma once
 
@@ -14,7 +14,8 @@ namespace lockstep::sim {
 
 class users_modes final : public checker {
 public:
-    /// `disk` is any of those that are alike at the end. `excused`: records of what was opened may be lost.
+    /// `disk` is any of the disks that must be equal at the end. `excused` tells whether records of temporary
+    /// permissions may have been lost.
     users_modes(const sim_disk& disk, std::string root, const edit_history& history, std::function<bool()> excused)
         : disk_(disk), root_(std::move(root)), history_(history), excused_(std::move(excused)) {}
 

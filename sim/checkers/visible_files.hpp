@@ -1,6 +1,6 @@
-// A file that is replaced is never seen partial or missing: what a node puts under a name that users see is a whole version, one
-// that some user closed or that the cluster committed, from the call on that shows it; and a node takes nothing away from
-// where the cluster has it before another thing stands there, unless its file system cannot exchange two names.
+// Checks that a file is never partial or missing while a node replaces it. From the moment it is visible, a file must
+// hold a complete version that a user closed or the cluster committed. A node must not leave the path of a committed
+// file empty, unless its file system cannot exchange two names.
 // Source: README, "What it promises"; docs/traps.md, "The watched directory" 8, 11.
 #pragma once
 
@@ -17,9 +17,10 @@ namespace lockstep::sim {
 
 class visible_files final : public node_changes {
 public:
-    /// What the node has of the cluster's decisions. `placed`: the log index at which the file that is to be at a path came to
-    /// be there; 0: none is to be there. `whole`: some entry of the log has this content. `stands`: the file that is to be there
-    /// has it.
+    /// Queries on the committed state as the node knows it.
+    /// `placed`: the log index at which the committed file at a path got that path, or 0 if there is none.
+    /// `whole`: whether some log entry has this content.
+    /// `stands`: whether the committed file at a path has this content.
     struct decisions {
         std::function<log_index(const std::string& path)> placed;
         std::function<log_index()> applied;
@@ -33,13 +34,14 @@ public:
           decided_(std::move(decided)) {}
 
     std::uint64_t looks() const noexcept { return looks_; }
-    /// What the node knew of the files here may be gone: they are as a user's own to it.
+    /// Call if the node may have lost its file records. It then treats all files as created by users.
     void forgotten() { seen_.clear(); }
-    /// A new process. Names that were not synced may have gone with the power: another file may come to stand at such a path.
+    /// Call when a process starts. A power failure may have undone unsynced names, so forgets paths whose
+    /// inode changed.
     void restarted() {
         std::erase_if(seen_, [this](const auto& one) { return !stands(one.first, one.second.serial); });
     }
-    /// Told each path that users see and the node changes, in name, content or attributes. May be empty.
+    /// Optional. Called with each user-visible path whose name, content or attributes the node changes.
     std::function<void(const std::string& path)> on_change;
 
 private:
@@ -48,13 +50,13 @@ private:
         const auto where = path_on(disk_, directory);
         if (!where || !is_below(*where, root_)) return;
         const std::string path = *where + "/" + std::string(name);
-        // The node's own, at the top and on each mounted disk.
+        // Skip the node's own directories, in the root and on each mounted disk.
         if ((path + "/").find("/.lockstep/") != path.npos) return;
         if (on_change) on_change(path);
         if (is_directory) return directory_changed(path, kind);
         const auto found = directory.entries.find(name);
         if (found == directory.entries.end()) {
-            // Where names cannot be exchanged, the old file has to go first.
+            // If the file system cannot exchange names, the old file must leave its path first.
             if (!directory.pool->options.exchanges) seen_.erase(path);
             else if (kind == event_kind::moved_from || kind == event_kind::removed) taken_away(path);
             return;
@@ -65,7 +67,8 @@ private:
             seen_.erase(path);
             return;
         }
-        // A batch that was begun earlier may show what the cluster has replaced since: that goes before the other comes.
+        // An older batch may write a file that the cluster has since replaced. The node may remove that file before it
+        // writes the replacement.
         if (is_current(path, inode)) seen_[path] = {decided_.applied(), inode.serial};
         else seen_.erase(path);
         shown(path, inode);
@@ -77,12 +80,12 @@ private:
         if (writes && found != directory.entries.end()) of_users_.insert(found->second->serial);
         if (const auto where = path_on(disk_, directory)) forget(*where + "/" + std::string(name));
     }
-    /// What stood there, and below it, is where its user put it.
+    /// Stops tracking a path that a user changed, and everything below it.
     void forget(const std::string& path) {
         seen_.erase(path);
         (void)take_below(path);
     }
-    /// What stands in a directory moves with it.
+    /// Tracked files follow their directory when it moves.
     void directory_changed(const std::string& path, event_kind kind) {
         if (kind == event_kind::moved_from || kind == event_kind::removed) carried_ = take_below(path);
         if (kind != event_kind::moved_to) return;
@@ -90,14 +93,14 @@ private:
             if (stands(path + name, put.serial) && is_current(path + name, *disk_.find(path + name)))
                 seen_[path + name] = put;
     }
-    /// The cluster has this there, as far as the node knows.
+    /// Whether `file` has the committed content of `path`, as far as the node knows.
     bool is_current(const std::string& path, const disk_inode& file) const {
         return !decided_.stands || decided_.stands(path.substr(root_.size() + 1), edit_history::key(file.content));
     }
 
     struct put_there {
-        log_index applied;         ///< when the node put it there
-        std::uint64_t serial = 0;  ///< of the file
+        log_index applied;         ///< the node's applied index when it placed the file
+        std::uint64_t serial = 0;  ///< the file's inode serial
     };
     using files = std::map<std::string, put_there>;
 
@@ -121,8 +124,8 @@ private:
                                                  std::to_string(content.size()) +
                                                  " bytes that nobody closed and nobody committed");
     }
-    /// What this node put there itself, which no user touched and about which the cluster has decided nothing else since. A file
-    /// of a user's own that is in the way of the cluster's may go to another name first.
+    /// Fails if the node placed this file itself, no user touched it, and its committed placement has not changed
+    /// since. A user's own file may be renamed to make way for a committed one.
     void taken_away(const std::string& path) {
         ++looks_;
         const auto seen = seen_.extract(path);
@@ -139,8 +142,8 @@ private:
     const edit_history& history_;
     decisions decided_;
     std::set<std::uint64_t> of_users_;  ///< serials of files that users made or wrote to
-    files seen_;                        ///< by the paths under which the node put a file of its own
-    files carried_;                     ///< by their paths below a directory that has just left its place
+    files seen_;                        ///< files that the node placed, by path
+    files carried_;                     ///< files of the directory being moved, by relative path
     std::uint64_t looks_ = 0;
 };
 

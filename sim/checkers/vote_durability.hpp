@@ -1,6 +1,6 @@
-// One vote a term: on a disk, the vote of a term goes from none to somebody once, whatever role changes and restarts come; term
-// and vote are one record; and a vote that is given, to another or to oneself by asking for others', is on the disk at
-// that moment. A disk that took the place of one that was wiped never votes.
+// Checks that a node votes once per term. A durable vote never changes within its term, despite role changes and
+// restarts. Term and vote form one record, which must be durable before the node grants a vote or requests votes. A
+// node whose disk was wiped never votes again.
 // Source: Ongaro 3.4, 3.8; docs/traps.md 1, 2, 3, 31.
 #pragma once
 

@@ -1,6 +1,6 @@
-// Reads what is durable of a node's write-ahead log straight from its simulated disk, at each sync: a reader of its own, which
-// shares the bytes' format with the product (storage/wal_format.hpp) and nothing else. A batch counts once it and the name
-// of its segment are durable, and all batches before it are.
+// Reads the durable part of a node's write-ahead log directly from its simulated disk, at each sync. This reader shares
+// only the format (storage/wal_format.hpp) with the product. A batch counts once it, its segment's name and all earlier
+// batches are durable.
 #pragma once
 
 #include <sim/checkers/durable_log.hpp>
@@ -17,10 +17,10 @@
 
 namespace lockstep::sim {
 
-/// Lifetime: until the last change of the disk; the two may go in any order.
+/// Must live until the disk's last change. The two may then be destroyed in any order.
 class wal_image final : public disk_observer {
 public:
-    /// `directory` holds the segments; it need not be there yet. `persisted` is told each batch, in order.
+    /// `directory` holds the segments and need not exist yet. `persisted` is called for each batch, in order.
     wal_image(sim_disk& disk, std::string directory, std::function<void(durable_write)> persisted)
         : disk_(disk), directory_(disk, std::move(directory)), persisted_(std::move(persisted)) {
         disk_.add_observer(*this);
@@ -31,9 +31,9 @@ public:
     void changed(const disk_inode&, event_kind, bool, std::uint32_t, std::string_view) override {}
     LOCKSTEP_DECL void synced(const disk_inode& inode) override;
 
-    /// The power went: what was written and not synced may have come to the disk nevertheless.
+    /// After a power failure, unsynced writes may have reached the disk anyway.
     void power_lost() { follow(); }
-    /// All that stood there is gone for good: the next log is another one.
+    /// The log was erased. Reading starts over with the next log.
     void wiped() {
         segment_.reset();
         sequence_ = seed_ = offset_ = number_ = 0;
@@ -48,11 +48,11 @@ private:
     sim_disk& disk_;
     found_directory directory_;
     std::function<void(durable_write)> persisted_;
-    inode_ptr segment_;           ///< that is being followed
-    std::uint64_t sequence_ = 0;  ///< of it; 0: none was found yet
+    inode_ptr segment_;           ///< the segment being read
+    std::uint64_t sequence_ = 0;  ///< its sequence number; 0 until a segment is found
     std::uint64_t seed_ = 0;
-    std::uint64_t offset_ = 0;  ///< behind the last durable batch
-    std::uint64_t number_ = 0;  ///< of that batch
+    std::uint64_t offset_ = 0;  ///< the end of the last durable batch
+    std::uint64_t number_ = 0;  ///< the number of that batch
 };
 
 }  // namespace lockstep::sim

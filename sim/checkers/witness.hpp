@@ -1,5 +1,5 @@
-// What can be seen of nodes from outside, and who looks at it: a checker of the consensus derives from `witness` and takes
-// what it needs. Nothing here is a core's own opinion: what a node holds is read from its disk, what it says from its frames.
+// The base class of consensus checkers, and the events that they observe. A checker overrides the callbacks it needs.
+// Nodes are observed from outside, through their disks and frames, and never through the core's own state.
 #pragma once
 
 #include <sim/checkers/durable_log.hpp>
@@ -27,7 +27,7 @@ struct seen_message {
 
 struct seen_write {
     node_id node;
-    const durable_log& log;  ///< with it
+    const durable_log& log;  ///< the log after the write
     const durable_write& what;
     const durable_log::cut& gone;
 };
@@ -36,10 +36,10 @@ struct seen_apply {
     node_id node;
     const raft::entry& entry;
     entry_mark mark;
-    std::uint64_t state;  ///< a digest of the state that came out
+    std::uint64_t state;  ///< digest of the resulting state
 };
 
-/// One property. It reports through wrong(); the first failure of a run is the one that counts.
+/// Checks one property and reports violations through wrong(). Only the first failure of a run is kept.
 class witness {
 public:
     explicit witness(world& w) : world_(w) {}
@@ -47,21 +47,21 @@ public:
     witness(const witness&) = delete;
     witness& operator=(const witness&) = delete;
 
-    /// A process of the node begins; nothing of it was seen yet. It finds the state of that position.
+    /// A process starts from the snapshot at this position. Precedes all other events of that process.
     virtual void started(node_id, log_position) {}
     virtual void ended(node_id) {}
-    /// Handed to the transport, which took it.
+    /// The transport accepted a message for sending.
     virtual void said(const seen_message&) {}
-    /// Handed to the transport, which did not take it: there is no connection, or no room.
+    /// The transport refused a message because it has no connection or its queue is full.
     virtual void refused(const seen_message&) {}
-    /// Given to the node by its transport.
+    /// The transport delivered a message to the node.
     virtual void heard(const seen_message&) {}
-    /// Became durable, at this moment.
+    /// A log write has just become durable.
     virtual void persisted(const seen_write&) {}
-    /// All that the node kept is gone for good.
+    /// The node has permanently lost all its stored state.
     virtual void wiped(node_id) {}
     virtual void applied(const seen_apply&) {}
-    /// A state of another node, of that position, took the place of what was applied, and is durable.
+    /// The node replaced its applied state with a peer's snapshot at this position. The snapshot is durable.
     virtual void installed(node_id, log_position, std::uint64_t /*state*/) {}
 
 protected:

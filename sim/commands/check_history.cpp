@@ -1,4 +1,4 @@
-// Checks histories of operations that are written down in files.
+// The command `check-history`: checks history files for linearizability.
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
 #include <sim/history/history_file.hpp>
@@ -60,7 +60,7 @@ int check_history(int argc, char** argv) {
         if (wrong.empty() && !history.wrong.empty()) wrong = path + ": " + with_missing_end(history.wrong, text);
         if (wrong.empty() && size(history) == 0) wrong = path + ": contains no operations";
         if (!wrong.empty()) {
-            worst = std::max(worst, complain(wrong));  // the others are judged all the same
+            worst = std::max(worst, complain(wrong));  // still check the remaining files
             continue;
         }
         const testing::check_result found = check(history, limits);

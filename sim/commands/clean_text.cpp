@@ -14,7 +14,7 @@ enum class encoding { utf8, utf16_little, utf16_big };
 
 constexpr std::string_view no_break_space = "\xc2\xa0";
 
-/// By its mark, or by the zero bytes of the ASCII letter that each of our formats begins with.
+/// Detects UTF-16 by its byte-order mark, or by a zero byte in the first character, which is ASCII in all our formats.
 encoding encoding_of(std::string_view text) {
     if (text.size() < 2) return encoding::utf8;
     if (text.starts_with("\xff\xfe") || text[1] == '\0') return encoding::utf16_little;

@@ -1,15 +1,16 @@
-// Text as people and their editors save it, brought into one form before it is parsed.
+// Normalises the encoding and white space of input files before they are parsed.
 #pragma once
 
 #include <string>
 
 namespace lockstep::sim::commands {
 
-/// UTF-8 without a byte-order mark, from UTF-8 or UTF-16; lines end with '\n' and have no blanks before it. No-break spaces, as
-/// copied from a page, are spaces. A last line without an end stays without one. Empty, or what is wrong; `text` is then as it was.
+/// Converts UTF-8 or UTF-16 to UTF-8 without a byte-order mark. Turns line endings into '\n' and no-break spaces into
+/// spaces, and strips trailing blanks. Does not add a final newline. Returns an empty string on success. Otherwise
+/// returns an error message and leaves `text` unchanged.
 std::string clean_text(std::string& text);
 
-/// What a parser complained of ("line 3: ..."). If that is the last line of `text`, and it has no end, the complaint says so.
+/// Adds a truncation hint to a parser's error ("line 3: ...") if that line is the last of `text` and lacks a newline.
 std::string with_missing_end(std::string wrong, const std::string& text);
 
 }  // namespace lockstep::sim::commands

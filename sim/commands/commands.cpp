@@ -1,4 +1,4 @@
-// What the commands share.
+// Helpers shared by the commands.
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
 
@@ -56,7 +56,7 @@ std::string write_file(const std::string& path, const std::function<void(std::os
     std::error_code ignored, failed;
     const files::file_status there = files::symlink_status(path, ignored);
     const bool alone = there.type() == files::file_type::regular && files::hard_link_count(path, ignored) == 1;
-    // Beside it under a name that nobody has. A directory may let a file be written, and no other be put there.
+    // Write a uniquely named temporary file next to the target. If the directory allows no new files, write in place.
     const std::string part = path + ".part-" + std::to_string(::getpid());
     std::FILE* const made =
         alone || there.type() == files::file_type::not_found ? std::fopen(part.c_str(), "wx") : nullptr;

@@ -1,5 +1,5 @@
-// The commands of lockstep-sim. Each parses its own arguments (argv[0] is its name), prints, and returns the exit code. They may use
-// files, processes and real clocks, which the simulation itself may not.
+// The commands of lockstep-sim. Each parses its own arguments (argv[0] is its name), prints, and returns the exit code.
+// They may use files, processes and real clocks, which the simulation itself may not.
 #pragma once
 
 #include <sim/checker.hpp>
@@ -22,9 +22,9 @@ int view(int argc, char** argv);
 /// Checks every state that a small cluster of consensus cores can reach within bounds.
 int explore(int argc, char** argv);
 
-/// One line to stderr, and the exit code for bad usage.
+/// Prints one line to stderr and returns the exit code for bad usage.
 int complain(const std::string& line);
-/// Decimal digits and nothing else, up to 64 bits.
+/// Parses an unsigned 64-bit number. Accepts decimal digits only.
 bool parse_number(const std::string& text, std::uint64_t& out);
 /// The upper bound of counts on the command line. It catches -1, which parses as a huge number.
 inline constexpr std::uint64_t number_max = 1'000'000'000;
@@ -32,10 +32,10 @@ inline constexpr std::uint64_t number_max = 1'000'000'000;
 std::string parse_range(const std::string& text, std::uint64_t& from, std::uint64_t& to);
 /// Reads a file and cleans its text (clean_text.hpp). Returns an error message, or nothing.
 std::string read_file(const std::string& path, std::string& text);
-/// Leaves the file as it is.
+/// Tests whether a file can be written, without changing it.
 bool can_be_written(const std::string& path);
-/// Replaces a file once `write` has written all of its new content. Pipes, devices and links are written directly. Returns an error
-/// message, or nothing.
+/// Replaces a file once `write` has written all of its new content. Pipes, devices and links are written directly.
+/// Returns an error message, or nothing.
 std::string write_file(const std::string& path, const std::function<void(std::ostream&)>& write);
 /// Whether two paths name one file, which need not exist yet.
 bool is_same_file(const std::string& a, const std::string& b);

@@ -1,5 +1,5 @@
-# embed_probe_scenarios(TO FILE...): generates the C++ source TO, which maps each probe to the scenarios that name it in
-# an `expect reached` line. CMake runs again when a scenario file changes.
+# embed_probe_scenarios(TO FILE...): generates a C++ table of the probes in each scenario's `expect reached` lines.
+# CMake regenerates it when a scenario changes.
 function(embed_probe_scenarios to)
     set(out "// Written by sim/commands/embed_probe_scenarios.cmake.\n#include <sim/commands/probe_scenarios.hpp>\n\nnamespace lockstep::sim::commands {\n\n")
     string(APPEND out "const std::multimap<std::string_view, std::string_view> probe_scenarios = {\n")

@@ -1,4 +1,4 @@
-// Explores: every state that a small cluster of consensus cores comes to within bounds.
+// The command `explore`: checks every state that a small cluster of consensus cores can reach within bounds.
 #include <sim/commands/commands.hpp>
 #include <sim/commands/version.hpp>
 #include <sim/explore/explorer.hpp>
@@ -53,7 +53,7 @@ double seconds_since(std::chrono::steady_clock::time_point begin) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
 }
 
-/// The most memory that this process ever took, in MiB, and its time on a core.
+/// The peak resident memory of this process in MiB, and its CPU time.
 struct taken {
     long resident_mb = 0;
     double core_seconds = 0;
@@ -143,7 +143,7 @@ int explore_all(const request& r) {
     if (is_watched) std::fprintf(stderr, "\r\033[K");
     int code = 0;
     if (e.how == ended::violated) {
-        code = show(r, e.steps);  // a shortest way to the violation
+        code = show(r, e.steps);  // a shortest path to the violation
         if (code == 0) code = static_cast<int>(exit_class::correctness);
         std::printf("  %s --replay %s    # shows these steps again\n", command_of(r).c_str(),
                     shell_word(text_of_steps(e.steps)).c_str());
@@ -158,7 +158,7 @@ int explore_all(const request& r) {
     return code;
 }
 
-/// The complaint, or nothing.
+/// Returns an error message, or nothing.
 std::string out_of_range(const request& r) {
     if (r.within.nodes < 1 || r.within.nodes > nodes_max) return "--nodes: want 1 to " + std::to_string(nodes_max);
     for (const named_bound& b : named_bounds) {

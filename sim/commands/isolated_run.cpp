@@ -40,7 +40,7 @@ void write_all(int descriptor, const std::string& text) {
 
 std::function<void(const std::string&)> tell_crash;
 constexpr const char* assertion_failed = "assertion failed: ";
-world* running = nullptr;  ///< of the run that is under way in this process
+world* running = nullptr;  ///< the world of this process's current run
 
 [[noreturn]] void end_by_crash(const std::string& text) {
     tell_crash(text);
@@ -51,7 +51,7 @@ void crashed(const char* what, const char* file, int line) {
     end_by_crash(assertion_failed + std::string(what) + " (" + file + ":" + std::to_string(line) + ")");
 }
 
-/// An exception that nobody took.
+/// Reports an uncaught exception as a crash.
 [[noreturn]] void terminated() {
     std::string what = "of no known kind";
     try {
@@ -63,7 +63,7 @@ void crashed(const char* what, const char* file, int line) {
     end_by_crash("an exception that nobody took: " + what);
 }
 
-/// How far the run came: the second line that a crash tells to whom it was isolated for.
+/// The run's event count, trace hash and virtual time. A crashing child sends them to its parent as the second line.
 std::string reached() {
     if (!running) return {};
     std::ostringstream out;
@@ -77,13 +77,14 @@ void read_reached(const std::string& text, run_result& r) {
     if (in >> r.events >> r.trace_hash >> ns) r.virtual_time = duration(ns);
 }
 
-/// Of watch_progress(). A machine that is ten times slower than ours, with sanitizers, has thousands of events in a second.
+/// Limits for watch_progress(). Even a machine ten times slower than ours, with sanitizers, runs
+/// thousands of events per second.
 constexpr int looked_at_each_s = 30;
 constexpr std::uint64_t events_between_looks_min = 10'000;
 std::uint64_t events_at_last_look = 0;
 
-/// Whatever the process is in the midst of, it gets no further; and no longer than a minute, should that have been what is needed to
-/// tell it.
+/// The SIGPROF handler: ends a run that makes too little progress. Reporting the crash may deadlock with the
+/// interrupted code, so an alarm kills the process after a minute.
 void look_for_progress(int) {
     const std::uint64_t events = running ? running->events_executed() : 0;
     const std::uint64_t before = std::exchange(events_at_last_look, events);
@@ -92,7 +93,7 @@ void look_for_progress(int) {
     end_by_crash("one event takes longer than any should");
 }
 
-/// All numbers of a result, in one order.
+/// Calls f for each counter of a result, in the same order for writing and parsing.
 template <class Result, class F>
 void for_each_number(Result& r, F f) {
     f(r.trace_hash), f(r.events), f(r.edits), f(r.committed), f(r.conflicts), f(r.contents), f(r.chunked),
@@ -190,17 +191,18 @@ void isolated_runs::start(scenario s, bool twice, const run_hooks& hooks) {
         complain(std::string("no process can be started for a run: ") + std::strerror(errno));
         std::exit(static_cast<int>(exit_class::usage));
     };
-    // What a cryptographic library looks up once it would else look up in each run.
+    // Initialise the cryptographic library before forking, so that the children do not each repeat that work.
     [[maybe_unused]] static const content_hash looked_up = sha256({});
     int ends[2];
     if (::pipe(ends) != 0) give_up();
-    std::fflush(stdout);  // or both would print it
+    std::fflush(stdout);  // otherwise parent and child would both print the buffered output
     const pid_t parent = ::getpid();
     const pid_t pid = ::fork();
     if (pid < 0) give_up();
     if (pid == 0) {
         end_with(parent);
-        // A terminal and a batch system tell all processes to end: no run has crashed by that, and who waits for it ends it.
+        // Terminals and batch systems signal the whole process group. That must not count as a crash, so the child
+        // ignores these signals and the parent kills it.
         for (const int ends_it : {SIGINT, SIGTERM}) ::signal(ends_it, SIG_IGN);
         ::close(ends[0]);
         report_crashes_to([to = ends[1]](const std::string& text) { write_all(to, text + "\n" + reached()); });

@@ -1,4 +1,4 @@
-// Runs of scenarios in processes of their own, so that one that crashes ends nothing but itself, and several go on at once.
+// Runs scenarios in child processes, so that a crash ends only one run and several runs can proceed in parallel.
 #pragma once
 
 #include <sim/simulation.hpp>
@@ -13,31 +13,32 @@
 
 namespace lockstep::sim::commands {
 
-/// Runs it here, twice if `twice`: then a trace that differs is a failure. An assertion that fails ends the process; see
-/// crash_reporter.
+/// Runs a scenario in this process. With `twice`, runs it again and fails if the traces differ. A failed assertion ends
+/// the process; see report_crashes_to().
 run_result run_here(const scenario& s, bool twice, const run_hooks& hooks = {});
 
-/// This process ends when that one does, which began it.
+/// Makes the kernel kill this process when its parent ends.
 void end_with(pid_t parent);
 
-/// From now on a failing assertion, or an exception that nobody takes, is told to a function, which may end the process; else that
-/// ends with the exit code of a crash.
+/// Installs `tell` as the handler for failed assertions and uncaught exceptions. If it returns, the process exits with
+/// the exit code of a crash.
 void report_crashes_to(std::function<void(const std::string&)> tell);
 
-/// That ended with these words. What an assertion is, its condition and its place say whole, and nothing else does.
+/// Builds the failure for a crash message. For an assertion, the whole message (condition and location) is also the
+/// failure's kind.
 failure crash_of(std::string text);
 
-/// From now on half a minute of a core in which run_here() gets nowhere is a crash: a program that goes round and round within one
-/// event comes to no other that could end the run. What goes round from event to event the world ends (events_per_second_max).
+/// Starts a watchdog that reports a crash if run_here() makes almost no progress in 30 seconds of CPU time. This
+/// catches endless loops within one event. The world itself catches endless chains of events (events_per_second_max).
 void watch_progress();
 
 struct finished_run {
-    std::uint64_t number = 0;  ///< of those that one isolated_runs started, from 0
+    std::uint64_t number = 0;  ///< start order within its isolated_runs, from 0
     std::uint64_t seed = 0;
     run_result result;
 };
 
-/// At most so many at once. The caller owns nothing but this; what still runs when it ends is killed.
+/// Owns up to `at_once` concurrent child processes. The destructor kills those that are still running.
 class isolated_runs {
 public:
     explicit isolated_runs(std::size_t at_once) : at_once_(at_once) {}
@@ -47,9 +48,9 @@ public:
 
     bool has_room() const noexcept { return running_.size() < at_once_; }
     bool empty() const noexcept { return running_.empty(); }
-    /// What `hooks` print comes out as it is printed. Precondition: has_room().
+    /// `hooks` run in the child, and their output is not captured. Precondition: has_room().
     void start(scenario s, bool twice, const run_hooks& hooks = {});
-    /// The next that ends; nothing where none does within the time.
+    /// Waits up to `timeout_ms` for a run to finish. Returns nullopt, possibly early, if none has finished.
     std::optional<finished_run> wait(int timeout_ms);
 
 private:

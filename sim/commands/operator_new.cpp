@@ -1,6 +1,6 @@
-// The operator new of lockstep-sim: it counts, and gives small blocks from free lists, which is several times as fast as
-// malloc for what a run does, sixteen allocations an event. Memory never goes back: each run is a process of its own. With
-// a sanitizer, which watches malloc, it only counts.
+// The operator new of lockstep-sim. It counts allocations and serves small blocks from free lists. That is several
+// times faster than malloc for a run, which makes about sixteen allocations per event. Pooled memory is never returned
+// to the system, since each run has its own process. Sanitizers need malloc, so their builds only count.
 #include <sim/commands/allocations.hpp>
 
 #include <sys/mman.h>
@@ -29,24 +29,24 @@ constexpr bool pooled = true;
 constexpr bool pooled = true;
 #endif
 
-constexpr std::size_t grain = 16;        ///< sizes are multiples of it, and so are addresses
-constexpr std::size_t small_max = 1024;  ///< larger blocks are malloc's
-constexpr std::size_t span_bits = 14;    ///< a span of so many bytes holds blocks of one size
+constexpr std::size_t grain = 16;        ///< block sizes and addresses are multiples of this
+constexpr std::size_t small_max = 1024;  ///< larger blocks come from malloc
+constexpr std::size_t span_bits = 14;    ///< log2 of the size of a span, which holds blocks of one size
 constexpr std::size_t span_bytes = std::size_t{1} << span_bits;
-constexpr std::size_t region_bytes = std::size_t{1} << 34;  ///< of addresses; memory is taken as it is touched
+constexpr std::size_t region_bytes = std::size_t{1} << 34;  ///< address space; pages are allocated on first use
 
 struct free_block {
     free_block* next;
 };
 
-/// Of this thread, for each size: a block that another thread gave may come to be used here.
+/// This thread's free list for each size. It may hold blocks that another thread allocated.
 thread_local std::array<free_block*, small_max / grain + 1> free_blocks{};
 
 std::atomic<std::byte*> region{nullptr};
 std::atomic<std::size_t> region_used{0};
-std::array<std::uint8_t, region_bytes / span_bytes> size_of_span{};  ///< in grains
+std::array<std::uint8_t, region_bytes / span_bytes> size_of_span{};  ///< block size of each span, in grains
 
-/// Null where there is no room for so many addresses: then all is malloc's.
+/// Reserves the region once. Returns null if that fails, in which case all blocks come from malloc.
 std::byte* reserve() noexcept {
     static std::byte* const reserved = [] {
         void* const at =
@@ -57,7 +57,7 @@ std::byte* reserve() noexcept {
     return reserved;
 }
 
-/// A span cut into blocks of so many grains; null where there is none.
+/// Splits a new span into a free list of blocks of size `grains`. Returns null if no span is available.
 free_block* new_span(std::size_t grains) noexcept {
     std::byte* const base = reserve();
     const std::size_t at = base ? region_used.fetch_add(span_bytes) : region_bytes;

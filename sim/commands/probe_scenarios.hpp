@@ -6,7 +6,7 @@
 
 namespace lockstep::sim::commands {
 
-/// The names of the files, by the probe that their `expect reached` names.
+/// Maps a probe to the scenario files that name it in an `expect reached` line.
 extern const std::multimap<std::string_view, std::string_view> probe_scenarios;
 
 }  // namespace lockstep::sim::commands

@@ -1,4 +1,4 @@
-// The line that tells somebody at a terminal how far many runs are. Where nobody looks, nothing is written.
+// The progress line for a series of runs. It is printed only if stderr is a terminal.
 #pragma once
 
 #include <cstddef>
@@ -11,14 +11,14 @@ struct progress {
     std::uint64_t done = 0;
     std::uint64_t wanted = 0;
     std::uint64_t failed = 0;
-    double seconds = 0;       ///< since the first began
-    double seconds_left = 0;  ///< until no more is begun; below 0: no limit
+    double seconds = 0;       ///< since the first run started
+    double seconds_left = 0;  ///< until the time limit; negative if there is none
 };
 
-/// At most so many characters: a bar, counts, the rate, and how long it will take yet.
+/// Formats a bar, the counts, the rate and the remaining time in at most `width` characters.
 std::string text_of(const progress& p, std::size_t width);
 
-/// On the terminal of stderr, over what it said last; gone when this is.
+/// A line on stderr that each update overwrites. The destructor erases it.
 class progress_line {
 public:
     progress_line();
@@ -27,7 +27,7 @@ public:
     progress_line& operator=(const progress_line&) = delete;
 
     void show(const progress& p);
-    /// Before something else is written: takes the line away until it is shown next.
+    /// Erases the line until the next show(). Call before printing anything else.
     void clear();
 
 private:

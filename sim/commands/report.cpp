@@ -28,7 +28,7 @@ text(const char* format, ...) {
     return line;
 }
 
-/// f(name, number) for everything that is counted but probes.
+/// Calls f(name, count) for each counter except the probes.
 template <class Result, class F>
 void for_each_count(Result& r, F f) {
     f("events", r.events);
@@ -87,7 +87,7 @@ double allocations_an_event(const run_result& r) {
     return r.events == 0 ? 0 : static_cast<double>(r.cost.allocations) / static_cast<double>(r.events);
 }
 
-/// Empty where nothing was measured.
+/// The JSON members for CPU time and rates. `a_second` is empty if no time was measured.
 std::string speed_json(const run_result& r) {
     std::string out;
     for_each_rate(

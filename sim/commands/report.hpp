@@ -14,7 +14,7 @@ struct totals {
     std::uint64_t wanted = 0;  ///< how many runs were asked for
     std::uint64_t runs = 0;
     std::map<exit_class, std::uint64_t> failed;
-    run_result sum;  ///< of all numbers
+    run_result sum;  ///< each counter, summed over all runs
 
     /// The run that took the most processor time.
     struct {
@@ -24,7 +24,7 @@ struct totals {
 
     void add(std::uint64_t seed, const run_result& r);
     std::uint64_t failures() const;
-    /// The worst of all, as an exit code.
+    /// The highest exit code of any run.
     int worst() const;
     /// Probes that no run reached.
     std::vector<probe> not_reached() const;
@@ -41,7 +41,7 @@ std::string details_of(const totals& all, double seconds);
 /// How often each probe was reached, the rarest first. If one was not, it names a scenario that reaches it.
 std::string probes_of(const totals& all);
 
-/// One JSON object a run, one for the sums; without a line's end.
+/// The JSON object for one run or for the totals, without a trailing newline.
 std::string json_of(const scenario& s, const run_result& r, const std::string& command);
 std::string json_of(const totals& all, double seconds);
 

@@ -31,7 +31,7 @@
 namespace lockstep::sim::commands {
 namespace {
 
-/// Seeds of a range that can be counted.
+/// The maximum size of a seed range, so that counts of runs cannot overflow.
 constexpr std::uint64_t range_max = std::uint64_t{1} << 62;
 
 double seconds_since(std::chrono::steady_clock::time_point begin) {
@@ -54,7 +54,7 @@ void end_as_told() {
     if (told_to_end != 0) std::raise(told_to_end);
 }
 
-/// Nothing if a signal came first.
+/// Returns nullopt if a signal arrives before the run ends.
 std::optional<run_result> run_isolated(const scenario& s, bool twice = false, const run_hooks& hooks = {}) {
     isolated_runs one(1);
     one.start(s, twice, hooks);
@@ -73,7 +73,8 @@ int trace(const run_request& r, const scenario& s, const std::string& command) {
     return 0;
 }
 
-/// Reduces a failing run and saves it, as far as it comes before the time limit or a signal. The limit is that of the runs before.
+/// Shrinks a failing run and saves the smallest scenario found before the time limit or a signal. The time limit starts
+/// again for shrinking.
 void shrink(const run_request& r, const scenario& first, const failure& wrong) {
     listen_to_end();
     const auto begin = std::chrono::steady_clock::now();
@@ -129,7 +130,7 @@ void tell_options(const scenario& s, bool all) {
     std::fflush(stdout);
 }
 
-/// How one run ended. Of one that failed also the command that runs it again.
+/// Prints a run's outcome and, if it failed, the command that repeats it.
 void tell_outcome(std::uint64_t seed, const run_result& result, const std::string& command) {
     std::printf("%s", lines_of(seed, result).c_str());
     if (result.outcome.what != exit_class::passed)
@@ -137,7 +138,8 @@ void tell_outcome(std::uint64_t seed, const run_result& result, const std::strin
     std::fflush(stdout);
 }
 
-/// What nodes report during a run, to be printed after the run's outcome. The run is in another process, hence a file.
+/// Buffers the nodes' reports, to print them after the run's outcome. Uses a file because the run is in
+/// another process.
 class kept_reports {
 public:
     kept_reports() : file_(std::tmpfile()) {}
@@ -270,7 +272,7 @@ std::string read_scenario(const std::string& path, scenario& what) {
     return {};
 }
 
-/// The seeds that were asked for, then swarms, then scenarios.
+/// Runs the requested seeds, then the swarm seeds, then the scenario files.
 int run_many(const run_request& r) {
     findings found;
     listen_to_end();
@@ -418,7 +420,7 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     if (!r.shrink && app.count("--shrink-runs") != 0) return complain("--shrink-runs needs --shrink");
     if (const std::string wrong = check(r); !wrong.empty()) return complain(wrong);
     static char objects[1 << 20];
-    if (r.json) std::setvbuf(stdout, objects, _IOFBF, sizeof objects);  // each leaves in one piece
+    if (r.json) std::setvbuf(stdout, objects, _IOFBF, sizeof objects);  // write each JSON object in one piece
     if (!r.scenario_file.empty()) {
         scenario s;
         if (const std::string wrong = read_scenario(r.scenario_file, s); !wrong.empty()) return complain(wrong);

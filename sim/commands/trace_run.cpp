@@ -17,7 +17,7 @@
 namespace lockstep::sim::commands {
 namespace {
 
-/// In the process of the run: true, if the file is written.
+/// Runs in the child process. Returns whether the trace file was written.
 bool run_and_write(const scenario& s, const trace_request& r, const std::string& command) {
     trace_log log(static_cast<std::size_t>(r.events_max));
     trace_recorder recorder(r.kinds, [&log](const trace_event& e) { log.add(e); });

@@ -1,4 +1,4 @@
-// Makes the trace of a run: runs it in a process of its own, so that one that crashes leaves its trace too.
+// Writes the trace of a run. The run has its own process, so that a crashing run leaves a trace too.
 #pragma once
 
 #include <sim/scenario.hpp>
@@ -13,10 +13,11 @@ namespace lockstep::sim::commands {
 struct trace_request {
     std::string file;
     traced_kinds kinds = traced_kinds::usual();
-    std::uint64_t events_max = 250'000;  ///< of a longer run the last ones
+    std::uint64_t events_max = 250'000;  ///< a longer run keeps only its last events
 };
 
-/// Names of kinds with commas between them; "all", "usual"; "-name" takes one away again. False: no kind is called so.
+/// Parses a comma-separated list of event kinds, "all" and "usual". "-name" removes a kind. Returns false
+/// if a name is unknown.
 bool parse_kinds(std::string_view text, traced_kinds& out);
 
 /// `command`: runs the same run again. Returns an error message, or nothing.

@@ -1,4 +1,4 @@
-// What tells one build of the simulator from another.
+// Identifies a build of the simulator.
 #pragma once
 
 #include <string>

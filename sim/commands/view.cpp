@@ -17,7 +17,8 @@
 namespace lockstep::sim::commands {
 namespace {
 
-/// Texts in JSON are the only place where one can stand: in none of them is it the end of the script that they are in.
+/// Escapes '<' so that a JSON line cannot close its script element. This is safe because '<' occurs only
+/// in JSON strings.
 void write_escaped(std::ostream& to, std::string_view line) {
     for (const char c : line) {
         if (c == '<') to << "\\u003c";
@@ -26,7 +27,7 @@ void write_escaped(std::ostream& to, std::string_view line) {
     to << '\n';
 }
 
-/// The page with its style, its scripts and the trace in their places.
+/// Writes page.html with the style sheet, the trace and the scripts inserted.
 void write_page(std::ostream& to, const parsed_trace& t) {
     std::string_view page = view_page.at("page.html");
     const auto until = [&](std::string_view mark) {
@@ -104,7 +105,7 @@ int view(int argc, char** argv) {
         }))
         return complain("--from and --to contain no event; the trace ends at " +
                         to_text(duration(t.events.empty() ? 0 : t.events.back().at_ns)));
-    for (const std::string& out : outs)  // all of them or none
+    for (const std::string& out : outs)  // check all outputs before writing any
         if (!can_be_written(out)) return complain(out + ": cannot be written");
     const std::pair<std::string, std::function<void(std::ostream&)>> files[] = {
         {page, [&](std::ostream& out) { write_page(out, t); }},

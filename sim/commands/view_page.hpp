@@ -1,4 +1,4 @@
-// The page that shows a trace, as its files in sim/view are: built into the program by sim/view/embed.cmake.
+// The files of the trace viewer (sim/view) by name. sim/view/embed.cmake embeds them in the program.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// One step of an explored cluster, and its text: what a counterexample is a list of.
+// One step of an explored cluster, and its text form. A counterexample is a list of such steps.
 #pragma once
 
 #include <sim/explore/bounds.hpp>
@@ -13,17 +13,17 @@
 namespace lockstep::sim::explore {
 
 enum class action_kind : std::uint8_t {
-    time_out,       ///< the election timer of a node fires; at a leader: it has heard no quorum for too long
-    lapse,          ///< a follower has not heard of its leader for too long, and its timer has not fired yet
+    time_out,       ///< a node's election timer fires, or a leader has not heard from a quorum for too long
+    lapse,          ///< a follower has not heard from its leader for too long, but its timer has not fired yet
     beat,           ///< a leader's heartbeat
-    written,        ///< the write under way is durable
-    propose,        ///< a client's command comes to a leader
+    written,        ///< the pending write becomes durable
+    propose,        ///< a leader receives a client's command
     read,           ///< a read barrier at any node
     deliver,        ///< a message arrives
-    repeat,         ///< a message arrives, and will again
+    repeat,         ///< a message arrives, and a duplicate stays in flight
     drop,           ///< a message is lost
-    crash,          ///< and start; what was being written is not there
-    crash_written,  ///< and start; what was being written is there, and nobody was told
+    crash,          ///< a crash and restart; the pending write is lost
+    crash_written,  ///< a crash and restart; the pending write is durable but was never acknowledged
 };
 
 inline constexpr std::string_view action_names[] = {"timeout", "lapse",  "beat", "written", "propose",      "read",
@@ -31,9 +31,9 @@ inline constexpr std::string_view action_names[] = {"timeout", "lapse",  "beat",
 
 struct action {
     action_kind kind = action_kind::time_out;
-    std::uint8_t node = 0;   ///< 1 and up; the receiver of a message
-    std::uint8_t from = 0;   ///< of a message: its sender
-    std::uint8_t place = 0;  ///< of a message: how many of its link are older
+    std::uint8_t node = 0;   ///< the acting node, from 1; for a message, its receiver
+    std::uint8_t from = 0;   ///< for a message, its sender
+    std::uint8_t place = 0;  ///< for a message, the number of older messages on its link
     friend bool operator==(const action&, const action&) = default;
 };
 
@@ -41,7 +41,7 @@ inline bool is_about_message(action_kind k) {
     return k == action_kind::deliver || k == action_kind::repeat || k == action_kind::drop;
 }
 
-/// "timeout:1", "deliver:1>2", "deliver:1>2#1" for what overtakes one.
+/// For example "timeout:1", "deliver:1>2", or "deliver:1>2#1" for a message that overtakes one other.
 inline std::string text_of(const action& a) {
     std::string text(action_names[static_cast<std::size_t>(a.kind)]);
     if (!is_about_message(a.kind)) return text + ":" + std::to_string(a.node);
@@ -95,7 +95,7 @@ inline std::optional<action> parse_action(std::string_view text) {
     return a;
 }
 
-/// Steps with commas between them. Nothing where one is none, which `wrong` then names.
+/// Parses comma-separated steps. If a step is invalid, stores its text in `wrong` and returns nullopt.
 inline std::optional<std::vector<action>> parse_actions(std::string_view text, std::string& wrong) {
     std::vector<action> steps;
     while (!text.empty()) {

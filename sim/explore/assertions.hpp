@@ -1,4 +1,4 @@
-// Assertions of the library as results: while one of these lives, one that fails throws instead of ending the process.
+// A scope guard that makes the library's failed assertions throw assertion_seen instead of ending the process.
 #pragma once
 
 #include <lockstep/base/assert.hpp>

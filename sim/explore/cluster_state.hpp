@@ -1,5 +1,5 @@
-// A state of the whole cluster: small, because nodes and messages are numbers here (interned.hpp), and the same few
-// come in millions of states.
+// A state of the whole cluster. The same node states and messages recur in millions of cluster states, so they are
+// stored as numbers (interned.hpp).
 #pragma once
 
 #include <sim/explore/bounds.hpp>
@@ -26,21 +26,21 @@ struct allowance {
     }
 };
 
-/// Whether `a` leaves at least as much of everything as `b`; both packed, and no number above 127.
+/// Whether each count in `a` is at least that in `b`. Both are packed allowances with no count above 127.
 inline bool leaves_as_much(std::uint64_t a, std::uint64_t b) noexcept {
     constexpr std::uint64_t tops = 0x8080808080808080u;
     return (((a | tops) - b) & tops) == tops;
 }
 
-/// What the properties have to remember beside what the nodes hold.
+/// History variables: facts that the properties need and the nodes do not store.
 struct memory {
-    packed_log committed;                                 ///< everything that any node ever counted as committed
-    std::uint8_t committed_in = 0;                        ///< the latest term in which that was
-    std::array<std::uint8_t, terms_max + 1> leader_of{};  ///< by term; 0: nobody
-    std::array<std::uint8_t, reads_max> owed{};           ///< of each unanswered read: 1 + the index that it must reach
+    packed_log committed;                                 ///< all entries that any node ever considered committed
+    std::uint8_t committed_in = 0;                        ///< the latest term in which `committed` grew
+    std::array<std::uint8_t, terms_max + 1> leader_of{};  ///< by term; 0 if no leader
+    std::array<std::uint8_t, reads_max> owed{};           ///< per unanswered read: 1 + the index that it must reach
 };
 
-/// A message on its way: its link in the upper bits, so that messages are in order by link, and by age within one.
+/// A message in flight. The upper bits hold its link. A state orders messages by link, and by age within a link.
 struct flying {
     static constexpr unsigned link_shift = 24;
     static constexpr std::size_t messages_max = std::size_t{1} << link_shift;
@@ -67,7 +67,7 @@ struct cluster_state {
     std::uint8_t reads = 0;
     memory known;
     std::uint8_t count = 0;
-    std::array<flying, flying_max> messages;  // as many as `count`; must be the last member
+    std::array<flying, flying_max> messages;  // the first `count` are valid; must be the last member
 
     std::size_t begin_of(std::uint32_t link) const noexcept {
         std::size_t at = 0;
@@ -83,7 +83,7 @@ struct cluster_state {
         for (std::size_t i = at + 1; i < count; ++i) messages[i - 1] = messages[i];
         --count;
     }
-    /// Precondition: below flying_max.
+    /// Precondition: count < flying_max.
     void insert(std::size_t at, flying f) noexcept {
         for (std::size_t i = count; i > at; --i) messages[i] = messages[i - 1];
         messages[at] = f;
@@ -91,7 +91,7 @@ struct cluster_state {
     }
 };
 
-/// States in a row, each as long as it needs to be.
+/// A FIFO queue of states that omits their unused message slots.
 class state_queue {
 public:
     bool empty() const noexcept { return read_ == bytes_.size(); }

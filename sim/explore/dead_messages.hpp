@@ -1,6 +1,5 @@
-// Messages of which nothing can come any more, whenever they arrive and whatever crashes come before: they are taken
-// off the network at once, so that states which differ in such leftovers alone are one. Each rule says why; `last_term`
-// is the bound on terms.
+// Detects messages that can no longer have an effect, whenever they arrive and whatever crashes precede them.
+// Discarding them at once merges states that differ only in such messages. `last_term` is the bound on terms.
 #pragma once
 
 #include <sim/explore/interned.hpp>
@@ -9,7 +8,8 @@
 
 namespace lockstep::sim::explore {
 
-/// A node never leads, and never stands in, a term that it is durably in and neither leads nor stands in now.
+/// Once a node has durably reached a term without being its leader or a candidate, it can never become
+/// either in that term.
 inline bool ever_leads(const member_facts& f, std::uint64_t term) {
     const bool in_it = f.term == term && (f.role == raft::role::leader || f.role == raft::role::candidate);
     return in_it || f.disk_term < term;
@@ -18,15 +18,15 @@ inline bool ever_stands(const member_facts& f, std::uint64_t term) {
     return (f.term == term && f.role == raft::role::candidate) || f.disk_term < term;
 }
 
-/// Only who leads its term listens, or who is in an older one. To a leader, an answer to a round that began before its
-/// last append is of use for reads alone.
+/// A reply affects only the leader of its term or a node in an older term. A heartbeat reply for a round that began
+/// before the leader's last append matters only for reads.
 inline bool is_dead_answer(const message_facts& m, const member_facts& receiver, bool reads) {
     if (!ever_leads(receiver, m.term)) return true;
     const bool leads = receiver.role == raft::role::leader && receiver.term == m.term;
     return !reads && leads && m.kind == message_kind::heartbeat_reply && m.round <= receiver.round_at_send[m.from - 1u];
 }
 
-/// What a vote's reply says is of use to who stands in its term; a refusal also to who is in an older one.
+/// A vote reply affects only a node that campaigns for its term. A refusal also affects a node in an older term.
 inline bool is_dead_vote(const message_facts& m, const member_facts& receiver) {
     switch (m.kind) {
         case message_kind::vote_reply: return !ever_stands(receiver, m.term);
@@ -36,10 +36,9 @@ inline bool is_dead_vote(const message_facts& m, const member_facts& receiver) {
     }
 }
 
-/// Of an older term than its receiver's: all that comes of it is an answer in the receiver's term. Of that comes
-/// nothing where the sender is durably in the last term, and does not take the answer for one to something newer. A
-/// request for a pre-vote changes nothing at its receiver in any case; a refusal at most ends a campaign that would
-/// lead beyond the last term.
+/// A request from an older term than the receiver's only triggers a reply in the receiver's term. That reply has no
+/// effect if the sender is durably in the last term and cannot mistake it for a newer request's reply. A pre-vote
+/// request never changes its receiver, and its refusal can only end a campaign beyond the last term.
 inline bool is_dead_question(const message_facts& m, const member_facts& receiver, const member_facts& sender,
                              std::uint64_t last_term) {
     if (sender.disk_term != last_term) return false;

@@ -1,4 +1,4 @@
-// Nodes, messages and steps for a person to read.
+// Human-readable descriptions of nodes and messages.
 #pragma once
 
 #include <sim/explore/action.hpp>
@@ -27,7 +27,8 @@ inline std::string text_of(const std::vector<raft::entry>& entries) {
     return "[" + text_of(log) + "]";
 }
 
-/// "leader of term 2, vote 1, commit 3, log [1 1:a 2]; disk: term 2, vote 1, [1 1:a]; writes [2]"
+/// "leader in term 2, vote for 1, commit 1, log of terms [1 1 2]; disk: term 2, vote for 1, [1 1:a];
+/// writes term 2, [2]"
 template <class Driver>
 std::string describe(const member<Driver>& m, const member_facts& f) {
     const raft::core& core = m.core();

@@ -1,5 +1,5 @@
-// Goes through every state that a cluster comes to within given bounds, breadth first, so that the way to a broken
-// property is a shortest one. The cores are the shipped ones.
+// Visits every state that a cluster of production Raft cores can reach within given bounds. The search is breadth
+// first, so it finds a shortest path to a violation.
 #pragma once
 
 #include <sim/explore/action.hpp>
@@ -26,25 +26,25 @@ struct exploration_limits {
 };
 
 enum class ended : std::uint8_t {
-    exhausted,  ///< every state within the bounds was looked at
-    violated,   ///< `steps` lead to where something does not hold
+    exhausted,  ///< every state within the bounds was visited
+    violated,   ///< `steps` lead to a violation
     limited,    ///< there were more states than the limits allow
 };
 
 struct exploration {
     ended how = ended::exhausted;
-    std::uint64_t states = 0;             ///< that differ
-    std::uint64_t transitions = 0;        ///< looked at, those that lead to a known state too
-    std::uint64_t beyond = 0;             ///< of them, those that lead out of the bounds
-    std::uint64_t crowded = 0;            ///< of them, those not followed because too many messages were on their way
-    std::uint64_t core_steps = 0;         ///< of the shipped core
+    std::uint64_t states = 0;             ///< distinct cluster states
+    std::uint64_t transitions = 0;        ///< transitions tried, including those to known states
+    std::uint64_t beyond = 0;             ///< transitions that leave the bounds
+    std::uint64_t crowded = 0;            ///< transitions skipped because too many messages were in flight
+    std::uint64_t core_steps = 0;         ///< steps that actually ran the Raft core
     std::uint64_t twins = 0;              ///< with bounds::compare_twins: pairs of nodes compared
-    std::size_t node_states = 0;          ///< of one node, that differ
-    std::size_t messages = 0;             ///< that differ
-    std::size_t bytes = 0;                ///< of the tables, without what the nodes take
-    std::vector<std::uint64_t> by_depth;  ///< new states
+    std::size_t node_states = 0;          ///< distinct states of a single node
+    std::size_t messages = 0;             ///< distinct messages
+    std::size_t bytes = 0;                ///< size of the tables, excluding the interned nodes
+    std::vector<std::uint64_t> by_depth;  ///< new states at each depth
     std::string wrong;
-    bool assertion = false;  ///< what is wrong is an assertion of the library
+    bool assertion = false;  ///< `wrong` describes a failed assertion of the library
     std::vector<action> steps;
 };
 
@@ -131,7 +131,7 @@ private:
     exploration_limits limits_;
     transitions<Driver> moves_;
     visited_states visited_;
-    std::vector<origin> came_from_;  // by state, in the order of finding
+    std::vector<origin> came_from_;  // by state, in order of discovery
     state_queue frontier_;
     state_queue next_;
     cluster_state child_;

@@ -19,13 +19,13 @@ struct fingerprint {
     std::uint64_t high = 0;
     std::uint64_t low = 0;
 
-    /// Of a collection without an order: the sum of the fingerprints of what is in it.
+    /// The fingerprint of an unordered collection is the sum of its elements' fingerprints.
     fingerprint& operator+=(const fingerprint& other) noexcept {
         high += other.high;
         low += other.low;
         return *this;
     }
-    /// Of something at a place in an order.
+    /// The fingerprint of this element at position `place` of a sequence.
     fingerprint at_place(std::size_t place) const noexcept {
         const std::uint64_t odd = 2 * static_cast<std::uint64_t>(place) + 1;
         return {high * (odd * 0x9e3779b97f4a7c15u), low * (odd * 0xd1342543de82ef95u)};
@@ -33,8 +33,7 @@ struct fingerprint {
     friend auto operator<=>(const fingerprint&, const fingerprint&) = default;
 };
 
-/// A lockstep::raft::fingerprint_sink that calls nodes by other names. Names that were drawn are left out: see
-/// member.hpp.
+/// A lockstep::raft::fingerprint_sink that renames nodes. It ignores random tokens: see asked_read in member.hpp.
 class fingerprint_maker {
 public:
     explicit fingerprint_maker(const renaming& names) noexcept : names_(names) {}

@@ -1,5 +1,5 @@
-// Tables by fingerprint: open addressing in one block of memory, because most of what an exploration does is asking
-// whether it was somewhere before.
+// Hash tables keyed by fingerprint. They use open addressing in one block of memory, because an exploration spends most
+// of its time looking up visited states.
 #pragma once
 
 #include <sim/explore/cluster_state.hpp>
@@ -14,17 +14,17 @@
 
 namespace lockstep::sim::explore {
 
-/// Which states were met, and with how much left of each bound. Where the same state was met with at least as much of
-/// everything, all that can come of it is being looked at already.
+/// The visited states, each with its remaining allowance. A state needs no second visit if an earlier one had at least
+/// as much left of every bound.
 class visited_states {
 public:
     std::size_t size() const noexcept { return size_; }
     std::size_t bytes() const noexcept { return places_.size() * sizeof(place); }
 
-    /// Whether it has to be looked at.
+    /// Records a visit. Returns whether the state must be explored.
     bool insert(fingerprint f, std::uint64_t left) {
         if (size_ * 4 >= places_.size() * 3) grow();
-        if (f == fingerprint{}) f.low = 1;  // zeros are an empty place
+        if (f == fingerprint{}) f.low = 1;  // zero marks an empty slot
         const std::size_t mask = places_.size() - 1;
         std::size_t at = f.low & mask;
         for (; places_[at].key != fingerprint{}; at = (at + 1) & mask)
@@ -55,12 +55,12 @@ private:
     std::size_t size_ = 0;
 };
 
-/// A number by fingerprint.
+/// Maps fingerprints to numbers.
 class fingerprint_map {
 public:
     static constexpr std::uint32_t none = 0xffffffff;
 
-    /// The number of `f`; `none` where it has none yet: the caller sets it.
+    /// Returns the number of `f`. For a new key it is `none`, and the caller must set it.
     std::uint32_t& operator[](const fingerprint& f) {
         if (size_ * 3 >= places_.size() * 2) grow();
         place& p = find(f);

@@ -1,6 +1,6 @@
-// Nodes and messages by number. An exploration meets the same few thousand states of a node, and the same few hundred
-// messages, in millions of combinations: each is kept once, with its fingerprint under every renaming, and what a node
-// in that state does when this or that happens is found out once, by stepping the core.
+// Interns node states and messages as numbers. An exploration meets a few thousand node states and a few hundred
+// messages in millions of combinations. Each is stored once, with its fingerprint under every renaming. The core is
+// stepped once for each state and input, and the result is cached.
 #pragma once
 
 #include <sim/explore/assertions.hpp>
@@ -25,18 +25,18 @@
 
 namespace lockstep::sim::explore {
 
-/// What the properties, and whoever asks what can happen, want to know of a node.
+/// The summary of a node that is needed to check properties and to list possible actions.
 struct member_facts {
     raft::role role = raft::role::follower;
     std::uint8_t term = 0;
     std::uint8_t leader = 0;
     std::uint8_t commit = 0;
     bool writes = false;
-    packed_log log;  ///< as the core has it, terms only
+    packed_log log;  ///< the core's log, terms only
     packed_log disk;
     std::uint8_t disk_term = 0;
-    std::array<std::uint8_t, nodes_max>
-        round_at_send{};  ///< of a leader's peers: the round under way when the last append left
+    /// For each peer of a leader, the heartbeat round in which the last append was sent.
+    std::array<std::uint8_t, nodes_max> round_at_send{};
 };
 
 enum class message_kind : std::uint8_t {
@@ -56,11 +56,11 @@ struct message_facts {
     message_kind kind = message_kind::other;
     std::uint8_t from = 0, to = 0;
     std::uint8_t term = 0;
-    std::uint8_t round = 0;         ///< of an answer to a heartbeat
-    std::uint8_t acknowledged = 0;  ///< 1 + the index, of an acknowledgement
+    std::uint8_t round = 0;         ///< for a heartbeat reply, its round
+    std::uint8_t acknowledged = 0;  ///< for an acknowledgement, 1 + its index; otherwise 0
     std::uint32_t link = 0;
 
-    /// Only a leader says this.
+    /// Whether only a leader sends this kind of message.
     bool from_leader() const noexcept {
         return kind == message_kind::append_request || kind == message_kind::heartbeat;
     }
@@ -102,14 +102,14 @@ struct read_outcome {
     std::uint8_t index;
 };
 
-/// What comes of a step. The rest is in the pools.
+/// The result of a step. Its messages, applied entries and reads are ranges in the pools of `interned`.
 struct outcome {
     std::uint32_t member = 0;
-    bool beyond = false;     ///< it came to a term above the bound
-    bool assertion = false;  ///< one of the library failed: `wrong` says which
+    bool beyond = false;     ///< the node's term exceeds the bound
+    bool assertion = false;  ///< an assertion of the library failed: `wrong` says which
     std::uint8_t sent = 0, applied = 0, reads = 0;
     std::uint32_t first_sent = 0, first_applied = 0, first_read = 0;
-    std::uint32_t wrong = 0;  ///< 1 + the number of a text
+    std::uint32_t wrong = 0;  ///< the violation, for interned::text(); 0 if none
 };
 
 template <class Driver = faithful_driver>
@@ -120,7 +120,7 @@ public:
     }
 
     const std::vector<renaming>& names() const noexcept { return renamings_; }
-    /// A node that has just started with nothing.
+    /// The initial state of a node, with an empty disk.
     std::uint32_t first(std::size_t node) const { return first_[node - 1]; }
 
     const member<Driver>& node(std::uint32_t number) const { return members_[number]; }
@@ -129,7 +129,7 @@ public:
     const message_facts& facts_of_message(std::uint32_t number) const { return message_facts_[number]; }
     const std::string& text(std::uint32_t wrong) const { return texts_[wrong - 1]; }
 
-    /// By renaming.
+    /// These return arrays with one fingerprint per renaming.
     const fingerprint* member_print(std::uint32_t number) const { return &member_prints_[number * renamings_.size()]; }
     const fingerprint* message_print(std::uint32_t number) const {
         return &message_prints_[number * renamings_.size()];
@@ -193,7 +193,7 @@ private:
     void keep(const doings& done, outcome& o) {
         o.first_sent = static_cast<std::uint32_t>(sent_.size());
         for (const raft::message& m : done.sent)
-            // What carries a term above the bound would come of nothing that is explored.
+            // A message with a term above the bound could only lead out of the explored states.
             if (m.term.value <= bounds_.terms) sent_.push_back(intern(m));
         o.sent = static_cast<std::uint8_t>(sent_.size() - o.first_sent);
         o.first_applied = static_cast<std::uint32_t>(applied_.size());

@@ -1,5 +1,5 @@
-// One node of an explored cluster: the shipped core, what its disk holds, the write under way; and what is done with
-// each output of the core, as member/replica.hpp does it. A value: an exploration copies it and steps the copy.
+// One node of an explored cluster: the production core, its disk and its pending write. It handles the core's output as
+// member/replica.hpp does. It is a value type: an exploration copies it and steps the copy.
 #pragma once
 
 #include <sim/explore/fingerprint.hpp>
@@ -18,8 +18,8 @@
 
 namespace lockstep::sim::explore {
 
-/// Time in an exploration has two sizes. A heartbeat takes one nanosecond, an election time-out eighteen minutes:
-/// however many heartbeats there are, they make nothing else older, and when time passes it has passed for everything.
+/// An exploration has two time scales: the heartbeat interval is one nanosecond, the election timeout eighteen minutes.
+/// So heartbeats never make another timer expire, and `long_time` makes all timers expire.
 /// See docs/decisions/0021-exploration.md.
 inline raft::options explored_options() {
     raft::options o;
@@ -29,11 +29,11 @@ inline raft::options explored_options() {
 }
 inline constexpr duration long_time = 5 * std::chrono::nanoseconds(std::int64_t{1} << 40);
 
-/// What can happen to one node. `what` is the number of a command or of a read barrier; `received` is set for
-/// `receive`.
+/// The inputs of member::step(). Its argument `what` is the number of a command or read barrier, and `received` is the
+/// message for `receive`.
 enum class happening : std::uint8_t { time_out, lapse, beat, receive, written, crash, crash_written, propose, read };
 
-/// What a node did in one step, other than to change.
+/// A node's outputs in one step.
 struct doings {
     std::vector<raft::message> sent;
     std::vector<raft::read_result> reads;
@@ -41,11 +41,11 @@ struct doings {
     std::string wrong;  ///< a rule of member_rules.hpp that it broke
 };
 
-/// The driver that is shipped. Others are for tests: what they do wrong has to be found.
+/// Behaves like the production driver. Tests substitute faulty drivers, whose bugs the explorer must find.
 struct faithful_driver {
-    /// A write begins. What may only leave when it is durable is not sent.
+    /// Called when a write starts. Sends none of the messages that must wait until it is durable.
     static void began(const raft::persist_request&, std::vector<raft::message>&) {}
-    /// The node starts again: what is on its disk is what it reads.
+    /// Called when the node restarts. Leaves the disk unchanged.
     static void start(disk_image&) {}
     /// A write becomes durable.
     static void write(disk_image& disk, const raft::persist_request& r) {
@@ -75,13 +75,14 @@ public:
     const disk_image& disk() const noexcept { return disk_; }
     const std::optional<raft::persist_request>& write() const noexcept { return writing_; }
 
-    /// Precondition: it can happen (a write is under way, it leads, it has a leader).
+    /// Precondition: `h` is possible. Depending on `h`, the node must have a pending write, be leader, or
+    /// have a leader.
     doings step(happening h, std::uint64_t what, const raft::message* received) {
         doings done;
         const before_step before = before_step::of(core_);
         switch (h) {
             case happening::time_out: pass(long_time), input(raft::input::wake{}); break;
-            // Time passes, and for once the node does not look at its clock. An input that says nothing carries it.
+            // Advance the core's time with an empty input, without firing its timers.
             case happening::lapse: pass(long_time), input(raft::input::applied{}); break;
             case happening::beat: pass(explored_options().heartbeat_interval), input(raft::input::wake{}); break;
             case happening::receive: receive(*received); break;
@@ -100,7 +101,7 @@ public:
         return done;
     }
 
-    /// All that decides what it does from now on.
+    /// Feeds `sink` all state that determines the node's future behaviour.
     template <class Sink>
     void fingerprint_into(Sink& sink) const {
         core_.fingerprint_into(sink);
@@ -117,9 +118,8 @@ public:
     }
 
 private:
-    /// A follower's core draws a name for each read that it asks its leader for. On its way a read has its number
-    /// instead, so that states which differ in drawn names alone are one. Numbers are never used twice: as unlike each
-    /// other as the names.
+    /// A follower's core picks a random id (`name`) for each read that it forwards. Messages carry the read's number
+    /// instead, which merges states that differ only in random ids. Numbers are never reused, so they are unique too.
     struct asked_read {
         std::uint64_t number;
         std::uint64_t name;
@@ -150,7 +150,7 @@ private:
         if (auto* reply = std::get_if<raft::read_reply>(&m.body)) {
             const auto asked =
                 std::find_if(asked_.begin(), asked_.end(), [&](const asked_read& a) { return a.number == reply->id; });
-            // To another life of this node: its core knows no such name.
+            // The reply is for an earlier process of this node, so the core would not know its id.
             if (asked == asked_.end()) return;
             reply->id = asked->name;
             asked_.erase(asked);
@@ -166,7 +166,7 @@ private:
         input(raft::input::persisted{finished.ticket});
     }
 
-    /// Until there is nothing left to do at once: entries are applied and older ones read back without delay.
+    /// Handles the core's output until none is left. Entries are applied and read from the disk without delay.
     void pump(doings& done) {
         for (bool stepped = true; stepped;) {
             stepped = false;
@@ -192,7 +192,7 @@ private:
                 stepped = true;
             }
         }
-        // What was answered otherwise, or given up, is asked no more.
+        // Forget forwarded reads that completed in another way or failed.
         for (const raft::read_result& r : done.reads)
             std::erase_if(asked_, [&](const asked_read& a) { return a.number == r.id; });
     }

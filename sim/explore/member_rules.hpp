@@ -1,5 +1,5 @@
-// What each node must keep to by itself, checked as it steps: against its own disk, and against what it was before. One
-// function a rule. The rules that need to see the whole cluster are in properties.hpp.
+// Invariants of a single node, checked at each step against its disk and its previous state. Each rule is one function.
+// The rules for the whole cluster are in properties.hpp.
 #pragma once
 
 #include <lockstep/raft/core.hpp>
@@ -11,13 +11,13 @@
 
 namespace lockstep::sim::explore {
 
-/// What survives a crash.
+/// The state that survives a crash.
 struct disk_image {
     raft::hard_state hard;
     std::vector<raft::entry> entries;  ///< from index 1 on
 };
 
-/// Votes are durable before they are spoken; asking for one is a vote for oneself (Ongaro 3.8; etcd's raw node).
+/// A vote is durable before it is sent. A vote request counts as a vote for its sender (Ongaro 3.8; etcd's raw node).
 inline bool vote_is_durable(const disk_image& disk, const raft::message& m) {
     const auto* reply = std::get_if<raft::vote_reply>(&m.body);
     const auto* request = std::get_if<raft::vote_request>(&m.body);
@@ -41,7 +41,7 @@ inline std::string check_said(const disk_image& disk, const raft::message& m) {
     return {};
 }
 
-/// What is handed out for application is on the own disk, so that a start finds all that was applied.
+/// An entry is on the node's own disk before it is applied, so that a restart finds all applied entries.
 inline std::string check_applied(const disk_image& disk, const raft::entry& e) {
     const bool there =
         e.index.value <= disk.entries.size() && disk.entries[static_cast<std::size_t>(e.index.value - 1)] == e;
@@ -57,18 +57,18 @@ struct before_step {
     }
 };
 
-/// Within a run of the process, neither term nor commit go back (Raft, figure 2).
+/// While a process runs, its term and commit index never decrease (Raft, figure 2).
 inline bool is_monotone(const before_step& before, const raft::core& after) {
     return after.current_term() >= before.term && after.commit_index() >= before.commit;
 }
 
-/// A vote goes from nobody to one, at most once in a term, whatever roles come and go (Raft, figure 2; CCF #8094).
+/// A node votes at most once per term, even if its role changes (Raft, figure 2; CCF #8094).
 inline bool keeps_its_vote(const before_step& before, const raft::core& after) {
     return after.current_term() != before.term || before.voted_for == no_node || after.voted_for() == before.voted_for;
 }
 
-/// A request for a pre-vote and a grant change neither term nor vote of who gets it; only a refusal teaches a term
-/// (Ongaro 9.6).
+/// A pre-vote request changes neither the term nor the vote of its receiver (Ongaro 9.6). Nodes adopt a term only from
+/// a pre-vote refusal, not from a grant, but this function checks only requests.
 inline bool pre_vote_changes_nothing(const before_step& before, const raft::core& after,
                                      const raft::message* received) {
     if (received == nullptr) return true;
@@ -77,8 +77,8 @@ inline bool pre_vote_changes_nothing(const before_step& before, const raft::core
     return after.current_term() == before.term && after.voted_for() == before.voted_for;
 }
 
-/// The terms of a durable log ascend, up to the one that the disk is in, whatever crash comes (openraft, order of its
-/// writes).
+/// Terms in a durable log never decrease and never exceed the durable term, even after a crash (see
+/// openraft's write ordering).
 inline bool is_in_order(const disk_image& disk) {
     lockstep::term last;
     for (const raft::entry& e : disk.entries) {

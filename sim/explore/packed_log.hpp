@@ -1,5 +1,5 @@
-// A short log in two words: four bits for the term of each entry, and four for the command in it. What an exploration
-// compares in every state are such logs.
+// A short log packed into two words, with four bits for each entry's term and four for its command. An exploration
+// compares such logs in every state.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +14,13 @@ struct packed_log {
     std::uint64_t commands = 0;  ///< 0: a leader's empty entry
     std::uint64_t size = 0;
 
-    /// Precondition: below size_max entries so far, `term` and `command` below 16.
+    /// Precondition: size < size_max, and `term` and `command` are below 16.
     void append(std::uint64_t term, std::uint64_t command) noexcept {
         terms |= term << (4 * size);
         commands |= command << (4 * size);
         ++size;
     }
-    /// Index 1 is the first. 0 behind the end.
+    /// Indexes start at 1. Returns 0 for an index outside the log.
     std::uint64_t term_at(std::uint64_t index) const noexcept {
         return index == 0 || index > size ? 0 : (terms >> (4 * (index - 1))) & 15;
     }
@@ -35,7 +35,7 @@ inline std::uint64_t mask_of(std::uint64_t entries) noexcept {
     return entries >= packed_log::size_max ? ~std::uint64_t{0} : (std::uint64_t{1} << (4 * entries)) - 1;
 }
 
-/// Whether both have `entries` entries, of the same terms.
+/// Whether both logs have at least `entries` entries, with equal terms up to that index.
 inline bool same_terms(const packed_log& a, const packed_log& b, std::uint64_t entries) noexcept {
     return a.size >= entries && b.size >= entries && ((a.terms ^ b.terms) & mask_of(entries)) == 0;
 }

@@ -1,5 +1,5 @@
-// What must hold of the whole cluster in every state, computed from what nodes durably hold and said, and from what was
-// ever committed; not from what a core believes. One function a property; its source stands above it.
+// Invariants of the whole cluster, checked in every state. They rely on the nodes' disks, their messages and the
+// history of commits, instead of trusting a core. Each property is one function, whose comment cites its source.
 #pragma once
 
 #include <sim/explore/cluster_state.hpp>
@@ -35,8 +35,8 @@ inline bool log_matching(const cluster_view& v) {
     return true;
 }
 
-/// Leader completeness (Raft, figure 3): whoever leads has everything that was committed in the terms before. A former
-/// leader that has not heard of it yet lacks what later ones committed.
+/// Leader completeness (Raft, figure 3): a leader has every entry committed in earlier terms. A deposed leader that has
+/// not yet learned of the newer term is exempt.
 inline bool leader_completeness(const cluster_view& v) {
     for (std::size_t i = 0; i < v.nodes; ++i) {
         const member_facts& f = *v.of[i];
@@ -46,7 +46,7 @@ inline bool leader_completeness(const cluster_view& v) {
     return true;
 }
 
-/// What is committed is durable on a majority, and stays so: counted naively from the disks (openraft #1802).
+/// Committed entries are always durable on a majority, counted directly from the disks (openraft #1802).
 inline bool committed_on_majority(const cluster_view& v) {
     std::size_t holders = 0;
     for (std::size_t i = 0; i < v.nodes; ++i)
@@ -54,8 +54,8 @@ inline bool committed_on_majority(const cluster_view& v) {
     return holders * 2 > v.nodes;
 }
 
-/// What a node counts as committed is what was committed, and never changes (Raft, figure 3: state-machine safety, one
-/// step before the machine).
+/// Each node's log matches the committed history up to its commit index (Raft, figure 3: state-machine safety, checked
+/// before entries are applied).
 inline bool commits_agree(const cluster_view& v) {
     for (std::size_t i = 0; i < v.nodes; ++i)
         if (!same_terms(v.of[i]->log, v.known->committed, v.of[i]->commit)) return false;

@@ -1,5 +1,5 @@
-// Other names for the nodes of a cluster. Nodes are alike: a state and the same state with its nodes renamed have the
-// same future, so that one of them is enough.
+// Permutations of node ids, for symmetry reduction. States that differ only by such a permutation behave the same, so
+// exploring one of them is enough.
 #pragma once
 
 #include <sim/explore/bounds.hpp>
@@ -13,13 +13,13 @@
 
 namespace lockstep::sim::explore {
 
-/// The new name of each node, by its old one. Nobody stays nobody.
+/// Maps each old node id to its new one. no_node maps to itself.
 struct renaming {
     std::array<std::uint8_t, nodes_max + 1> names{};
     node_id operator()(node_id id) const noexcept { return node_id(names[static_cast<std::size_t>(id.value)]); }
 };
 
-/// All n! of them, the one that changes nothing first; or only that one.
+/// Returns all n! permutations, starting with the identity. If `all` is false, returns only the identity.
 inline std::vector<renaming> renamings(std::size_t nodes, bool all) {
     renaming r;
     for (std::size_t i = 0; i <= nodes_max; ++i) r.names[i] = static_cast<std::uint8_t>(i);

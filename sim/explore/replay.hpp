@@ -1,4 +1,4 @@
-// Takes a cluster through a list of steps and tells what happens: how a counterexample is shown, and done again.
+// Runs a list of steps on a cluster and describes each one. Used to print and to reproduce counterexamples.
 #pragma once
 
 #include <sim/explore/action.hpp>
@@ -12,9 +12,9 @@
 namespace lockstep::sim::explore {
 
 struct replayed {
-    std::string text;        ///< a numbered list
-    std::string wrong;       ///< what does not hold at its end
-    std::string impossible;  ///< the step that cannot happen where it stands
+    std::string text;        ///< a numbered list of the steps
+    std::string wrong;       ///< the violation that ended the replay, if any
+    std::string impossible;  ///< the first step that was not possible, if any
     bool assertion = false;
 };
 

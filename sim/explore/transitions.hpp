@@ -1,4 +1,4 @@
-// What can happen in a state of the cluster, and what comes of it.
+// The transition relation: the actions possible in a cluster state, and the states that they lead to.
 #pragma once
 
 #include <sim/explore/action.hpp>
@@ -18,10 +18,10 @@ namespace lockstep::sim::explore {
 enum class reached : std::uint8_t {
     state,      ///< another state
     same,       ///< nothing changed
-    beyond,     ///< what is outside the bounds
-    crowded,    ///< more messages on their way than a state has room for
+    beyond,     ///< a state outside the bounds
+    crowded,    ///< more messages in flight than a state can hold
     violation,  ///< a property does not hold: transitions::wrong() says which
-    assertion,  ///< of the library failed, likewise
+    assertion,  ///< an assertion of the library failed: transitions::wrong() says which
 };
 
 template <class Driver = faithful_driver>
@@ -31,7 +31,7 @@ public:
 
     const interned<Driver>& nodes() const noexcept { return nodes_; }
     const std::string& wrong() const noexcept { return wrong_; }
-    /// What the node of the last action did.
+    /// The outcome of the most recent step of a node.
     const outcome& last() const noexcept { return last_; }
 
     cluster_state initial() const {
@@ -43,14 +43,14 @@ public:
         return s;
     }
 
-    /// Calls f(action) for all that can happen in `s`.
+    /// Calls f(action) for each action that is possible in `s`.
     template <class F>
     void each_action(const cluster_state& s, F f) const {
         for (std::size_t at = 0; at < s.count; ++at) each_action_of_message(s, at, f);
         for (std::size_t i = 1; i <= bounds_.nodes; ++i) each_action_of_node(s, static_cast<std::uint8_t>(i), f);
     }
 
-    /// What `a`, which can happen in `from`, makes of it.
+    /// Computes the successor `to` of `from`. Precondition: `a` is possible in `from`.
     reached apply(const cluster_state& from, const action& a, cluster_state& to) {
         to = from;
         const std::uint32_t node = from.members[a.node - 1];
@@ -93,7 +93,7 @@ public:
         return follow(a.node, last_, to);
     }
 
-    /// Of the state as it is told apart from others: under the renaming that gives the smallest.
+    /// The canonical fingerprint of a state: the smallest under all renamings.
     fingerprint print(const cluster_state& s) const {
         const fingerprint common = print_of_rest(s);
         fingerprint least{};
@@ -114,9 +114,9 @@ public:
     }
 
 private:
-    /// A message may be lost once it is its turn and another one waits behind it. Losing it earlier, or while it is the
-    /// last, comes to the same as losing it then; and where any may overtake any, one that is lost is one that never
-    /// arrives.
+    /// A message is dropped only when it is first on its link and another waits behind it. Dropping it
+    /// earlier would add no behaviour. Unordered links need no drops, because a lost message is
+    /// equivalent to one that is never delivered.
     template <class F>
     void each_action_of_message(const cluster_state& s, std::size_t at, F f) const {
         const std::uint32_t link = s.messages[at].link();
@@ -132,7 +132,7 @@ private:
         if (s.left.drops != 0 && place == 0 && another_behind && !bounds_.unordered) f(a);
     }
 
-    /// A node that writes does nothing else but to finish that, or to crash, unless the write stalls.
+    /// A node with a pending write can only finish it or crash, unless the bounds allow another stall.
     bool may_act(const cluster_state& s, std::uint8_t node) const {
         return s.left.stalls != 0 || !nodes_.facts(s.members[node - 1]).writes;
     }
@@ -199,7 +199,7 @@ private:
         return reached::violation;
     }
 
-    /// Returns whether there is room for it.
+    /// Puts a message in flight. Returns false if the state has no room for it.
     bool send(cluster_state& s, std::uint32_t message) const {
         if (s.count == cluster_state::flying_max) return false;
         const std::uint32_t link = nodes_.facts_of_message(message).link;
@@ -215,7 +215,7 @@ private:
         return true;
     }
 
-    /// Election safety (Raft, figure 3): one leader a term, as its role and its messages claim.
+    /// Election safety (Raft, figure 3): at most one node per term has the leader role or sends a leader's messages.
     bool know_leaders(std::uint8_t node, const member_facts& f, const outcome& done, cluster_state& to) const {
         const auto leads = [&](std::uint8_t term) {
             std::uint8_t& known = to.known.leader_of[term];
@@ -228,8 +228,8 @@ private:
         return true;
     }
 
-    /// A node counts more as committed than any did before. Its entries are looked up on the disks: a majority must
-    /// have them.
+    /// Extends the committed history if the node's commit index exceeds it. Returns false if no disk has the entries.
+    /// committed_on_majority() then checks that a majority has them.
     bool know_commits(const member_facts& f, cluster_state& to) const {
         if (f.commit <= to.known.committed.size) return true;
         const packed_log* disk = nullptr;
@@ -253,7 +253,7 @@ private:
         return true;
     }
 
-    /// An acknowledgement names what agrees with the leader that it goes to (rabbitmq/ra #637).
+    /// The follower's disk must match the leader's log up to the acknowledged index (rabbitmq/ra #637).
     bool acknowledges_what_agrees(std::uint8_t node, const outcome& done, const cluster_state& to) const {
         for (const std::uint32_t number : nodes_.sent(done)) {
             const message_facts& m = nodes_.facts_of_message(number);
@@ -265,8 +265,7 @@ private:
         return true;
     }
 
-    /// Linearizable reads (Ongaro 6.4): what was committed anywhere when a read began is covered by the index that it
-    /// gets.
+    /// Linearizable reads (Ongaro 6.4): a read's index covers every entry that was committed when the read began.
     bool answers_reads(const outcome& done, cluster_state& to) const {
         for (const read_outcome& r : nodes_.reads(done)) {
             std::uint8_t& owed = to.known.owed[r.number - 1u];
@@ -292,7 +291,7 @@ private:
         return sum;
     }
 
-    /// Of what has nothing to do with names. How much is left of each bound is not in it: see visited_states.
+    /// The fingerprint of the parts that contain no node ids. It excludes the remaining allowance: see visited_states.
     static fingerprint print_of_rest(const cluster_state& s) {
         static const renaming nobody{};
         fingerprint_maker maker(nobody);

@@ -1,6 +1,5 @@
-// The test of fingerprints: two nodes that have the same one must do the same, whatever happens to them next. If what a
-// core tells of itself lacked something that it acts on, an exploration would take two states for one and miss what
-// comes of the other.
+// Validates fingerprints: two nodes with the same fingerprint must react the same to every input. If a core's
+// fingerprint omitted relevant state, an exploration would merge two different states and miss the successors of one.
 #pragma once
 
 #include <sim/explore/assertions.hpp>
@@ -34,8 +33,8 @@ fingerprint print_of_step(member<Driver> m, happening h, std::uint64_t what, con
 }
 }  // namespace detail
 
-/// What the two do differently, or nothing. Tried is everything that can happen to a node, and the newest
-/// `messages_max` of `messages` to it.
+/// Describes an input to which `a` and `b` react differently, or returns nullopt. Tries every local event, and the
+/// newest `messages_max` messages addressed to the node.
 template <class Driver>
 std::optional<std::string> difference_of_twins(const member<Driver>& a, const member<Driver>& b,
                                                const std::deque<raft::message>& messages, std::size_t messages_max) {

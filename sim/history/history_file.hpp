@@ -1,5 +1,5 @@
-// Histories of operations as other tools write them: Jepsen's logs of a register, and maps of operations on texts by key.
-// Which of the two a text is, its content tells. Format: docs/formats/history.md.
+// Parses operation histories from other tools: Jepsen logs of a register, and operations on a string key-value store.
+// The format is detected from the content. See docs/formats/history.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -19,15 +19,15 @@ using text_map_history =
 
 struct parsed_history {
     std::variant<register_history, text_map_history> what;
-    std::string wrong;  ///< "line 3: ..."; empty where all is well
+    std::string wrong;  ///< an error such as "line 3: ..."; empty on success
 };
-/// Time is the number of the line. What never returned, or with an answer that tells nothing, may have happened.
+/// Line numbers serve as times. An operation that never returned, or whose result is unknown, may have taken effect.
 LOCKSTEP_DECL parsed_history parse_history(std::string_view text);
 
 LOCKSTEP_DECL testing::check_result check(const parsed_history& history, const testing::check_limits& limits);
-/// How many operations.
+/// The number of operations.
 LOCKSTEP_DECL std::size_t size(const parsed_history& history);
-/// One operation, for a person.
+/// Describes one operation in words.
 LOCKSTEP_DECL std::string describe(const parsed_history& history, std::size_t operation);
 
 }  // namespace lockstep::sim

@@ -1,5 +1,5 @@
-// The clients of a simulated cluster of replicated state machines: they ask nodes for operations, wait for answers, give up,
-// and write down what they asked and heard.
+// The clients of a simulated cluster of replicated state machines. They send operations to nodes, wait for an answer or
+// a timeout, and record the history of calls and results.
 #pragma once
 
 #include <sim/replicated/operations.hpp>
@@ -24,7 +24,7 @@
 
 namespace lockstep::sim {
 
-/// Lifetime: outlives the events of the world.
+/// Must live until the world's last event.
 template <service S>
 class clients {
 public:
@@ -32,36 +32,38 @@ public:
     using output = typename S::output;
     using operation = testing::operation<input, output>;
     using answered = unique_function<void(std::optional<output>)>;
-    /// Asks a node, or another one if that is down. Not done: an error, and `answered` is never called.
+    /// Sends an operation to a node, or to another if that one is down. After an error, the operation has no effect and
+    /// `answered` is never called.
     using ask_function = unique_function<result<>(node_id, const input&, answered)>;
 
-    /// `planned`: by time.
+    /// `planned` must be sorted by time.
     clients(world& w, const client_options& options, std::vector<planned_operation> planned, ask_function ask)
         : world_(w), options_(options), planned_(std::move(planned)), ask_(std::move(ask)),
           each_(static_cast<std::size_t>(options.clients)) {}
     clients(const clients&) = delete;
     clients& operator=(const clients&) = delete;
 
-    /// The run begins now.
+    /// Starts the workload. Planned times are relative to this call.
     void start() {
         begun_ = world_.now();
         wait_for_next();
     }
-    /// Nothing is begun any more.
+    /// Cancels the operations that have not started.
     void stop() {
         planned_.clear();
         for (client& c : each_) c.due.clear();
     }
 
-    /// One more operation, apart from all clients. Its place in the history; nothing: it was not done.
+    /// Starts an extra operation outside the regular clients. Returns its index in the history, or
+    /// nullopt if it was refused.
     std::optional<std::size_t> ask_now(node_id node, std::uint64_t number, operation_kind kind) {
         return ask({{}, node, number, kind}, options_.clients);
     }
 
-    /// Times are numbers of events: what one event did, another one did not do at the same time. What never was
-    /// answered may have been done.
+    /// Times are event numbers, so different events never count as simultaneous. An unanswered operation
+    /// may have taken effect.
     const std::vector<operation>& history() const noexcept { return history_; }
-    /// Whether the operation of that number was.
+    /// Whether the operation with this number was answered.
     bool is_answered(std::uint64_t number) const {
         const auto place = std::find(numbers_.begin(), numbers_.end(), number);
         return place != numbers_.end() &&
@@ -75,11 +77,11 @@ public:
 
 private:
     struct client {
-        std::optional<std::size_t> waits_for;  ///< place in the history
+        std::optional<std::size_t> waits_for;  ///< index of the pending operation in the history
         event_key gives_up{};
         std::deque<planned_operation> due;
     };
-    /// By part of the state.
+    /// A map from state partition (Model::part) to a count, if the service is a sequential model.
     template <class Model>
     struct counts_of {
         using type = std::monostate;
@@ -105,7 +107,7 @@ private:
         });
     }
 
-    /// The client is free.
+    /// Ends the client's wait and starts its next due operation.
     void go_on(std::size_t who) {
         client& c = each_[who];
         c.waits_for.reset();
@@ -124,14 +126,15 @@ private:
     std::optional<std::size_t> ask(const planned_operation& what, std::size_t who) {
         const std::size_t place = history_.size();
         input wanted = input_of(what);
-        // It reads instead where so many are unanswered that nobody could find out what became of them.
+        // Read instead if the partition has so many unanswered proposals that linearizability would be
+        // too costly to check.
         const std::size_t* beside = unanswered_beside(wanted);
         if (what.kind == operation_kind::any && beside && *beside >= unanswered_max)
             wanted = input_of({what.at, what.node, what.number, operation_kind::read});
         history_.push_back({who, moment(), std::nullopt, std::move(wanted), {}});
         numbers_.push_back(what.number);
         if (std::size_t* mine = unanswered_beside(history_.back().input)) ++*mine;
-        const input in = history_.back().input;  // asking may add to the history
+        const input in = history_.back().input;  // a copy: ask_ may grow the history
         const cause_scope own(world_, world_.cause());
         tell(traced::call, place, who, text_of(in, nullptr) + ", of node " + std::to_string(what.node.value));
         const result<> asked =
@@ -163,16 +166,16 @@ private:
             const input in = S::draw(random);
             const bool proposes = S::command(in).has_value();
             if (what.kind == operation_kind::any || proposes == (what.kind == operation_kind::propose)) return in;
-            LOCKSTEP_ASSERT(i < draws_max);  // a service of which nothing reads, or nothing is proposed
+            LOCKSTEP_ASSERT(i < draws_max);  // fails if the service never draws this kind of operation
         }
     }
-    /// What nobody knows whether it was done, of proposals to one part of the state; of a read, nothing.
+    /// The counter of unanswered proposals in the partition of `in`. Null for a read, or if the service has no model.
     std::size_t* unanswered_beside(const input& in) {
         if constexpr (testing::sequential_model<S>)
             if (S::command(in)) return &unanswered_[S::part(in)];
         return nullptr;
     }
-    /// In a trace: an operation begins or ends.
+    /// Records the start or end of an operation in the trace.
     void tell(traced what, std::size_t place, std::size_t who, std::string text) {
         if (trace_recorder* r = world_.recorder())
             r->record(trace_lane::client(who + 1), what, std::move(text), trace_values().add("call", place + 1));
@@ -192,8 +195,8 @@ private:
     ask_function ask_;
     std::vector<client> each_;
     std::vector<operation> history_;
-    unanswered_counts unanswered_;        ///< proposals, by part of the state
-    std::vector<std::uint64_t> numbers_;  ///< of what is in the history, place by place
+    unanswered_counts unanswered_;        ///< unanswered proposals by partition
+    std::vector<std::uint64_t> numbers_;  ///< the number of each operation in history_
     time_point begun_{};
     std::size_t next_ = 0;
 };

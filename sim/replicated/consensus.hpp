@@ -1,4 +1,4 @@
-// Runs that are about consensus alone: clusters of replicated registers (registers.hpp).
+// Runs that test only consensus, on clusters of replicated registers (registers.hpp).
 #pragma once
 
 #include <sim/run_result.hpp>

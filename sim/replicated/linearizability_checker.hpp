@@ -1,5 +1,5 @@
-// Checks, at the end of a run, that what clients heard is linearizable (testing/linearizability.hpp).
-// Source: Herlihy and Wing, Linearizability, 1990; the search is Wing and Gong's, with Lowe's memory of where it was.
+// Checks, at the end of a run, that the clients' history is linearizable (testing/linearizability.hpp).
+// Source: Herlihy and Wing, Linearizability, 1990. The search is Wing and Gong's, with Lowe's cache of visited states.
 #pragma once
 
 #include <sim/replicated/service.hpp>
@@ -19,7 +19,7 @@ class linearizability_checker final : public checker {
 public:
     using operation = testing::operation<typename S::input, typename S::output>;
 
-    /// The history is looked at once, at the end.
+    /// Keeps a reference to `history` and checks it once, at the end of the run.
     explicit linearizability_checker(const std::vector<operation>& history) : history_(history) {}
 
     void at_end(world& w) override {
@@ -30,7 +30,7 @@ public:
         if (found.misfit) text += " this one fits nowhere: " + line(history_[*found.misfit]);
         w.fail(exit_class::correctness, text);
     }
-    /// It could not be decided within the limits.
+    /// Whether the search reached its limits without a verdict.
     bool undecided() const noexcept { return undecided_; }
 
 private:

@@ -1,4 +1,4 @@
-// What clients of a replicated state machine do in a run, as values: drawn from a seed, or read from a scenario.
+// The planned operations of a replicated state machine's clients, drawn from a seed or read from a scenario.
 #pragma once
 
 #include <sim/world.hpp>
@@ -13,17 +13,17 @@
 namespace lockstep::sim {
 
 struct client_options {
-    std::uint64_t clients = 4;                             ///< each asks for one thing at a time
-    duration pause_max = std::chrono::milliseconds(1500);  ///< between the beginnings of what one of them asks for
-    duration timeout = std::chrono::seconds(2);  ///< then it gives up and goes on; what comes later still counts
+    std::uint64_t clients = 4;                             ///< each has one operation pending at a time
+    duration pause_max = std::chrono::milliseconds(1500);  ///< between the starts of a client's operations
+    duration timeout = std::chrono::seconds(2);  ///< the client then moves on; a late answer is still recorded
 };
 
-/// What is asked for: whatever the number says, or the first of its kind that follows from it.
+/// Selects the first operation of this kind that the operation's random generator produces.
 enum class operation_kind : std::uint8_t { any, propose, read };
 
-/// An operation of a client, and the node that it is asked of (the next one that runs, where that one is down). What it is,
-/// its own generator says: leaving others out changes nothing of it. Its client is the number modulo that of clients; one
-/// that still waits for an answer then begins it later.
+/// A client operation and its target node. If that node is down, the next running node is used. `number` seeds the
+/// operation's own generator, so removing other operations does not change it. The client is `number` modulo the number
+/// of clients. A client that is still waiting for an answer starts the operation later.
 struct planned_operation {
     duration at{};
     node_id node;
@@ -32,7 +32,7 @@ struct planned_operation {
     friend bool operator==(const planned_operation&, const planned_operation&) = default;
 };
 
-/// Those of one client, by time, all of them before `end`.
+/// Draws one client's operations before `end`, sorted by time.
 inline std::vector<planned_operation> draw_operations(const world& w, std::uint64_t client,
                                                       const client_options& options, std::uint64_t nodes,
                                                       duration end) {

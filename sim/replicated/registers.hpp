@@ -1,5 +1,5 @@
-// A few registers of numbers that are written, added to and read: the service of the runs that are about consensus alone.
-// An addition that is done twice, or a write that is lost, shows in what is read from then on.
+// The service for consensus-only runs: a few numeric registers with get, put and add. A duplicated add or a lost put
+// shows up in later reads.
 #pragma once
 
 #include <lockstep/base/byte_reader.hpp>
@@ -24,7 +24,7 @@ struct registers {
         std::uint64_t key = 0;
         std::uint64_t number = 0;  ///< to be put or added
     };
-    /// What is in the register then.
+    /// The register's value after the operation.
     using output = std::uint64_t;
 
     class machine {
@@ -45,7 +45,7 @@ struct registers {
             return sum;
         }
         std::uint64_t value(std::uint64_t key) const { return values_.at(key); }
-        /// What a command came to; nothing: it is too long ago.
+        /// The result of the command at index `at`, or nullopt if it is no longer kept.
         std::optional<std::uint64_t> gave(log_index at) const {
             for (auto g = gave_.rbegin(); g != gave_.rend() && g->first >= at; ++g)
                 if (g->first == at) return g->second;

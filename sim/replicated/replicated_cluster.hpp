@@ -1,11 +1,11 @@
-// A state machine of anyone's on every machine of a simulated cluster: the shipped `replicated` with its log and transport,
-// clients, faults and checkers. For users of the library; examples/simulate_yours shows it.
+// Simulates a cluster with a user-defined state machine: the production `replicated` with its log and transport, plus
+// clients, faults and checkers. See examples/simulate_yours.
 //
 //     replicated_cluster<my_service> run(draw_scenario(seed, {.workload = workload_kind::consensus}));
 //     run.add_checker(mine);                       // any sim::checker
 //     const run_result result = run.run();         // a pure function of the scenario
 //
-// A failing scenario can be made small (shrink.hpp), written down (to_text) and read back (parse_scenario).
+// A failing scenario can be shrunk (shrink.hpp), saved (to_text) and read back (parse_scenario).
 #pragma once
 
 #include <sim/checkers/bounds.hpp>
@@ -39,7 +39,7 @@ struct report_sink {
     void observe(const report& r) { tell(r); }
 };
 
-/// A log of ours is read from its disk, and any other tells what it acknowledged.
+/// Checkers read the built-in WAL from the disk. Any other log is wrapped so that it reports its acknowledged writes.
 template <class P>
 struct observed_policies : P {
     using log = typename P::log_storage;
@@ -47,7 +47,7 @@ struct observed_policies : P {
         std::conditional_t<std::derived_from<log, storage::wal<sim_runtime, sim_file_system>>, log, observed_log<log>>;
 };
 
-/// What runs on one machine. A start begins with a new state machine: the log is applied to it again.
+/// The process on one machine. Each start creates a new state machine and replays the log into it.
 template <service S, template <class> class Policies>
 struct replicated_program {
     using node_type = replicated<typename S::machine, observed_policies<Policies<report_sink>>>;
@@ -64,7 +64,7 @@ struct replicated_program {
 
 }  // namespace detail
 
-/// `Policies<Observer>` is a bag of types as sim_policies is: derive from that to put in a policy of one's own.
+/// `Policies<Observer>` is a set of policy types. Derive it from sim_policies to substitute a policy of your own.
 template <service S, template <class> class Policies = sim_policies>
 class replicated_cluster : public cluster<detail::replicated_program<S, Policies>> {
     using program = detail::replicated_program<S, Policies>;
@@ -74,7 +74,7 @@ class replicated_cluster : public cluster<detail::replicated_program<S, Policies
 public:
     using machine_type = typename S::machine;
 
-    /// Of the scenario, edits are left out, and so is what is tuned of folders.
+    /// Ignores the scenario's file edits and folder options.
     explicit replicated_cluster(scenario what, run_hooks hooks = {})
         : base(std::move(what), std::move(hooks)),
           clients_(w_, what_.tuned.clients, what_.operations,
@@ -88,12 +88,12 @@ public:
         }
     }
 
-    /// The state machine of a node; null where none runs.
+    /// The state machine of a node, or null if the node is not running.
     const machine_type* state_of(node_id id) const {
         const program* p = base::program_of(id);
         return p ? &p->state : nullptr;
     }
-    /// Of each node that runs.
+    /// Calls f(id, state machine) for each running node.
     template <class F>
     void for_each_state(F f) const {
         for (const auto& m : base::machines())
@@ -158,7 +158,7 @@ private:
         return asked;
     }
 
-    /// Of commands clients may wait for twice as many as a node keeps: as many answers may be on their way.
+    /// Clients may wait for twice as many commands as a node keeps, because as many answers may still await delivery.
     void measure(std::vector<bounded_size>& sizes) const {
         for (const auto& m : base::machines()) {
             const node_id id = m->id();
@@ -173,7 +173,8 @@ private:
         }
     }
 
-    /// Each node still takes a command and gives an answer, all have applied the same, and no client waits any more.
+    /// Returns why the cluster has not settled, or an empty string. Each node must have answered a final proposal and
+    /// read, and all must have applied the same entries.
     std::string stuck() override {
         if (base::leader() == no_node) return "nobody leads";
         log_index commit;
@@ -191,7 +192,7 @@ private:
         return {};
     }
 
-    /// A proposal and a read of each incarnation that runs in the end.
+    /// Sends a final proposal and read to the node's current process, once. Returns whether both were answered.
     bool asked_last(std::size_t i, std::uint64_t incarnation) {
         last_words& last = last_asked_[i];
         const node_id id(i + 1);
@@ -205,7 +206,7 @@ private:
             return place && clients_.history()[*place].returned;
         };
         if (over(last.proposed) && over(last.read)) return true;
-        if (!last.proposed || !last.read) last.incarnation = 0;  // refused: again
+        if (!last.proposed || !last.read) last.incarnation = 0;  // refused: retry on the next call
         return false;
     }
 
@@ -246,8 +247,8 @@ private:
     struct own_checker<T, true> {
         using type = linearizability_checker<T>;
     };
-    static constexpr std::uint64_t last_numbers = std::uint64_t{1}
-                                                  << 48;  ///< of operations behind all that were planned
+    /// The final operations are numbered from here, above all planned ones.
+    static constexpr std::uint64_t last_numbers = std::uint64_t{1} << 48;
 
     clients<S> clients_;
     std::unique_ptr<typename own_checker<S>::type> linearizability_;

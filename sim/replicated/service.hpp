@@ -1,5 +1,5 @@
-// The `service` concept: a replicated state machine as its clients see it. What a user writes to have a machine of his own
-// simulated (replicated_cluster.hpp).
+// The `service` concept: a replicated state machine as its clients see it. Implement it to simulate your own state
+// machine (replicated_cluster.hpp).
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -13,18 +13,19 @@
 
 namespace lockstep::sim {
 
-/// All pure. If a service is a testing::sequential_model besides, what its clients heard is checked for linearizability.
-/// With a `static std::string text(const input&, const output*)` a violation is told in its words.
+/// All functions must be pure. If the service is also a testing::sequential_model, the clients' history is checked for
+/// linearizability. To describe operations in reports, add
+/// `static std::string text(const input&, const output*)`.
 template <class S>
 concept service = state_machine<typename S::machine> && std::default_initializable<typename S::machine> &&
     std::copyable<typename S::input> && std::copyable<typename S::output> &&
     requires(random_generator& random, const typename S::input& in, const typename S::machine& m, log_index at) {
-    /// Anything that a client might ask for.
+    /// Draws a random client request.
     { S::draw(random) } -> std::same_as<typename S::input>;
-    /// What it proposes; nothing: it only reads, behind a barrier.
+    /// The command to propose, or nullopt for a read, which is served after a read barrier.
     { S::command(in) } -> std::same_as<std::optional<shared_bytes>>;
-    /// What it hears. Of a command, which was applied at that index of the log: the machine may be
-    /// further by now, so it keeps what commands gave for a while. Nothing: that is gone.
+    /// The client's result. For a command, `at` is its log index. The machine may have applied later commands, so it
+    /// must keep recent results. Returns nullopt if the result is no longer kept.
     { S::answer(m, in, at) } -> std::same_as<std::optional<typename S::output>>;
 };
 

@@ -1,4 +1,4 @@
-// What one run of a node took from its clients and did not answer yet, counted by who asked it.
+// Counts, on the caller's side, the requests that a node's process has accepted and not yet answered.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +7,7 @@
 
 namespace lockstep::sim {
 
-/// Lifetime: ends with the run of the node, which never answers what is left.
+/// Lives as long as the node's process. Requests still pending at its end are never answered.
 class taken {
 public:
     void proposed(std::size_t bytes) {

@@ -13,20 +13,20 @@
 
 namespace lockstep::sim {
 
-/// How ShiViz takes such a log apart: to be put into its field "log parsing regular expression".
+/// The value for ShiViz's field "log parsing regular expression".
 inline constexpr std::string_view shiviz_expression = R"((?<event>.*)\n(?<host>\S*) (?<clock>{.*}))";
 
-/// Two lines an event: what it is; host and vector clock. Its clocks count what is in the log, without gaps, as ShiViz wants
-/// them; what the world does is a host of its own. Losses are left out.
+/// Writes two lines per event: its description, then its host and vector clock. Clocks count only exported events,
+/// because ShiViz allows no gaps. The world is a separate host. Message losses are omitted.
 LOCKSTEP_DECL std::string to_shiviz(const parsed_trace& t);
 
-/// What a sequence diagram is to show.
+/// The part of a trace that a sequence diagram shows.
 struct diagram_window {
     std::int64_t from_ns = 0;
     std::int64_t to_ns = std::numeric_limits<std::int64_t>::max();
-    std::size_t lines_max = 120;  ///< the last ones
+    std::size_t lines_max = 120;  ///< a longer diagram keeps only its last lines
 };
-/// Without heartbeats. A message stands where it arrived, or, lost, where it left.
+/// Omits heartbeats. A message appears at its arrival time, or at its send time if it was lost.
 LOCKSTEP_DECL std::string to_mermaid(const parsed_trace& t, const diagram_window& w);
 
 }  // namespace lockstep::sim

@@ -1,7 +1,6 @@
-// Finds out, for a frame that arrived on a connection, which one that was sent it is: nothing travels with it that would
-// say so. A connection keeps frames in order and loses some only when it breaks, so the first equal one that is under way
-// is it, and those before that are lost. Of two equal ones, of which the first was lost, the first is taken: what arrived
-// does follow from that too.
+// Matches received frames to their send events, since frames carry no trace id. A connection keeps frames in order and
+// loses them only when it breaks. So the match is the oldest equal frame in flight, and all older frames were lost. If
+// the first of two equal frames was lost, it is matched anyway: it also causally precedes the arrival.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -25,11 +24,11 @@ public:
         friend auto operator<=>(const way&, const way&) = default;
     };
     struct match {
-        std::uint64_t sent = 0;  ///< 0: none that is known
+        std::uint64_t sent = 0;  ///< id of the send event; 0 if unknown
         std::vector<std::uint64_t> lost;
     };
 
-    /// Returns what is given up then, because too much is under way; 0: nothing.
+    /// Records a sent frame. If too many are in flight, drops the oldest and returns its id. Otherwise returns 0.
     std::uint64_t sent(const way& w, std::uint64_t id, std::uint64_t digest) {
         auto& queue = under_way_[w];
         queue.push_back({id, digest});
@@ -50,7 +49,7 @@ public:
         return m;
     }
 
-    /// A receiver's process ended: what is on its way to it will not arrive there.
+    /// Call when a node's process ends. Returns the frames in flight to it, which are lost.
     std::vector<std::uint64_t> ended(node_id node) {
         std::vector<std::uint64_t> lost;
         for (auto& [w, queue] : under_way_) {
@@ -61,7 +60,7 @@ public:
         return lost;
     }
 
-    /// On one way at once; a transport's queue holds fewer.
+    /// The limit on frames in flight per sender, receiver and channel. A transport's queue holds fewer.
     static constexpr std::size_t frames_max = 100'000;
 
 private:

@@ -1,5 +1,5 @@
-// Messages in a trace: what they say in words, when they left, arrived, or got lost; and entries in words. Nothing is recorded
-// where the world has no recorder.
+// Describes messages and log entries for a trace, and records when messages are sent, received or lost. Nothing is
+// recorded if the world has no recorder.
 #pragma once
 
 #include <sim/trace/recorder.hpp>
@@ -16,18 +16,18 @@
 
 namespace lockstep::sim {
 
-/// What a message says, and the same for programs: `type`, `term`, indexes.
+/// A message's description, and its machine-readable fields: `type`, `term` and indexes.
 struct message_words {
     std::string text;
     trace_values values;
 };
 LOCKSTEP_DECL message_words words_of(const raft::message& m);
-/// Of a frame between nodes; one that cannot be read says so.
+/// Describes a frame between nodes. A frame that cannot be decoded gets the type "unreadable".
 LOCKSTEP_DECL message_words words_of(const shared_bytes& frame);
-/// Of an entry in a folder's log: what it does.
+/// Describes the effect of an entry in a folder's log.
 LOCKSTEP_DECL std::string words_of(const raft::entry& e);
 
-/// A message leaves. Returns the number to give to trace_received() or trace_lost().
+/// Records a send. Returns the event id to pass to trace_received() or trace_lost().
 template <class Message>
 std::uint64_t trace_sent(world& w, node_id from, node_id to, const Message& m) {
     trace_recorder* r = w.recorder();
@@ -53,7 +53,7 @@ inline void trace_lost(world& w, std::uint64_t sent, node_id to, std::string_vie
     r->record({}, traced::lost, std::string(why), trace_values().add("to", to.value).add("sent", sent), {}, {sent});
 }
 
-// The same for frames on connections, which carry no numbers.
+// The same for frames on connections, which carry no event ids.
 
 inline void trace_frame_sent(world& w, node_id from, node_id to, channel on, const shared_bytes& frame) {
     const std::uint64_t id = trace_sent(w, from, to, frame);
@@ -71,7 +71,7 @@ inline void trace_frame_received(world& w, node_id from, node_id to, channel on,
     trace_received(w, m.sent, from, to, frame);
 }
 
-/// The process that frames were on their way to ended.
+/// Records the loss of all frames in flight to a process that has ended.
 inline void trace_frames_ended(world& w, node_id to) {
     trace_recorder* r = w.recorder();
     if (!r) return;

@@ -1,5 +1,6 @@
-// Makes a trace of a run: gives each event its number, its parents and its vector clock, and hands it on. A world has one or
-// none; where it has none, nothing is paid but the question. What follows from what: docs/decisions/0019-causality.md.
+// Records a trace: gives each event an id, parents and a vector clock, and passes it to a sink. A world's recorder is
+// optional. Without one, tracing costs only a null check. For the causality rules, see
+// docs/decisions/0019-causality.md.
 #pragma once
 
 #include <sim/trace/frame_matcher.hpp>
@@ -27,18 +28,19 @@ public:
     trace_recorder(const trace_recorder&) = delete;
     trace_recorder& operator=(const trace_recorder&) = delete;
 
-    /// The world that is recorded from now on. It must not run when this is gone.
+    /// Starts recording `w`. The world must not run after the recorder is destroyed.
     void attach(world& w) {
         world_ = &w;
         w.set_recorder(this);
     }
     bool wants(traced what) const noexcept { return wanted_.has(what); }
-    /// Called before an event of a node is recorded, so that what changed in it before comes first.
+    /// `look` is called before a node's event is recorded, so that it can record the node's earlier state
+    /// changes first.
     void set_look(std::function<void(node_id)> look) { look_ = std::move(look); }
 
-    /// Something happens, now. It follows from what happened there before, from what had the running event of the world
-    /// scheduled, and from `also` (a 0 is none). What happens next in this event of the world, or is scheduled by it,
-    /// follows from it. Returns its number; 0 where its kind is not wanted.
+    /// Records an event at the current time. Its parents are the previous event on its lane, the world's current cause,
+    /// and the non-zero ids in `also`. Unless it is a loss, it becomes the cause of whatever the running world event
+    /// does or schedules next. Returns its id, or 0 if its kind is not recorded.
     std::uint64_t record(trace_lane where, traced what, std::string text, trace_values values = {},
                          trace_values state = {}, std::initializer_list<std::uint64_t> also = {}) {
         if (!wants(what)) return 0;
@@ -58,7 +60,8 @@ public:
         return e.id;
     }
 
-    /// The run failed, in the running event of the world; `by_all`: by what did not happen anywhere.
+    /// Records the run's failure in the running world event. With `by_all`, every node's last event is a parent. Use
+    /// that when an expected event happened on no node.
     void violation(std::string text, bool by_all) {
         if (by_all)
             for (const auto& [where, end] : ends_)
@@ -67,23 +70,23 @@ public:
     }
 
     std::uint64_t events() const noexcept { return last_id_; }
-    /// In the order of their numbers in clocks.
+    /// The lanes, in the order of their vector clock components.
     const std::vector<trace_lane>& lanes() const noexcept { return lanes_; }
-    /// What is on connections, where no number can travel with it.
+    /// Tracks frames on connections, which cannot carry event ids.
     frame_matcher& frames() noexcept { return frames_; }
 
-    /// Clocks of so many events are kept, the last ones. What follows from an older one names it, and counts nothing of it.
+    /// The number of recent events whose clocks are kept. An older parent is still listed, but its clock is not merged.
     static constexpr std::size_t clocks_max = std::size_t{1} << 20;
 
 private:
     struct lane_end {
-        std::size_t number = 0;  ///< in clocks
+        std::size_t number = 0;  ///< the lane's index in vector clocks
         std::uint64_t last = 0;
-        std::uint64_t world_cause = 0;  ///< the last of the world's that something here followed from
+        std::uint64_t world_cause = 0;  ///< the last event of the world lane that was a parent of an event here
         vector_clock clock;
     };
     struct kept {
-        std::size_t lane = 0;  ///< no_lane: of the world
+        std::size_t lane = 0;  ///< no_lane for the world lane
         vector_clock clock;
     };
     static constexpr std::size_t no_lane = ~std::size_t{0};
@@ -95,7 +98,7 @@ private:
         looking_ = false;
     }
 
-    /// Null: of the world, which has no order of its own.
+    /// Returns null for the world lane, whose events are not ordered among themselves.
     lane_end* end_of(const trace_lane& l) {
         if (l.what == trace_lane::kind::world) return nullptr;
         const auto [end, first] = ends_.try_emplace(l);
@@ -125,7 +128,7 @@ private:
         ++e.clock[here->number];
     }
 
-    /// One that another parent follows from is left out.
+    /// Skips a parent that already causally precedes one of the event's parents.
     void add_parent(trace_event& e, lane_end* here, std::uint64_t id) {
         if (id == 0 || std::find(e.parents.begin(), e.parents.end(), id) != e.parents.end()) return;
         const kept* parent = kept_of(id);

@@ -1,5 +1,5 @@
-// Tells a trace what changed in nodes: role, term and vote, what is durable and committed, what a node has applied, and what
-// a workload adds. Looked at after each event, and before anything else of the node is recorded.
+// Traces changes of node state: role, term, vote, the durable, commit and applied indexes, and the workload's counters.
+// It polls a node after each event, and before any other event of that node is recorded.
 #pragma once
 
 #include <sim/checker.hpp>
@@ -18,9 +18,9 @@
 
 namespace lockstep::sim {
 
-/// How a node stands.
+/// A node's current state.
 struct standing {
-    const raft::core* core = nullptr;  ///< null: it does not run, or has not begun
+    const raft::core* core = nullptr;  ///< null if the node is down or still starting
     std::uint64_t synced = 0;
     std::uint64_t conflicts = 0;
 };
@@ -35,7 +35,7 @@ inline std::string_view to_string(raft::role r) {
     return "?";
 }
 
-/// Lifetime: until the world's last step; what it asks for a node's standing too.
+/// This object, and everything that its `look` function uses, must live until the world's last step.
 class state_trace final : public checker {
 public:
     using look = std::function<standing(node_id)>;
@@ -48,7 +48,7 @@ public:
     void after_event(world&) override {
         for (const node_id node : nodes_) changes_of(node);
     }
-    /// An entry was applied, and is told by whoever saw it.
+    /// Notes an applied entry whose trace event the caller records.
     void applied(node_id node, log_index index) { known_[node].applied = index.value; }
 
 private:
@@ -59,7 +59,7 @@ private:
     };
 
     void changes_of(node_id node) {
-        // What is told here asks for what changed before it.
+        // Prevent recursion: recording an event makes the recorder call this function again.
         if (std::exchange(telling_, true)) return;
         look_at(node);
         telling_ = false;
@@ -67,7 +67,7 @@ private:
 
     void look_at(node_id node) {
         const standing s = look_(node);
-        // The next process begins from nothing.
+        // Forget a stopped node, so that its next process is traced from scratch.
         if (!s.core) return void(known_.erase(node));
         known& k = known_[node];
         role(node, k, *s.core);
@@ -78,7 +78,8 @@ private:
                  trace_values().add("durable", durable).add("last", last));
         }
         number(node, k.commit, s.core->commit_index().value, traced::commit, "commit");
-        // What it applies is told as it does, before the core counts it.
+        // applied() runs before the core counts an entry, so a higher index in the core means that it
+        // loaded a snapshot.
         if (s.core->applied_index().value > k.applied)
             number(node, k.applied, s.core->applied_index().value, traced::install, "applied");
         number(node, k.synced, s.synced, traced::sync, "synced");

@@ -1,5 +1,4 @@
-// One thing that happened in a run, as a trace shows it: when, to whom, what, and what it follows from.
-// In a file: docs/formats/trace.md.
+// One event of a trace: its time, lane, kind and causes. For the file format, see docs/formats/trace.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -16,7 +15,7 @@
 
 namespace lockstep::sim {
 
-/// Whose things happen one after the other. What the world does (faults, losses) is nobody's step.
+/// A sequential actor: a node, user or client. Faults and losses belong to the world lane, which has no order.
 struct trace_lane {
     enum class kind : std::uint8_t { world, node, user, client };
     kind what = kind::world;
@@ -36,25 +35,25 @@ inline std::string to_text(const trace_lane& l) {
 }
 
 enum class traced : std::uint8_t {
-    start,      ///< a node's process began
-    crash,      ///< and ended, alone or with the power
-    role,       ///< its role, term, vote or leader changed
-    send,       ///< a message left
-    receive,    ///< and arrived
-    lost,       ///< or will not arrive: of the world
-    durable,    ///< entries came to its disk
-    commit,     ///< it knows more to be committed
-    apply,      ///< it applied an entry
-    install,    ///< it took over a state
-    sync,       ///< its directory came in step
-    conflict,   ///< an edit was kept beside another
-    report,     ///< what a node says to a person
-    probe,      ///< a rare place of the library was reached
-    call,       ///< a client's operation or a user's edit begins
-    done,       ///< and ends
-    fault,      ///< something goes wrong: of the world
-    mend,       ///< and is over: of the world
-    violation,  ///< what the run failed by: of the world
+    start,      ///< a node's process started
+    crash,      ///< a node's process ended, with or without a power failure
+    role,       ///< a node's role, term, vote or leader changed
+    send,       ///< a message was sent
+    receive,    ///< a message arrived
+    lost,       ///< a message was lost (world lane)
+    durable,    ///< a node's durable or last log index changed
+    commit,     ///< a node's commit index advanced
+    apply,      ///< a node applied an entry
+    install,    ///< a node installed a snapshot
+    sync,       ///< a node's directory caught up to a log index
+    conflict,   ///< an edit became a conflict copy
+    report,     ///< a node logged a message for its operator
+    probe,      ///< a rare code path of the library was reached
+    call,       ///< a client's operation or a user's edit began
+    done,       ///< an operation or edit ended
+    fault,      ///< a fault began (world lane)
+    mend,       ///< a fault ended (world lane)
+    violation,  ///< the run failed (world lane)
 };
 inline constexpr std::array<std::string_view, 19> traced_names = {
     "start", "crash",    "role",   "send",  "receive", "lost", "durable", "commit", "apply",    "install",
@@ -71,7 +70,7 @@ public:
         k.bits_ = (std::uint32_t{1} << traced_names.size()) - 1;
         return k;
     }
-    /// Without those of which there are many and that are seldom asked for.
+    /// All kinds except those that are frequent and rarely needed.
     static constexpr traced_kinds usual() noexcept {
         traced_kinds k = all();
         k.set(traced::durable, false);
@@ -85,7 +84,7 @@ private:
     std::uint32_t bits_ = 0;
 };
 
-/// Named values in an order: numbers and texts.
+/// An ordered list of named numbers and strings.
 class trace_values {
 public:
     struct item {
@@ -107,7 +106,7 @@ public:
     trace_values&& add(std::string_view name, std::string text) && { return std::move(add(name, std::move(text))); }
     bool empty() const noexcept { return items_.empty(); }
     const std::vector<item>& items() const noexcept { return items_; }
-    /// The later value of a name counts.
+    /// Values in `more` replace existing values of the same name.
     void merge(const trace_values& more) {
         for (const item& m : more.items_) {
             bool known = false;
@@ -121,7 +120,7 @@ private:
     std::vector<item> items_;
 };
 
-/// How many events of each lane one follows from, itself included; by the number that a recorder gave to the lane.
+/// The number of events per lane in an event's causal past, including itself. Indexed like trace_recorder::lanes().
 using vector_clock = std::vector<std::uint32_t>;
 
 struct trace_event {
@@ -129,10 +128,10 @@ struct trace_event {
     time_point at{};
     trace_lane where;
     traced what = traced::report;
-    std::string text;                    ///< in words
-    trace_values values;                 ///< what it is, for programs
-    trace_values state;                  ///< of a node: what holds from now on
-    std::vector<std::uint64_t> parents;  ///< what it follows from directly
+    std::string text;                    ///< human-readable description
+    trace_values values;                 ///< machine-readable details
+    trace_values state;                  ///< new values of the node's state fields
+    std::vector<std::uint64_t> parents;  ///< ids of the direct causes
     vector_clock clock;
 };
 

@@ -1,5 +1,5 @@
-// A trace as text: one JSON object a line (docs/formats/trace.md). Written from events, of which the last ones are kept;
-// read back for pages and exports.
+// Writes the last events of a run as a trace file, with one JSON object per line (docs/formats/trace.md).
+// trace_reader.hpp reads it back for the viewer and the exports.
 #pragma once
 
 #include <sim/checker.hpp>
@@ -19,21 +19,21 @@ namespace lockstep::sim {
 
 inline constexpr std::uint64_t trace_version = 1;
 
-/// What the first line says.
+/// The first line of a trace file.
 struct trace_head {
-    std::string commit;  ///< that the program was built from
+    std::string commit;  ///< the commit that the program was built from
     std::uint64_t seed = 0;
-    std::string command;   ///< that runs this again
-    std::string scenario;  ///< likewise, in its own format: for who has the trace only
+    std::string command;   ///< the command that repeats the run
+    std::string scenario;  ///< the scenario's text, so that the trace alone can reproduce the run
     failure outcome;
 };
 
-/// With quotes; what is no printable ASCII is escaped, byte by byte.
+/// Returns a quoted JSON string. Each byte outside printable ASCII is escaped separately.
 LOCKSTEP_DECL std::string json_text(std::string_view text);
-/// `lanes`: as clocks number them.
+/// `lanes` names the components of the event's vector clock.
 LOCKSTEP_DECL std::string json_line(const trace_event& e, const std::vector<trace_lane>& lanes);
 
-/// The last events of a run, and how the nodes stood before those.
+/// The last events of a run, and each node's state before the first of them.
 class trace_log {
 public:
     explicit trace_log(std::size_t events_max) : events_max_(events_max) {}

@@ -1,4 +1,4 @@
-// Reads traces back (docs/formats/trace.md), for pages and exports. Whatever it does not know in a line it keeps as it is.
+// Parses trace files (docs/formats/trace.md) for the viewer and the exports. Unknown fields are preserved.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -11,7 +11,7 @@
 
 namespace lockstep::sim {
 
-/// An event as it stands in a file.
+/// An event as read from a file.
 struct event_line {
     std::uint64_t id = 0;
     std::int64_t at_ns = 0;
@@ -19,14 +19,14 @@ struct event_line {
     std::string kind;
     std::string text;
     std::vector<std::uint64_t> parents;
-    std::map<std::string, std::string, std::less<>> values;  ///< numbers in digits
-    std::string line;                                        ///< all of it but its clock, which its parents tell too
+    std::map<std::string, std::string, std::less<>> values;  ///< numbers are kept as text
+    std::string line;                                        ///< the JSON without the clock, which the parents imply
 };
 
 struct parsed_trace {
     std::string head;  ///< the first line
     std::vector<event_line> events;
-    std::string wrong;  ///< "line 3: ..."; empty where all is well
+    std::string wrong;  ///< an error such as "line 3: ..."; empty on success
 };
 
 /// A line longer than this is refused.

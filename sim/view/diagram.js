@@ -1,15 +1,15 @@
-// The space–time diagram on a canvas: time to the right, a lane below the other. It draws no more than can be seen, however
-// many events there are: of what would cover the same pixels it draws one.
+// Draws the space–time diagram on a canvas, with time running to the right and one row per lane. To cope with large
+// traces, it draws only visible events, and only one of those that would cover the same pixels.
 
-const GUTTER = 76;        // names of lanes
-const HEAD = 42;          // the scale of time, and names of faults
+const GUTTER = 76;        // width of the lane labels
+const HEAD = 42;          // height of the time axis and the fault labels
 const LINES_MAX = 2000;   // messages drawn at once
-const WORDS_MAX = 50;     // messages in view, with what they say
-const SPAN_MIN = 2000;    // nanoseconds from edge to edge
+const WORDS_MAX = 50;     // messages get labels if fewer than this are in view
+const SPAN_MIN = 2000;    // the shortest visible time span, in nanoseconds
 
 const ROLE_NAMES = {leader: 'leader', candidate: 'candidate', 'pre-candidate': 'pre-candidate', follower: 'follower', down: 'down'};
 
-/// How an event is drawn, and which of several at one place: the greater rank.
+/// The symbol for each kind of event. Where events overlap, the highest rank is drawn.
 const GLYPHS = {
   violation: {rank: 9, shape: 'pin', color: 'bad', size: 6}, crash: {rank: 8, shape: 'cross', color: 'bad', size: 5},
   start: {rank: 7, shape: 'triangle', color: 'good', size: 5}, role: {rank: 6, shape: 'diamond', color: 'leader', size: 4.5},
@@ -52,7 +52,7 @@ class Drawing {
     this.redraw();
   }
 
-  // --- places -----------------------------------------------------------------------------------------------------------
+  // --- layout -----------------------------------------------------------------------------------------------------------
 
   resize() {
     const box = this.canvas.getBoundingClientRect(), ratio = window.devicePixelRatio || 1;
@@ -218,10 +218,10 @@ class Drawing {
     c.fillText(text.length > fits ? text.slice(0, fits - 1) + '…' : text, x, y);
   }
 
-  /// Of the messages in view those that pass the filters, thinned out where they would lie on each other.
+  /// Returns the messages in view that pass the filters, thinned out where they would overlap.
   visibleMessages() {
     const {trace, filter} = this.model, out = [], lanes = trace.lanes.length;
-    // Of each type between each two nodes; mostly two types make up the most.
+    // Divide LINES_MAX among all ordered pairs of nodes, assuming that two message types dominate.
     const ways = Math.max(1, trace.nodes.length * (trace.nodes.length - 1)) * 2;
     const gap = Math.max(1, (this.width * ways) / LINES_MAX);
     const last = new Float64Array(lanes * lanes * MESSAGE_TYPES.length).fill(-Infinity);
@@ -272,12 +272,12 @@ class Drawing {
     c.fill();
   }
 
-  /// A way that ends before the other lane.
+  /// Draws each lost message as a line that stops short of the receiver's lane.
   drawLost(messages) {
     const c = this.context;
     c.strokeStyle = this.colors.lost;
     c.lineWidth = 1;
-    // Dashes take long to draw, and do not show where there are many.
+    // Dashes are slow to draw, and indistinguishable among many lines.
     if (messages.length < 150) c.setLineDash([3, 3]);
     c.beginPath();
     const ends = [];
@@ -342,7 +342,7 @@ class Drawing {
         if (trace.at[i] > this.view.t1) break;
         if (!filter.passes(i)) continue;
         const glyph = GLYPH_OF[trace.kind[i]], x = this.x(trace.at[i]), here = Math.floor(x / 2);
-        // One a column of two pixels: the one that says the most.
+        // Draw only the highest-ranked event in each two-pixel column.
         if (here !== column) {
           put();
           column = here;
@@ -356,7 +356,7 @@ class Drawing {
     for (const d of dots.values()) this.drawDots(d);
   }
 
-  /// All of one colour at once.
+  /// Draws all dots of one colour as a single path.
   drawDots({color, alpha, places}) {
     const c = this.context;
     c.globalAlpha = alpha;
@@ -395,7 +395,8 @@ class Drawing {
     c.globalAlpha = 1;
   }
 
-  /// What the selected event follows from: all its ways from lane to lane, faint where there are many, and the last of them.
+  /// Draws the edges between lanes in the selected event's causal past, fainter if there are many. The chain of latest
+  /// causes is bold.
   drawPast() {
     const {trace, past, selected, story} = this.model, c = this.context;
     if (!past) return;

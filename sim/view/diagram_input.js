@@ -1,4 +1,4 @@
-// What the pointer and the keys do in the diagram: which event is meant, and which time is shown.
+// Pointer and keyboard input for the diagram: selecting events, zooming and panning.
 
 class Diagram extends Drawing {
   /// `model` as for Drawing. `events`: {select, hover, viewChanged, moved}.
@@ -29,7 +29,7 @@ class Diagram extends Drawing {
     if (t < this.view.t0 + span * 0.05 || t > this.view.t1 - span * 0.05) this.show(t - span / 2, t + span / 2);
   }
 
-  /// The event that is meant by a place on the canvas; NONE where there is none.
+  /// Returns the event at a canvas position, or NONE.
   hit(x, y) {
     const {trace, filter} = this.model;
     if (y < HEAD - 2) {
@@ -115,7 +115,8 @@ class Diagram extends Drawing {
     new ResizeObserver(() => this.resize()).observe(c);
   }
 
-  /// From an event to the next one of its lane that passes the filters (by: 1 or −1), or to the lane above or below.
+  /// Returns the next (by = 1) or previous (by = −1) event on the same lane that passes the filters. beside() moves to
+  /// the lane below or above instead.
   neighbour(place, by) {
     const {trace, filter} = this.model, events = trace.lanes[trace.laneOf[place]].events;
     for (let k = lowerBound(events, place) + by; k >= 0 && k < events.length; k += by) if (filter.passes(events[k])) return events[k];

@@ -1,5 +1,5 @@
-# embed_view(TO): generates the C++ source TO, with each file of the trace viewer as a string literal. CMake runs again
-# when one of these files changes.
+# embed_view(TO): generates a C++ source with each file of the page as a string. CMake regenerates it when
+# a file changes.
 set(LOCKSTEP_VIEW_FILES page.html style.css trace.js diagram.js diagram_input.js panels.js selftest.js main.js)
 
 function(embed_view to)

@@ -1,10 +1,10 @@
-// Puts the page together: what is chosen goes into one model, and whatever shows a part of it is told.
+// Assembles the page. User input updates one shared model, and the affected views are then redrawn.
 
 const KEYS = [['← →', 'event before or after, on the lane of the selected one'], ['↑ ↓', 'nearest event on the lane above or below'],
               ['Shift ← →', 'pan'], ['+ −', 'zoom'], ['0', 'show the whole run'], ['V', 'the violation'], ['C', 'causal past on or off'],
               ['/', 'filter by text'], ['Esc', 'nothing selected'], ['wheel, drag', 'zoom, pan']];
 
-const STORY_MAX = 400;   // events that led to one, of those that are shown
+const STORY_MAX = 400;   // the longest chain of causes shown for an event
 
 class Page {
   constructor(text) {
@@ -52,7 +52,7 @@ class Page {
     byId('legend').replaceChildren(...legend.map(([color, what]) => element('li', {}, element('span', {className: 'swatch', style: `background: var(--${color})`}), what)));
   }
 
-  // Who was sent the page has the run with it.
+  // A download link for the scenario, so that anyone with the page can reproduce the run.
   scenarioLink(text) {
     return element('a', {download: 'run.scenario', href: 'data:text/plain;charset=utf-8,' + encodeURIComponent(text),
                          title: 'lockstep-sim --scenario run.scenario'}, 'its scenario');
@@ -104,7 +104,7 @@ class Page {
     this.diagram.redraw();
   }
 
-  /// To the next event that passes the filters, or the one before.
+  /// Selects the next (by = 1) or previous (by = −1) event that passes the filters.
   step(by) {
     const {trace, filter, selected, instant} = this.model;
     let k = selected !== NONE && trace.at[selected] === instant ? lowerBound(filter.places, selected) + by
@@ -203,7 +203,7 @@ class Page {
 }
 
 document.documentElement.dataset.theme = matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
-const wanted = location.hash;   // selecting an event changes it
+const wanted = location.hash;   // read first: selecting an event changes the hash
 const page = new Page(byId('trace').textContent);
 if (wanted === '#selftest') selftest(page);
 else if (wanted === '#dark') page.setTheme(true);

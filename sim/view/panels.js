@@ -1,4 +1,4 @@
-// What stands beside the diagram: filters, the selected event, the list of events, the states of nodes, the overview.
+// The panels around the diagram: filters, event details, the event list, node states and the overview.
 
 function element(tag, attributes = {}, ...children) {
   const e = document.createElement(tag);
@@ -52,7 +52,7 @@ class Filter {
   passesMessage(m) { return this.passes(m.send) || (m.receive !== NONE && this.passes(m.receive)) || (m.lost !== NONE && this.passes(m.lost)); }
 }
 
-/// Checkboxes for a set; `color`: of a name.
+/// Creates checkboxes that edit the set `chosen`. The optional `color` maps a value to the colour of its swatch.
 function choices(into, names, chosen, count, color, changed) {
   into.replaceChildren(...names.map(({value, label}) => element('label', {},
     element('input', {type: 'checkbox', checked: chosen.has(value), onchange: (e) => {
@@ -113,7 +113,7 @@ class Details {
   }
 }
 
-/// As many rows as can be seen of all the events that pass.
+/// The list of events that pass the filters. Only the visible rows are rendered.
 class Log {
   constructor(box, model, select) {
     Object.assign(this, {box, model, select, space: byId('log-space'), rows: byId('log-rows')});
@@ -179,7 +179,7 @@ class States {
   }
 }
 
-/// All of the time in one strip: how much happens when, faults, and the part that the diagram shows.
+/// A strip that spans the whole trace. It shows event density, faults and the diagram's visible range.
 class Overview {
   constructor(canvas, model, diagram) {
     Object.assign(this, {canvas, model, diagram});

@@ -1,5 +1,5 @@
-// With #selftest behind its address the page checks itself, in whatever browser it is open, and writes what it found into
-// the document. The test of the page (tests/sim/view) reads it there.
+// If the URL ends in #selftest, the page tests itself in the browser and writes the results into the document.
+// tests/sim/view reads them from there.
 
 function selftest(page) {
   const {model, diagram} = page, {trace, filter} = model, results = [];
@@ -9,11 +9,11 @@ function selftest(page) {
     change();
     const begin = performance.now();
     diagram.draw();
-    diagram.context.getImageData(0, 0, 1, 1);   // waits until it is on the canvas
+    diagram.context.getImageData(0, 0, 1, 1);   // forces rendering to finish
     return performance.now() - begin;
   };
 
-  measured.load_ms = performance.now();   // since the page began
+  measured.load_ms = performance.now();   // since the page started loading
   const opening = trace.violation !== NONE ? trace.violation : trace.faults.length ? trace.faults[0].place : NONE;
   check('the page opens at the violation or the first fault', opening === NONE || (model.selected === opening &&
         diagram.view.t0 <= trace.at[opening] && trace.at[opening] <= diagram.view.t1), model.selected);
@@ -31,7 +31,7 @@ function selftest(page) {
   check('messages arrive after they left', trace.messages.every((m) => m.end >= m.begin));
   check('most messages have both ends', trace.messages.length === 0 || trace.messages.filter((m) => m.receive !== NONE).length > trace.messages.length / 2);
 
-  // Everything that is drawn shows: the canvas is not of one colour.
+  // Drawing has a visible effect: the canvas has several colours.
   const image = diagram.context.getImageData(0, 0, diagram.canvas.width, diagram.canvas.height).data, seen = new Set();
   diagram.show(trace.begin, trace.end);
   diagram.draw();
@@ -40,7 +40,7 @@ function selftest(page) {
   check('the diagram has many colours', seen.size > 5, seen.size);
   check('another part of the time looks different', image.length !== drawn.length || trace.violation === NONE || image.some((v, i) => v !== drawn[i]));
 
-  // Where an event is drawn it is found.
+  // Hit testing finds an event where it is drawn.
   const some = [...filter.places].filter((i) => ['role', 'crash', 'apply', 'start'].includes(trace.events[i].kind)).slice(0, 5);
   for (const i of some) {
     const t = trace.at[i];
@@ -50,7 +50,7 @@ function selftest(page) {
     check('an event is hit where it is drawn: ' + trace.events[i].text, found !== NONE && Math.abs(trace.at[found] - t) < 1e4, found);
   }
 
-  // Zoom and pan, over the whole and deep inside.
+  // Time zooming and panning, from the whole trace to high magnification.
   const times = [];
   const span = trace.end - trace.begin;
   for (let k = 0; k < 12; ++k) times.push(frame(() => diagram.show(trace.begin + span * k / 400, trace.end - span * k / 400)));
@@ -60,10 +60,10 @@ function selftest(page) {
   for (let k = 0; k < 20; ++k) times.push(frame(() => diagram.pan(k % 2 ? 0.2 : -0.1)));
   times.sort((a, b) => a - b);
   measured.frame_median_ms = times[times.length >> 1];
-  measured.frame_ms = times[Math.floor(times.length * 0.9)];   // nine of ten are faster
+  measured.frame_ms = times[Math.floor(times.length * 0.9)];   // the 90th percentile
   measured.frame_worst_ms = times.at(-1);
 
-  // The causal past of the last event: what it counts on each lane is no more than there is, and holds all parents.
+  // The causal past of the violation or the last event includes all parents of its events, and no later event.
   const last = trace.violation !== NONE ? trace.violation : trace.size - 1;
   page.select(last);
   const past = model.past;
@@ -89,7 +89,7 @@ function selftest(page) {
   page.filterChanged();
   check('without filters everything is shown', filter.count === trace.size && votes < trace.size);
 
-  // The slider: states are those of the last change before.
+  // The slider: the table shows each node's last state before the chosen instant.
   byId('instant').value = 500000;
   byId('instant').dispatchEvent(new Event('input'));
   const middle = trace.begin + span / 2;

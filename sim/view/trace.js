@@ -1,4 +1,4 @@
-// The trace: parsed once and indexed by lane and by time. Everything else asks here. Events are named by their place.
+// Parses the trace once and indexes it by lane and time for all views. An event's "place" is its index in `events`.
 
 const NONE = -1;
 const KINDS = ['start', 'crash', 'role', 'send', 'receive', 'lost', 'durable', 'commit', 'apply', 'install', 'sync',
@@ -6,7 +6,7 @@ const KINDS = ['start', 'crash', 'role', 'send', 'receive', 'lost', 'durable', '
 const MESSAGE_TYPES = ['append', 'vote', 'heartbeat', 'proposal', 'read', 'snapshot', 'content', 'other'];
 const STATE_FIELDS = ['role', 'term', 'vote', 'leader', 'last', 'durable', 'commit', 'applied', 'synced', 'conflicts'];
 
-/// The first place in sorted `list` whose key is not below `value`.
+/// The first index in sorted `list` whose key is not below `value`.
 function lowerBound(list, value, key = (x) => x) {
   let low = 0, high = list.length;
   while (low < high) {
@@ -33,7 +33,7 @@ class Trace {
     const end = text.indexOf('\n', 1);
     this.head = JSON.parse(text.slice(0, end));
     const rest = text.slice(end).trim();
-    // One parse of one array is several times as fast as one a line.
+    // Parsing one array is several times faster than parsing each line.
     this.events = rest ? JSON.parse('[' + rest.replaceAll('\n', ',') + ']') : [];
     this.size = this.events.length;
     this.indexEvents();
@@ -89,7 +89,7 @@ class Trace {
   parentsOf(i) { return this.parent.subarray(this.parentOffset[i], this.parentOffset[i + 1]); }
   childrenOf(i) { return this.child.subarray(this.childOffset[i], this.childOffset[i + 1]); }
 
-  /// Each node with the user at it before it, then clients; what is the world's is drawn across.
+  /// Orders the lanes: each user followed by its node, then the clients. World events are drawn across the lanes.
   indexLanes() {
     const rank = (name) => {
       const number = Number(name.replace(/\D+/g, '') || 0);
@@ -112,7 +112,7 @@ class Trace {
     this.nodes = this.lanes.filter((l) => l.name.startsWith('node'));
   }
 
-  /// Messages by the time at which they left, and which of them are under way in each part of the time.
+  /// Pairs sends with arrivals and losses, and sorts the messages by send time for range queries.
   indexMessages() {
     this.messages = [];
     const bySend = new Map();
@@ -129,14 +129,14 @@ class Trace {
         const m = bySend.get(sent);
         if (!m) continue;
         if (e.kind === 'receive') {
-          if (m.receive !== NONE) {   // it came twice
+          if (m.receive !== NONE) {   // a duplicate delivery
             this.messages.push({...m, receive: i, end: e.t});
             continue;
           }
           m.receive = i;
           m.end = e.t;
         } else {
-          m.lost = i;   // when that was found out says nothing of its way
+          m.lost = i;   // `end` is unchanged: this is only the time at which the loss was detected
         }
       }
     }
@@ -147,13 +147,13 @@ class Trace {
       if (m.receive !== NONE) this.messageOf.set(m.receive, m);
       if (m.lost !== NONE) this.messageOf.set(m.lost, m);
     }
-    // All but the slowest are found by when they left: those that began up to `travel` before a time may reach into it.
+    // Range queries search by send time, starting `travel` before the range. Slower messages have their own list.
     const times = this.messages.map((m) => m.end - m.begin).sort((a, b) => a - b);
     this.travel = times.length ? times[Math.floor((times.length - 1) * 0.98)] : 0;
     this.slowMessages = this.messages.filter((m) => m.end - m.begin > this.travel);
   }
 
-  /// Calls f for each message that is under way at some time from t0 to t1.
+  /// Calls f for each message that is in flight at some time from t0 to t1.
   forMessages(t0, t1, f) {
     const from = lowerBound(this.messages, t0 - this.travel, (m) => m.begin);
     for (const m of this.slowMessages) {
@@ -167,7 +167,7 @@ class Trace {
     }
   }
 
-  /// For each node how it stood from when on; `changed`: by its last change.
+  /// Builds each node's timeline of states. `changed` lists the fields that the state's event set.
   indexStates() {
     const before = this.head.before || {};
     for (const lane of this.nodes) {
@@ -189,7 +189,7 @@ class Trace {
     return lane.states[Math.max(after - 1, 0)];
   }
 
-  /// What lasts: roles on nodes, operations, faults.
+  /// Builds the time intervals of roles, operations and faults.
   indexSpans() {
     for (const lane of this.nodes) {
       lane.roles = [];
@@ -208,7 +208,7 @@ class Trace {
       const e = this.events[i], lane = this.laneOf[i];
       if (e.kind === 'call') {
         const key = lane + ' ' + (e.values?.edit ?? e.values?.call ?? '');
-        if (open.has(key)) continue;   // a further part of the same
+        if (open.has(key)) continue;   // another step of an operation that is already open
         const span = {begin: e.t, end: this.end, place: i, ended: false, failed: false};
         open.set(key, span);
         this.lanes[lane].calls.push(span);
@@ -226,7 +226,7 @@ class Trace {
     }
   }
 
-  /// What an event follows from, itself included: a mark for each, and how many on each lane (its vector clock).
+  /// An event's causal past, including itself: a mark for each event in it, and the count per lane (its vector clock).
   pastOf(place) {
     const marks = new Uint8Array(this.size), count = new Map();
     const todo = [place];
@@ -244,8 +244,8 @@ class Trace {
     return {marks, count};
   }
 
-  /// The last things that led to an event, the latest first: at each the parent that came last. What somebody outside did
-  /// is where it began.
+  /// The chain of causes of an event, newest first, following the latest parent at each step. It ends at a user's edit
+  /// or a client's call.
   storyOf(place, length) {
     const story = [];
     for (let i = place; i !== NONE && story.length < length;) {

@@ -6,8 +6,8 @@
 
 namespace lockstep::sim {
 
-/// Anything but the segment that is followed may let the log go on in the next one: a segment, or a directory, whose names are
-/// durable now.
+/// A sync of the current segment makes more of its batches durable. A sync of another segment or of the log directory
+/// may make the next segment durable.
 LOCKSTEP_DECL void wal_image::synced(const disk_inode& inode) {
     using namespace storage::wal_format;
     if (&inode == segment_.get()) return take_batches();
@@ -26,8 +26,8 @@ LOCKSTEP_DECL void wal_image::take_batches() {
     while (auto batch = next_batch()) persisted_(std::move(*batch));
 }
 
-/// Goes on to the next segment if the log does: its first batch has the next number. Before any, to the first one there is.
-/// Segments in between stay empty where what comes next cannot be said in their version.
+/// Advances to the next segment if its first batch has the next batch number. Initially, it starts at the oldest
+/// segment. Empty segments are skipped: the log leaves one empty if its format version cannot represent the next batch.
 LOCKSTEP_DECL bool wal_image::next_segment() {
     namespace format = storage::wal_format;
     const inode_ptr directory = directory_.get();

@@ -10,7 +10,7 @@
 namespace lockstep::sim {
 namespace detail {
 
-/// Calls f(number, line) for each line that says something; ends where f returns a complaint, and gives it.
+/// Calls f(number, line) for each non-empty line. Stops at the first error from f and returns it with the line number.
 template <class F>
 std::string for_each_line(std::string_view text, F f) {
     for (std::int64_t number = 1; !text.empty(); ++number) {
@@ -33,14 +33,14 @@ bool read_number(std::string_view text, Number& out) {
 
 inline constexpr std::string_view blanks = " \t";
 
-/// The next word of `text`, and what is behind the blanks after it.
+/// Removes the next word and the blanks after it from `text`, and returns the word.
 inline std::string_view take_word(std::string_view& text) {
     const std::string_view word = text.substr(0, std::min(text.find_first_of(blanks), text.size()));
     text.remove_prefix(std::min(text.find_first_not_of(blanks, word.size()), text.size()));
     return word;
 }
 
-/// Each run of blanks as one space, but within quotes.
+/// Collapses each run of blanks outside quotes into one space.
 inline std::string with_single_spaces(std::string_view text) {
     std::string out;
     bool quoted = false;
@@ -54,7 +54,7 @@ inline std::string with_single_spaces(std::string_view text) {
     return out;
 }
 
-/// Who has called what and not returned yet.
+/// Tracks each client's pending operation.
 template <class History>
 class open_calls {
 public:
@@ -68,15 +68,15 @@ public:
         history_.push_back({client, at, std::nullopt, std::move(input), {}});
         return {};
     }
-    /// The operation that returns; nullptr where there is none.
+    /// Ends and returns the client's pending operation, or returns nullptr if it has none.
     operation* end(std::uint64_t client) {
         const auto found = open_.extract(client);
         return found.empty() ? nullptr : &history_[found.mapped()];
     }
-    /// It is known not to have been done: as if it had never been called.
+    /// Marks an operation that certainly had no effect. finish() removes it from the history.
     void drop(const operation* op) { dropped_.push_back(static_cast<std::size_t>(op - history_.data())); }
     void finish() {
-        std::sort(dropped_.begin(), dropped_.end());  // operations end in another order than they were called
+        std::sort(dropped_.begin(), dropped_.end());  // operations need not end in call order
         for (auto at = dropped_.rbegin(); at != dropped_.rend(); ++at)
             history_.erase(history_.begin() + static_cast<std::ptrdiff_t>(*at));
     }
@@ -87,7 +87,7 @@ private:
     std::vector<std::size_t> dropped_;
 };
 
-/// INFO  jepsen.util - 3 <tab> :invoke <tab> :cas <tab> [1 2]. Other blanks do as well.
+/// Parses lines such as "INFO jepsen.util - 3 :invoke :cas [1 2]". Tabs or spaces separate the fields.
 class jepsen_parser {
 public:
     static constexpr std::string_view mark = "jepsen.util";
@@ -95,7 +95,7 @@ public:
     std::string line(std::int64_t at, std::string_view text) {
         const auto from = text.find(mark);
         if (text.starts_with("{:process ")) return "an operation of another history than the first";
-        if (from == text.npos) return {};  // what else the tool had to say
+        if (from == text.npos) return {};  // unrelated log output
         text.remove_prefix(from);
         take_word(text);
         if (take_word(text) != "-") return {};
@@ -110,13 +110,13 @@ public:
         if (action != name_of(op->input.what)) return another(client);
         if (what == ":info") return {};
         if (what == ":ok") return returned(*op, at, value);
-        // A compare-and-set that failed has compared. Anything else that failed was not done.
+        // A failed compare-and-set still observed the register. Any other failed operation had no effect.
         if (op->input.what != kind::compare_and_set || value == ":timed-out") return calls_.drop(op), std::string{};
         op->returned = at;
         op->output.done = false;
         return {};
     }
-    /// A number that was cut is another number.
+    /// Whether a line is certainly complete. A line that ends with a number is not, since digits may be missing.
     static bool is_whole(std::string_view line) {
         return line.find(mark) != line.npos &&
                (line.ends_with(']') || line.ends_with("nil") || line.ends_with(":timed-out"));
@@ -222,7 +222,8 @@ private:
     }
     static bool is_nil(std::string_view text) { return text.find(":value nil") != text.npos; }
 
-    /// Of a quoted one what is between the quotes, as it is written; nothing where it is missing, cut, or nil.
+    /// Returns a field's value, without its quotes but with escapes intact. Returns nullopt if it is
+    /// missing, truncated or nil.
     static std::optional<std::string_view> field(std::string_view text, std::string_view name, bool quoted) {
         const auto at = text.find(name);
         if (at == text.npos) return std::nullopt;

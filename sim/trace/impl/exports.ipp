@@ -19,21 +19,21 @@ inline std::string value_of(const event_line& e, std::string_view name) {
     return found == e.values.end() ? std::string() : found->second;
 }
 
-/// On one line, whatever it says.
+/// Replaces control characters with spaces, so that the text stays on one line.
 inline std::string one_line(std::string text) {
     std::replace_if(
         text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20; }, ' ');
     return text;
 }
 
-/// Clocks that count only some events, computed from all of them.
+/// Computes vector clocks that count only selected events, but follow causality through all events.
 class clock_counter {
 public:
     explicit clock_counter(const parsed_trace& t) : first_(t.events.empty() ? 1 : t.events.front().id) {
         clocks_.reserve(t.events.size());
     }
 
-    /// In the order of the trace. The clock of an event that counts includes itself.
+    /// Call in trace order. The clock of a counted event includes the event itself.
     const std::map<std::string, std::uint64_t>& add(const event_line& e, bool counts) {
         std::map<std::string, std::uint64_t> clock;
         const auto join = [&](const std::map<std::string, std::uint64_t>& other) {
@@ -42,7 +42,7 @@ public:
         for (const std::uint64_t p : e.parents)
             if (p >= first_ && p - first_ < clocks_.size()) join(clocks_[static_cast<std::size_t>(p - first_)]);
         if (counts) {
-            // A host has an order, what the world does among it.
+            // ShiViz needs a total order on each host, including the world.
             join(last_[e.lane]);
             ++clock[e.lane];
             last_[e.lane] = clock;
@@ -56,7 +56,7 @@ private:
     std::map<std::string, std::map<std::string, std::uint64_t>> last_;
 };
 
-/// What means something to Mermaid is written as a number.
+/// Escapes Mermaid's special characters and its keyword "end" as numeric entities.
 inline std::string mermaid_text(const std::string& text) {
     std::string out;
     for (std::size_t i = 0; i < text.size(); ++i) {
@@ -98,7 +98,7 @@ LOCKSTEP_DECL std::string to_shiviz(const parsed_trace& t) {
 }
 
 LOCKSTEP_DECL std::string to_mermaid(const parsed_trace& t, const diagram_window& w) {
-    std::set<std::string> lost;  // numbers of messages that were sent
+    std::set<std::string> lost;  // ids of the send events of lost messages
     std::set<std::string> lanes;
     for (const event_line& e : t.events) {
         if (e.kind == "lost") lost.insert(detail::value_of(e, "sent"));

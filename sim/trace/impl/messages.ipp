@@ -15,7 +15,7 @@ inline std::string text_of(log_index i) { return std::to_string(i.value); }
 inline std::string text_of(lockstep::term t) { return std::to_string(t.value); }
 inline std::string position(log_index i, lockstep::term t) { return text_of(i) + " of term " + text_of(t); }
 
-/// One overload a kind: its words, and what programs want of it beside its type and term.
+/// A visitor that returns a message's description, and collects its type and other machine-readable fields in `values`.
 struct message_speaker {
     trace_values values;
 

@@ -11,7 +11,7 @@
 namespace lockstep::sim {
 namespace detail {
 
-/// One JSON text, read from front to back. After the first mistake `ok` stays false and nothing moves.
+/// A single-pass JSON reader. After the first syntax error, ok() stays false and results are meaningless.
 class json_reader {
 public:
     explicit json_reader(std::string_view text) : text_(text) {}
@@ -72,7 +72,7 @@ public:
         return n;
     }
 
-    /// Over any value; a text or a number is returned as text.
+    /// Skips any value. Returns a scalar as text, and an empty string for an object or array.
     std::string skip(std::size_t depth = 0) {
         if (depth > depth_max) ok_ = false;
         if (!ok_) return {};
@@ -115,7 +115,7 @@ private:
               std::from_chars(text_.data(), text_.data() + 4, code, 16).ptr == text_.data() + 4;
         if (!ok_) return;
         text_.remove_prefix(4);
-        // Traces escape byte by byte: what is beyond a byte is no trace of ours, and is told apart from one.
+        // Traces escape single bytes, so lockstep-sim never writes a larger code. Such a code becomes '?'.
         out += code < 0x100 ? static_cast<char>(code) : '?';
     }
 
@@ -123,7 +123,7 @@ private:
     bool ok_ = true;
 };
 
-/// Empty, or what is wrong.
+/// Returns an error message, or nothing.
 inline std::string parse_event(std::string_view line, event_line& e) {
     json_reader in(line);
     unsigned seen = 0;
@@ -142,7 +142,7 @@ inline std::string parse_event(std::string_view line, event_line& e) {
     });
     if (!in.at_end() || seen != 63) return "no event";
     e.line = line;
-    // It is written last, after a comma and its name.
+    // Remove the clock from the stored line. It is written last, so a comma precedes its name.
     constexpr std::string_view before = ",\"clock\":";
     if (clock_to != 0 && line.substr(0, clock_from).ends_with(before))
         e.line.erase(clock_from - before.size(), clock_to - clock_from + before.size());
@@ -162,7 +162,7 @@ inline bool is_lane(std::string_view name) {
     return false;
 }
 
-/// Empty, or what is wrong with an event after the one before it, if there is one.
+/// Validates an event against its predecessor, which may be null. Returns an error message, or nothing.
 inline std::string check_event(const event_line& e, const event_line* before) {
     if (e.id == 0) return "events are numbered from 1";
     if (before && e.id != before->id + 1) return "events are missing before this one";
