@@ -1,4 +1,4 @@
-// What watches a simulated run: checkers, and the failure that ends it. A checker looks and never acts.
+// The checker interface, and the failure that ends a simulated run. A checker observes a run without affecting it.
 #pragma once
 
 #include <string>
@@ -7,27 +7,26 @@ namespace lockstep::sim {
 
 class world;
 
-/// How the program ends. The numbers are its exit codes.
+/// The exit codes of the simulator.
 enum class exit_class : int {
     passed = 0,
     usage = 1,
-    crash = 127,        ///< an assertion of the library
-    liveness = 128,     ///< nothing wrong was seen, but what had to happen in time did not
-    correctness = 129,  ///< a property that must always hold did not
+    crash = 127,        ///< an assertion in the library failed
+    liveness = 128,     ///< required progress was not made in time
+    correctness = 129,  ///< a safety property was violated
 };
 
 struct failure {
     exit_class what = exit_class::passed;
     std::string text;
-    std::string checker = {};  ///< the name of the file that it was found in, without its ending; empty: of a crash
-    std::string kind =
-        {};  ///< one line: what of its class it is, whatever its nodes and numbers are; empty: the text says it
+    std::string checker = {};  ///< name of the reporting source file, without extension; empty for a crash
+    std::string kind = {};     ///< one-line category without node ids or numbers; if empty, it is derived from `text`
 };
 
-/// "[checker] text".
+/// Formats a failure as "[checker] text".
 inline std::string named(const failure& f) { return (f.checker.empty() ? "" : "[" + f.checker + "] ") + f.text; }
 
-/// Whether a run that fails in this way fails as that one did. Digits say when and where, not what.
+/// Whether two failures are of the same kind. Digits in the text are ignored, since they only give times and places.
 inline bool is_alike(const failure& a, const failure& b) {
     const auto kind_of = [](const failure& f) {
         if (!f.kind.empty()) return f.kind;
@@ -39,13 +38,14 @@ inline bool is_alike(const failure& a, const failure& b) {
     return a.what == b.what && a.checker == b.checker && kind_of(a) == kind_of(b);
 }
 
-/// One property. It reports through world::fail; the first failure of a run is the one that counts.
+/// Checks one property and reports violations through world::fail. Only the first failure of a run is kept.
 class checker {
 public:
     virtual ~checker() = default;
-    /// After each executed event: safety.
+    /// Called after each event, to check safety.
     virtual void after_event(world&) {}
-    /// Once, after the faults stopped and the world had its time to settle: liveness, and what only the end can show.
+    /// Called once, after the faults have stopped and the cluster has had time to settle. Checks liveness and final
+    /// state.
     virtual void at_end(world&) {}
 };
 

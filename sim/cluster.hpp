@@ -1,6 +1,6 @@
-// What every simulated cluster has, whatever its machines run: world, network, machines, faults, the checkers of its
-// consensus, and the course of a run. A program is what is started on a node_system; its raft::core is all that is asked of
-// it here. Kinds of clusters derive from this: folders (simulation.cpp), state machines (replicated/replicated_cluster.hpp).
+// The base class of simulated clusters: world, network, machines, faults, consensus checkers and the phases of a run.
+// Each machine runs a Program on its node_system. This class needs only the program's raft::core. Derived classes
+// simulate folders (simulation.cpp) and state machines (replicated/replicated_cluster.hpp).
 #pragma once
 
 #include <sim/checkers/consensus_checkers.hpp>
@@ -28,7 +28,7 @@
 
 namespace lockstep::sim {
 
-/// Null until its log is open.
+/// core() returns null until the program has opened its log.
 template <class Program>
 concept simulated_program = requires(const Program& p) {
     { p.core() } -> std::same_as<const raft::core*>;
@@ -37,7 +37,7 @@ concept simulated_program = requires(const Program& p) {
 template <simulated_program Program>
 class cluster {
 public:
-    /// Precondition of run(): called once.
+    /// run() may be called only once on each cluster.
     cluster(scenario what, run_hooks hooks)
         : what_(std::move(what)), hooks_(std::move(hooks)), w_(what_.seed), links_(w_, links_of(what_.tuned)),
           network_(w_, links_, what_.tuned.network), messages_(w_, links_, what_.tuned.frames),
@@ -58,7 +58,7 @@ public:
         if (hooks_.after_event) w_.set_after_event(hooks_.after_event);
         if (hooks_.prepare) hooks_.prepare(w_);
     }
-    virtual ~cluster() { w_.set_recorder(nullptr); }  // what ends with the run is not a part of it
+    virtual ~cluster() { w_.set_recorder(nullptr); }  // keep the teardown out of the trace
     cluster(const cluster&) = delete;
     cluster& operator=(const cluster&) = delete;
 
@@ -87,16 +87,16 @@ public:
         return result(time);
     }
 
-    /// Outlives the run. Its own checkers come first.
+    /// `c` must outlive the run. It is called after the cluster's own checkers.
     void add_checker(checker& c) { w_.add_checker(c); }
 
-    /// What runs on a machine; null where nothing does.
+    /// Returns the program running on a machine, or null if none is running.
     Program* program_of(node_id id) const {
         const std::size_t i = static_cast<std::size_t>(id.value - 1);
         return machines_[i]->running() ? programs_[i] : nullptr;
     }
     const std::vector<std::unique_ptr<machine>>& machines() const noexcept { return machines_; }
-    /// Any of those that believe to lead.
+    /// Returns any node that considers itself the leader, or no_node.
     node_id leader() const {
         for (const auto& m : machines_) {
             const Program* p = program_of(m->id());
@@ -106,60 +106,60 @@ public:
     }
 
 protected:
-    static constexpr const char* root_path = "/data";  ///< of each machine: durable and empty before the run
+    static constexpr const char* root_path = "/data";  ///< on each machine; durable and empty before the run
     static std::string address_of(std::uint64_t id) { return "node" + std::to_string(id) + ":8000"; }
 
-    // --- what a kind of cluster adds ---
+    // --- implemented by derived clusters ---
 
-    /// Started by what is returned, on a fresh system. May be destroyed at any later event.
+    /// Creates and starts a program on a fresh system. The program may be destroyed at any later event.
     virtual std::shared_ptr<Program> make_program(machine& m, node_system& s) = 0;
     virtual void begin_workload() = 0;
     virtual void end_workload() = 0;
-    /// The faults are over, and these are by themselves: each has something to commit.
+    /// Gives each node of the remaining majority work to commit. Called after the faults, if some nodes are left out.
     virtual void ask_once_more() {}
-    /// What is left to be done, without nodes and numbers: the first thing that all others may wait for. Once that stays empty for a
-    /// while, the run is over. Looked at rarely.
+    /// Returns the most basic reason why the cluster has not settled, without node ids or numbers. The cluster has
+    /// settled once the result stays empty for `quiet_for`. Polled every `look_every`.
     virtual std::string stuck() = 0;
-    /// Of a run that does not come to its end: how all stand.
+    /// Describes the state of every node, for the report of a run that does not settle.
     virtual std::string standings() = 0;
     virtual void add_to(run_result& r) = 0;
-    /// The run is over; what only its end can show is checked next.
+    /// Called at the end of the run, before the final checks.
     virtual void before_end() {}
-    /// What a trace tells of a node.
+    /// Returns a node's state for traces and expectations.
     virtual standing standing_of(node_id id) {
         const Program* p = program_of(id);
         return {p ? p->core() : nullptr, 0, 0};
     }
-    /// Whether a client heard of the operation of that number.
+    /// Whether a client received the answer to the operation with this number.
     virtual bool is_answered(std::uint64_t) const { return false; }
 
-    // --- what it uses ---
+    // --- helpers for derived clusters ---
 
-    /// Where each node keeps its log: what is durable is read there, or told by the log where it is a user's own
-    /// (checkers/observed_log.hpp). Before the run.
+    /// Sets the state directory from which checkers read each node's durable log. A user-defined log reports its
+    /// durable state itself (checkers/observed_log.hpp). Call this before run().
     void watch_logs(const std::string& state) {
         for (const auto& m : machines_) consensus_.watch(*m, state);
     }
     const raft_record& record() const noexcept { return consensus_.record(); }
-    /// Messages of nodes that are none of the consensus.
+    /// Sets the observers of sent and received messages other than Raft messages.
     void watch_messages(observations::other_function said, observations::other_function heard) {
         consensus_.seen().on_other_said = std::move(said);
         consensus_.seen().on_other_heard = std::move(heard);
     }
 
-    /// Those that a majority has to get along without for a while; most often, none.
+    /// Whether the majority currently has to settle without this node.
     bool is_left_out(node_id id) const { return left_out_.contains(id); }
-    /// Whom a node has no way to, in words.
+    /// Lists, as text, the nodes that `from` cannot reach.
     std::string out_of_reach(node_id from) const {
         std::string text;
         for (const auto& m : machines_)
             if (m->id() != from && !links_.open(from, m->id())) text += " no way to " + std::to_string(m->id().value);
         return text;
     }
-    /// A node changed a path that users see.
+    /// Records that a node changed a path visible to users.
     void disk_changed(node_id id, const std::string& path) { idle_.disk_changed(id, path); }
 
-    /// An entry was applied, and a state came out of it.
+    /// Records that a node applied an entry. `state` is the digest of the resulting state.
     void applied(node_id id, const raft::entry& e, std::uint64_t state) {
         if (states_) {
             states_->applied(id, e.index);
@@ -169,7 +169,7 @@ protected:
         }
         consensus_.seen().applied(id, e, state);
     }
-    /// Another node's state took the place of what was applied.
+    /// Records that a node installed another node's snapshot.
     void installed(node_id id, log_position at, std::uint64_t state) { consensus_.seen().installed(id, at, state); }
 
     std::vector<peer_address> peers_of(std::uint64_t id) const {
@@ -179,9 +179,9 @@ protected:
         return peers;
     }
 
-    /// What a program reports. One that gives up has failed the run.
+    /// Logs and traces a program's report. A fatal report fails the run unless an injected fault explains it.
     void reported(machine& m, const life& who, const report& r) {
-        if (!who->alive) return;  // what a dead one says when its calls fail
+        if (!who->alive) return;  // a crashed process only reports that its calls fail
         if (hooks_.log)
             hooks_.log(std::to_string(w_.now().time_since_epoch().count() / 1'000'000) + " ms, node " +
                        std::to_string(m.id().value) + ": " + r.text);
@@ -189,13 +189,14 @@ protected:
         if (r.severity == report::level::fatal) stopped(m, r.text);
     }
 
-    /// A node may end itself for what befell its machine, in order and with a word: somebody sees to it. For nothing else.
+    /// Handles a node that stopped itself. If an injected fault explains the stop, the attendant restarts the node.
+    /// Otherwise the run fails.
     void stopped(machine& m, const std::string& why) {
         idle_.disturbed();
         if (!attendant_->ended(m, why)) unexpected_end(m, why);
     }
     void begin_anew(machine& m) { attendant_->begin_anew(m); }
-    /// What became of a start.
+    /// Handles the result of starting a node.
     void started(machine& m, const life& who, const start_result& what) {
         if (!who->alive) return;
         if (!what.code) attendant_->started(m);
@@ -229,8 +230,8 @@ private:
                 "not settled " + to_text(what_.calm) + " " + when + ": " + (why.empty() ? "" : why + ": ") + all, kind);
     }
 
-    /// The faults are over, and a random majority has nothing but itself: the others stay without power, or cut off. It has to
-    /// elect, commit and come to the same. Then the others come back.
+    /// After the faults, requires a random majority to elect a leader, commit and converge on its own. The other nodes
+    /// stay powered off or partitioned until it has done so.
     void go_on_without_some() {
         if (left_out_.empty() || w_.failed()) return;
         std::string who;
@@ -240,8 +241,9 @@ private:
         left_out_.clear();
         faults_->bring_back();
     }
-    /// Not where a majority is left only with them, a disk that was wiped counting for nothing, and one that is damaged may be
-    /// wiped yet; nor before there is a cluster: that needs all of them.
+    /// Arranges for the nodes in `without` to be left out after the faults, provided that the others form a majority.
+    /// Wiped disks do not count towards it, nor do damaged disks, which may still be wiped. No node is left out before
+    /// the cluster is founded, because founding needs all nodes.
     void leave_some_out() {
         if (what_.without.empty()) return;
         faults_->leave_out(what_.without_power, [this] {
@@ -321,7 +323,7 @@ private:
         return core->deadline() - m.clock().now();
     }
 
-    /// What the scenario says must come to pass, at its times. Those behind the end of the faults are looked at there.
+    /// Schedules the checks of the scenario's timed expectations. Those due after `end` are checked at `end`.
     void expect(time_point end) {
         for (const expectation& e : what_.expected) {
             if (e.of_run()) continue;
@@ -398,7 +400,7 @@ private:
     std::unique_ptr<attendant> attendant_;
     std::vector<Program*> programs_;
     std::vector<std::unique_ptr<machine>> machines_;
-    std::unique_ptr<state_trace> states_;  ///< where a trace is made
+    std::unique_ptr<state_trace> states_;  ///< null unless the run is traced
     time_point next_look_{};
     time_point quiet_since_{};
     std::uint64_t clocks_off_ = 0;

@@ -1,5 +1,5 @@
-// Checks that a run goes the same way each time: runs it twice, compares hashes of what happened, block by block, and where
-// they differ looks for the first event that does. It knows nothing of what runs.
+// Checks that a run of any workload is deterministic. Executes the run twice and compares its event hashes block by
+// block. If they differ, searches for the first differing event.
 #pragma once
 
 #include <sim/block_hashes.hpp>
@@ -17,23 +17,23 @@ namespace lockstep::sim {
 
 class determinism_check {
 public:
-    /// `run` runs it once more, with these hooks.
+    /// Each call of `run` must execute the same run, with the given hooks.
     explicit determinism_check(std::function<run_result(const run_hooks&)> run) : run_(std::move(run)) {}
 
-    /// Its first result. One that passed and went another way the second time is a failure that names the first event
-    /// which differs, as it was in both. One that failed is not run again.
+    /// Returns the result of the first execution. If that passed but the second diverged, returns a failure that shows
+    /// both versions of the first differing event. A failed run is not repeated.
     LOCKSTEP_DECL run_result run(const run_hooks& hooks);
 
-    /// A difference that did not show again in so many more pairs of runs is told without its event.
+    /// If this many further pairs of runs do not reproduce a divergence, it is reported without the exact event.
     static constexpr int pairs_max = 6;
 
 private:
-    /// An event and what is told of it in a trace.
+    /// An event and its description from the trace.
     struct told_event {
         ran_event event;
         std::string words;
     };
-    /// One more run: hashes of all of it, and the events of a block.
+    /// The result of one execution: all its block hashes, and the events of one block.
     struct pass {
         block_hashes hashes;
         std::vector<told_event> window;
@@ -44,7 +44,7 @@ private:
     LOCKSTEP_DECL static std::string difference(const pass& a, const pass& b);
     LOCKSTEP_DECL static std::string describe(const told_event& e);
 
-    static constexpr std::size_t words_max = 300;  ///< of one event
+    static constexpr std::size_t words_max = 300;  ///< an event's description stops growing at this length
 
     std::function<run_result(const run_hooks&)> run_;
     std::function<void(world&)> prepare_;

@@ -1,5 +1,5 @@
-// What is due in a simulated world, the earliest first: a heap of small keys over slots that hold the events. An event that
-// is taken back leaves its key behind, which is dropped when it comes up, or when such keys are the greater part.
+// The queue of scheduled events, earliest first. A heap of small keys refers to slots that hold the events. A cancelled
+// event leaves a stale key in the heap. Stale keys are dropped when they reach the top or outnumber the valid keys.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -14,19 +14,19 @@
 
 namespace lockstep::sim {
 
-/// Names a scheduled event; also its place in the order of things: time first, then the order of scheduling.
+/// Identifies a scheduled event. Keys are ordered by time, then by order of scheduling.
 struct event_key {
     time_point at{};
-    std::uint64_t sequence = 0;  ///< never used again; 0: none
+    std::uint64_t sequence = 0;  ///< never reused; 0 means no event
     std::uint32_t slot = 0;
     friend auto operator<=>(const event_key&, const event_key&) = default;
 };
 
-/// `Event` is moved, never copied; one that was moved from holds nothing. It may do anything to the queue when it is destroyed.
+/// `Event` is moved, never copied, and must own nothing after a move. Its destructor may modify the queue.
 template <class Event>
 class event_queue {
 public:
-    /// O(log n), and no allocation once there were as many events.
+    /// Takes O(log n). Allocates only when the queue grows beyond its previous peak size.
     event_key add(time_point at, Event&& e) {
         std::uint32_t slot = static_cast<std::uint32_t>(slots_.size());
         if (free_.empty()) {
@@ -39,14 +39,14 @@ public:
         return push(at, slot);
     }
 
-    /// Does nothing where that event has been taken, or was put off.
+    /// Does nothing if the event was already taken or postponed.
     void remove(const event_key& key) {
         if (!is_due(key)) return;
         const Event gone = vacate(key.slot);
         if (++stale_ > heap_.size() / 2 && heap_.size() >= cleaned_from) clean();
     }
 
-    /// The key of the earliest event; null: there is none.
+    /// Returns the key of the earliest event, or null if the queue is empty.
     const event_key* first() {
         while (!heap_.empty() && !is_due(heap_.front())) {
             --stale_;
@@ -54,21 +54,21 @@ public:
         }
         return heap_.empty() ? nullptr : &heap_.front();
     }
-    // Of the earliest one: first() was asked, and gave a key.
+    // The next three functions act on the earliest event. Precondition: first() has just returned a key.
     const Event& front() const { return slots_[heap_.front().slot].event; }
     Event take_first() {
         const std::uint32_t slot = heap_.front().slot;
         pop();
         return vacate(slot);
     }
-    /// It goes behind all that is scheduled for that time by now. Its key names nothing any more.
+    /// Postpones the event to `at`, after all events already scheduled for that time. Invalidates its key.
     void put_off_first(time_point at) {
         const std::uint32_t slot = heap_.front().slot;
         pop();
         push(at, slot);
     }
 
-    /// Takes all those out that `which` picks, in their order.
+    /// Removes and returns all events that match `which`, in queue order.
     template <class Predicate>
     std::vector<Event> take_if(Predicate which) {
         std::vector<event_key> keys;
@@ -87,13 +87,13 @@ public:
 
 private:
     struct place {
-        std::uint64_t sequence = 0;  ///< of the event that is here; 0: free
+        std::uint64_t sequence = 0;  ///< sequence number of the event in this slot; 0 if the slot is free
         Event event{};
     };
 
-    /// Children of one node: four keys are two cache lines, and the heap is half as deep as with two.
+    /// Children per heap node. Four keys fit in two cache lines, and the heap is half as deep as a binary heap.
     static constexpr std::size_t fanout = 4;
-    /// A smaller heap is not cleaned.
+    /// The minimum heap size at which remove() purges stale keys.
     static constexpr std::size_t cleaned_from = 64;
 
     bool is_due(const event_key& key) const {
@@ -131,7 +131,7 @@ private:
         if (!heap_.empty()) sink(0, last);
     }
 
-    /// Puts a key where a hole is, or as far below as it belongs.
+    /// Sifts `key` down from position `hole`.
     void sink(std::size_t hole, event_key key) {
         for (;;) {
             const std::size_t begin = hole * fanout + 1;
@@ -147,7 +147,7 @@ private:
         heap_[hole] = key;
     }
 
-    /// Drops the keys of what is gone.
+    /// Drops stale keys and rebuilds the heap.
     void clean() {
         std::erase_if(heap_, [this](const event_key& key) { return !is_due(key); });
         stale_ = 0;
@@ -157,7 +157,7 @@ private:
     std::vector<event_key> heap_;
     std::vector<place> slots_;
     std::vector<std::uint32_t> free_;
-    std::size_t stale_ = 0;  ///< keys in the heap that name nothing any more
+    std::size_t stale_ = 0;  ///< number of keys in the heap whose events were removed
     std::uint64_t last_ = 0;
 };
 

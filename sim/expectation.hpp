@@ -1,5 +1,5 @@
-// What a scenario says must come to pass, so that a schedule that no longer gets where it was meant to get fails: how a node
-// stands at a time, whether an operation was answered by then, which probes the run reached, how many events it took.
+// Expectations make a scenario fail if it does not reach the case that it was written for. They check a node's state or
+// an operation's answer at a given time, the probes reached, or the number of events.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -20,23 +20,23 @@ namespace lockstep::sim {
 
 struct expectation {
     enum class what : std::uint8_t {
-        reached,  ///< the probe, by the end of the run
+        reached,  ///< the run reached the probe
         not_reached,
-        answered,  ///< the operation of that number, by then
+        answered,  ///< operation `number` has been answered
         unanswered,
-        down,  ///< nothing runs on that node
+        down,  ///< the node is not running
         leads,
-        follows,    ///< or stands for election: it does not lead
-        term,       ///< it is in that term
-        last_term,  ///< the last entry of its log is of that term
-        committed,  ///< it knows of so many committed entries, or more
-        synced,     ///< its directory shows them
-        events,     ///< the run had no more: nobody was busy with nothing
+        follows,    ///< the node is a follower or a candidate
+        term,       ///< the node's current term is `number`
+        last_term,  ///< the node's last log entry has term `number`
+        committed,  ///< the node's commit index is at least `number`
+        synced,     ///< the node's directory reflects at least `number` entries
+        events,     ///< the run took at most `number` events; detects busy loops
     };
     what kind = what::reached;
-    duration at{};  ///< when it is looked at; of the run: at the end
+    duration at{};  ///< time of the check; expectations about the whole run are checked at its end
     node_id node;
-    std::uint64_t number = 0;  ///< an operation, a term, entries, events
+    std::uint64_t number = 0;  ///< an operation number, term, entry count or event count, depending on `kind`
     probe place{};
     friend bool operator==(const expectation&, const expectation&) = default;
 
@@ -46,7 +46,7 @@ struct expectation {
     bool has_number() const noexcept { return kind >= what::term; }
 };
 
-/// By `what`, as they are written.
+/// The keywords used in scenario files, indexed by expectation::what.
 inline constexpr std::string_view expectation_names[] = {"reached",   "not-reached", "answered", "unanswered",
                                                          "down",      "leads",       "follows",  "term",
                                                          "last-term", "committed",   "synced",   "events"};
@@ -59,7 +59,7 @@ inline std::string to_text(const expectation& e) {
     return std::to_string(e.node.value) + " " + what + (e.has_number() ? " " + std::to_string(e.number) : "");
 }
 
-/// How a node stands that runs `core` (null: none), whose directory shows so many entries.
+/// Whether a node meets `e`. `core` is null if the node is down. Its directory reflects `synced` entries.
 inline bool holds(const expectation& e, const raft::core* core, std::uint64_t synced) {
     if (e.kind == expectation::what::down) return core == nullptr;
     if (core == nullptr) return false;
@@ -75,7 +75,7 @@ inline bool holds(const expectation& e, const raft::core* core, std::uint64_t sy
     }
 }
 
-/// The same in words, of what is there instead.
+/// Describes a node's actual state, for the report of a failed expectation.
 inline std::string standing_in_words(const raft::core* core, std::uint64_t synced = 0) {
     if (core == nullptr) return "nothing runs there";
     static constexpr std::array roles{"follows", "asks whether to stand", "stands", "leads"};

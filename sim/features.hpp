@@ -1,5 +1,5 @@
-// Which kinds of faults and which features a run has, and which were left out of it: the head of its report. Planned faults by
-// how many there are, what comes by chance by its odds.
+// Lists the enabled and disabled faults and features of a run, for the start of its report. A planned fault is
+// represented by its count, a random fault by its odds.
 #pragma once
 
 #include <sim/scenario.hpp>
@@ -11,7 +11,7 @@
 
 namespace lockstep::sim {
 
-/// f(name, value) for each feature that is not planned but on or off; 0: off.
+/// Calls f(name, value) for each feature controlled by a tunable. The value 0 means disabled.
 template <class F>
 void for_each_feature(const tunables& t, F f) {
     const auto on = [](bool yes) { return std::uint64_t{yes}; };
@@ -52,7 +52,8 @@ void for_each_feature(const tunables& t, F f) {
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 
-/// f(name, value, planned): how many there are of each kind of planned faults, and each feature; 0: off.
+/// Calls f(name, value, planned) for each feature and each kind of planned fault, whose value is its count. The value 0
+/// means disabled.
 template <class F>
 void for_each_kind(const scenario& s, F f) {
     std::array<std::uint64_t, fault_kind_count> planned{};
@@ -63,7 +64,7 @@ void for_each_kind(const scenario& s, F f) {
     for_each_feature(s.tuned, [&](std::string_view name, std::uint64_t value) { f(name, value, false); });
 }
 
-/// Two lines: what is on, and what is off.
+/// Returns two lines that list the enabled and the disabled features.
 inline std::string features_of(const scenario& s) {
     std::string on = "on:", off = "off:";
     for_each_kind(s, [&](std::string_view name, std::uint64_t value, bool planned) {

@@ -1,4 +1,4 @@
-// The program that runs on a machine of a simulated cluster: a folder_node, and where its reports go.
+// The program that runs on each machine of a simulated folder cluster.
 #pragma once
 
 #include <sim/machine/sim_policies.hpp>
@@ -17,7 +17,7 @@ struct program_observer {
 
 using node_type = folder_node<sim_policies<program_observer>>;
 
-/// What runs on a machine: the node, and what it reports to.
+/// A folder_node and the observer that receives its reports.
 struct folder_program {
     folder_program(node_options o, node_system& s, std::function<void(const report&)> tell)
         : observer{std::move(tell)},

@@ -1,4 +1,4 @@
-// lockstep-sim: runs the shipped node on a simulated world and tells what it saw. Its commands are in commands/.
+// lockstep-sim: runs the shipped node in a simulated world and reports the result. Subcommands are in commands/.
 #include <sim/commands/commands.hpp>
 
 #include <cstdio>

@@ -1,5 +1,5 @@
-// The clocks of one machine: a monotonic one that drifts and stands still but never goes back, and a wall clock over it that
-// is set forward and back besides. All in integers: what a timer waits for is exact to the nanosecond.
+// The clocks of one machine. The monotonic clock can drift and stall, but never goes back. The wall clock adds an
+// offset, which can be stepped in either direction. Integer arithmetic keeps timer deadlines exact to the nanosecond.
 #pragma once
 
 #include <sim/world.hpp>
@@ -9,8 +9,8 @@
 namespace lockstep::sim {
 
 struct clock_options {
-    std::int64_t offset_ns = 0;  ///< of the wall clock
-    std::int32_t drift_ppm = 0;  ///< how much faster than the world, in millionths; above -1,000,000
+    std::int64_t offset_ns = 0;  ///< offset of the wall clock
+    std::int32_t drift_ppm = 0;  ///< gain over world time, in parts per million; must exceed -1,000,000
 };
 
 struct clock_counts {
@@ -30,7 +30,7 @@ public:
     std::int64_t wall_ns() const noexcept {
         return world::epoch_ns + now().time_since_epoch().count() + options_.offset_ns;
     }
-    /// The world's time at which the monotonic clock first shows at least `local`, if nothing changes its rate before.
+    /// Returns the world time at which the monotonic clock reaches `local`, assuming that its rate does not change.
     time_point when(time_point local) const noexcept {
         __extension__ using wide = __int128;
         if (local == never) return never;
@@ -41,30 +41,30 @@ public:
         return since_ + duration(static_cast<duration::rep>(ns));
     }
 
-    // Who waits for this clock has to wait anew after these two; see sim_runtime::clock_changed.
+    // Timers must be rescheduled after set_drift() and stall(); see sim_runtime::clock_changed.
     void set_drift(std::int32_t ppm) {
         settle();
         options_.drift_ppm = ppm;
         check_drift();
         ++counts_.drifts;
     }
-    /// It stands still for so long, and goes on from what it showed: a machine that was suspended.
+    /// Stops the clock for `time`, as on a suspended machine. It then resumes from the same reading.
     void stall(duration time) {
         settle();
         since_ = std::max(since_, world_.now() + time);
         ++counts_.stalls;
     }
-    /// It stands still no more: the machine begins anew.
+    /// Ends a stall. Called when the machine reboots.
     void wake() {
         settle();
         since_ = world_.now();
     }
-    /// It shows at once what it would have shown so much later.
+    /// Advances the clock by `time` immediately.
     void leap(duration time) {
         settle();
         shown_ += std::max(time, duration::zero());
     }
-    /// The wall clock alone is set.
+    /// Steps the wall clock. The monotonic clock is unaffected.
     void step(std::int64_t ns) {
         options_.offset_ns += ns;
         ++counts_.steps;
@@ -83,7 +83,7 @@ private:
         return shown_ +
                duration(static_cast<duration::rep>(static_cast<wide>((at - since_).count()) * rate() / million));
     }
-    /// What it shows from here on does not depend on the rate that it had.
+    /// Makes the current reading the new base, so that a change of rate affects only later readings.
     void settle() {
         shown_ = now();
         since_ = std::max(since_, world_.now());
@@ -91,8 +91,8 @@ private:
 
     world& world_;
     clock_options options_;
-    time_point since_{};  ///< the world's time from which it goes at this rate; until then it stands still
-    time_point shown_{};  ///< and what it showed there
+    time_point since_{};  ///< world time from which the current rate applies; the clock is stopped until then
+    time_point shown_{};  ///< the clock's reading at `since_`
     clock_counts counts_;
 };
 

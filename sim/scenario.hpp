@@ -1,6 +1,6 @@
-// A run, written down: what it is made of, what goes wrong when, and who does what when. A seed alone gives one
-// (draw_scenario); a failing one can be thinned out (shrink.hpp), kept as a small text and run again. All that is left to
-// the seed then are delays and the like, and what each numbered edit does. Format: docs/formats/scenario.md.
+// A scenario describes a run: its configuration, and the schedule of its faults and workload. draw_scenario generates
+// one from a seed. A failing scenario can be shrunk (shrink.hpp), saved as text and replayed. On replay, the seed only
+// determines details such as delays and the action of each numbered edit. Format: docs/formats/scenario.md.
 #pragma once
 
 #include <sim/expectation.hpp>
@@ -23,46 +23,47 @@ struct scenario {
     workload_kind workload = workload_kind::folder;
     std::uint64_t seed = 0;
     std::uint64_t nodes = 3;
-    duration faulty = std::chrono::seconds(20);  ///< users and clients are at work, and things go wrong
-    duration calm = std::chrono::seconds(120);   ///< at most, until everything has settled
-    std::set<node_id> without;                   ///< the others, a majority, have to settle without these first
-    bool without_power = false;                  ///< they have none then; or else they are cut off
-    duration idle{};                             ///< after all that, for so long nothing may happen
+    duration faulty = std::chrono::seconds(20);  ///< length of the phase with workload and faults
+    duration calm = std::chrono::seconds(120);   ///< time limit for settling after that phase
+    std::set<node_id> without;                   ///< nodes left out until the remaining majority has settled
+    bool without_power = false;                  ///< whether those nodes are powered off rather than partitioned
+    duration idle{};                             ///< length of a final phase in which the cluster must stay idle
     tunables tuned;
-    std::vector<fault> faults;                  ///< by time
-    std::vector<planned_edit> edits;            ///< by time
-    std::vector<planned_operation> operations;  ///< likewise
-    std::vector<expectation> expected;          ///< likewise
+    std::vector<fault> faults;                  ///< sorted by time
+    std::vector<planned_edit> edits;            ///< sorted by time
+    std::vector<planned_operation> operations;  ///< sorted by time
+    std::vector<expectation> expected;          ///< sorted by time
 };
 
-/// What a seed is to be made into.
+/// Options for generating a scenario from a seed.
 struct drawing {
     workload_kind workload = workload_kind::folder;
-    std::optional<std::uint64_t> nodes = {};  ///< none: three, and in a swarm sometimes another number
+    std::optional<std::uint64_t> nodes = {};  ///< if unset, three; swarm runs sometimes draw another number
     duration faulty = std::chrono::seconds(20);
     duration calm = std::chrono::seconds(120);
-    bool faults = true;  ///< none: users edit, and nothing goes wrong
-    /// Vary everything, with every kind of fault. Or else a few sizes, with crashes, cuts and full disks in folders, and with
-    /// everything that can go wrong about consensus.
+    bool faults = true;  ///< if false, the workload runs without faults
+    /// Vary all options and use every kind of fault. If false, only a few sizes vary. Folder runs then have basic
+    /// faults such as crashes, partitions and full disks; consensus runs also have the other process, network and clock
+    /// faults.
     bool swarm = false;
 };
 
 /// A pure function of its arguments.
 LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how);
 
-/// As lines of text; what is as by default is left out.
+/// Formats a scenario as text, omitting tunables that have their default values.
 LOCKSTEP_DECL std::string to_text(const scenario& s);
-/// A line of it.
+/// Formats one line of a scenario.
 LOCKSTEP_DECL std::string line_of(const fault& f);
 LOCKSTEP_DECL std::string line_of(const planned_edit& e);
 
 struct parsed_scenario {
     scenario what;
-    std::string wrong;  ///< "line 3: ..."; empty where all is well
+    std::string wrong;  ///< error message, such as "line 3: ..."; empty on success
 };
 LOCKSTEP_DECL parsed_scenario parse_scenario(std::string_view text);
 
-/// "1.5s", "20ms", "7us", "3ns".
+/// Formats a duration in seconds, such as "1.5s". parse_duration() also accepts other units: "20ms", "7us", "3ns".
 LOCKSTEP_DECL std::string to_text(duration d);
 LOCKSTEP_DECL bool parse_duration(std::string_view text, duration& out);
 

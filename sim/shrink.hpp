@@ -1,5 +1,5 @@
-// Makes a failing run small: leaves out faults, edits and operations, puts back what was varied, takes away nodes, for as long as it
-// fails alike. Delta debugging (Zeller and Hildebrandt, 2002). It runs nothing itself.
+// Shrinks a failing scenario by delta debugging (Zeller and Hildebrandt, 2002). Removes faults, edits, operations and
+// nodes, and resets tunables to their defaults, as long as the failure stays the same. The caller runs the candidates.
 #pragma once
 
 #include <sim/scenario.hpp>
@@ -14,7 +14,7 @@ namespace lockstep::sim {
 
 class shrinker {
 public:
-    /// `fails`: whether a scenario fails as the first one did. It is asked at most `runs_max` times.
+    /// `fails` returns whether a scenario fails in the same way as `first`. It is called at most `runs_max` times.
     shrinker(scenario first, std::function<bool(const scenario&)> fails, std::uint64_t runs_max)
         : smallest_(std::move(first)), fails_(std::move(fails)), runs_left_(runs_max) {}
 
@@ -45,7 +45,7 @@ private:
         return true;
     }
 
-    /// Ever smaller pieces are left out, until no single one can be.
+    /// Removes ever smaller ranges from the list, until no single item can be removed.
     template <class Item>
     void fewer(std::vector<Item> scenario::*list) {
         std::size_t piece = (smallest_.*list).size();
@@ -64,12 +64,12 @@ private:
         }
     }
 
-    /// One goes, whichever can. The last are tried first: without them nobody else's number changes.
+    /// Tries to remove each node. Starts with the highest id, whose removal renumbers no other node.
     void fewer_nodes() {
         for (std::uint64_t id = smallest_.nodes; id != 0 && smallest_.nodes > 1; --id)
             take(without(smallest_, node_id(id)));
     }
-    /// Everything that names it goes with it, and those behind it move up.
+    /// Removes node `gone` and all references to it, and renumbers the nodes with higher ids.
     static scenario without(scenario s, node_id gone) {
         --s.nodes;
         const auto moved = [&](node_id id) { return id > gone ? node_id(id.value - 1) : id; };

@@ -1,4 +1,4 @@
-// The one translation unit that instantiates the simulated node of a folder.
+// The only translation unit that instantiates the simulated folder node.
 #include <sim/simulation.hpp>
 
 #include <sim/checkers/absent_files.hpp>
@@ -53,7 +53,7 @@ public:
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());
         trees_->committed_path = [this](node_id id, const std::string& path) { return committed_path(id, path); };
-        // Disks that ignore case, which have other names for some files, are those of the first machines.
+        // Check the last machine. The first ones may have case-insensitive disks, on which some file names differ.
         const sim_disk& whole = machines().back()->disk();
         modes_ = std::make_unique<users_modes>(whole, root_path, history_,
                                                [this] { return faults_->atlas().damaged() != 0; });
@@ -90,12 +90,12 @@ public:
     }
 
 private:
-    /// One in the other.
+    /// Mounts two disks, one inside the other.
     void add_mounts(machine& m) {
         const std::string outer = std::string(mount_prefix) + std::to_string(m.id().value);
         for (const std::string& path : {outer, outer + "/" + outer + "b"}) mounts_.add(m, path, m.options().disk);
     }
-    /// One that has applied all that is committed; null where none runs.
+    /// Returns a running node that has applied all committed entries, or null if there is none.
     const node_type* newest() const {
         for (const auto& m : machines()) {
             const node_type* node = node_of(*m);
@@ -121,7 +121,7 @@ private:
                 done(r.ok || (what_.tuned.disks_without_case != 0 && r.why == barrier_failure::unwritable));
             });
     }
-    /// Nobody can be out of the leader's reach.
+    /// Whether the run is free of faults that could make a node unreachable from the leader.
     bool reaches_all() const {
         const tunables& t = what_.tuned;
         return what_.faults.empty() && t.links.lost_one_in == 0 && t.frames.lost_one_in == 0 &&
@@ -132,8 +132,8 @@ private:
         for (const auto& m : machines()) disks.push_back(&m->disk());
         return disks;
     }
-    /// Where events get lost without a word, come behind later ones, or records are damaged, nobody can know what was closed. What a node
-    /// cannot use it names, and no barrier waits for that.
+    /// Whether a barrier must cover every file closed on this node. It cannot if kernel events are silently lost or
+    /// reordered, or if the node's records are damaged. Nor does it wait for paths reported as inaccessible.
     bool told_of_edits(node_id id, time_point since) const {
         const kernel_event_options& k = what_.tuned.kernel_events;
         if (k.dropped_one_in != 0 || k.halved_one_in != 0 || k.apart_one_in != 0 || faults_->atlas().is_damaged(id))
@@ -142,8 +142,8 @@ private:
                program_of(id)->node.status().skipped.first.empty();
     }
 
-    /// The program of a node is replaced at its time, or by whatever starts it next. One of the older kind ends itself, and fails the
-    /// run, where it is given what it cannot read.
+    /// Schedules the restart that upgrades each node. A node that is down then is upgraded at its next start. An old
+    /// version that receives a format it cannot read stops, which fails the run.
     void begin_upgrades() {
         for (auto& m : machines()) {
             if (upgrades_.at(m->id()) <= w_.now()) continue;
@@ -227,13 +227,13 @@ private:
         return p;
     }
 
-    /// A node does not start while its directory is gone, and says so: somebody tries again.
+    /// Retries the start of a node that refused to start because its root directory was missing.
     void without_root(machine& m) {
         ++roots_missed_;
         begin_anew(m);
     }
 
-    /// Whether a node's status says that it cannot use what stands at a path.
+    /// Whether the node's status lists `path`, or a path below it, as skipped or unwritable.
     bool names(node_id id, const std::string& path) {
         const folder_program* p = program_of(id);
         if (!p) return false;
@@ -244,7 +244,7 @@ private:
         return std::ranges::any_of(s.skipped.first, says) || std::ranges::any_of(s.unwritable.first, says);
     }
 
-    /// Somebody wants to wipe all that a node keeps. He waits while its directory is away, and while a user's file in staging is being written.
+    /// Called before a node's state is wiped. Returns false while the root is missing or a file in staging is open.
     bool wiping(machine& m) {
         if (directories_.lacked_root(m.id(), w_.now())) return false;
         if (!may_wipe_state(m.disk(), m.options().state, history_)) return false;
@@ -252,7 +252,8 @@ private:
         return true;
     }
 
-    /// A machine's files, or what its node keeps, are about to be replaced by older ones. Not while a program has one of the files open.
+    /// Called before a backup replaces a machine's files or state. Returns false to postpone the restore, for example
+    /// while one of the files is open.
     bool restoring(machine& m, restored what) {
         if (directories_.lacked_root(m.id(), w_.now())) return false;
         std::vector<const disk_inode*> files;
@@ -263,7 +264,8 @@ private:
             return false;
         if (what != restored::files && !wiping(m)) return false;
         for (const disk_inode* file : files) {
-            // Who puts back files alone has given up the newer ones. With their node's state they are as they were: what others have stays.
+            // Restoring only the files discards the newer contents on purpose. If the state is restored too, committed
+            // contents must survive.
             if (what == restored::files) history_.given_up(file->content);
             if (what == restored::everything) history_.may_be_lost(file->content);
         }
@@ -278,11 +280,11 @@ private:
         }
     }
 
-    /// What the tree took of a user's content is the cluster's to keep.
+    /// Marks a user's content as committed if the tree accepted it. The cluster must then keep it.
     void accepted(const raft::entry& e, const folder::tree& tree) {
         const auto command = decode_command(e.data);
         if (!command || command->content.empty() || command->type != folder::entry_type::file)
-            return;  // a link may lead to the same text
+            return;  // a symlink's target may equal a file's content
         for (entry_id id : {command->entry, entry_id{command->session, command->sequence}}) {
             const folder::entry* now = tree.find(id);
             if (now && now->hash == command->hash) return history_.committed(command->hash);
@@ -312,10 +314,10 @@ private:
         return out;
     }
 
-    /// Of a node that works.
+    /// Returns the state that the node's status must show once it has settled.
     std::string state_wanted(node_id id) const { return faults_->atlas().is_wiped(id) ? "following" : "ready"; }
 
-    /// An edit of a large file that others do not have yet is none of its proposals.
+    /// An edit of a large file does not count as a proposal while its chunks are still being sent.
     static bool is_sent(const transfer_status& t) { return t.what == "sending"; }
     std::string difference() const {
         std::set<node_id> present;
@@ -361,7 +363,7 @@ private:
         return text + difference();
     }
 
-    /// Everything found, decided, and written everywhere.
+    /// Returns an empty string once every edit has been detected, decided and written on all nodes.
     std::string stuck() override {
         if (leader() == no_node) return "nobody leads";
         std::vector<node_status> all;
@@ -384,7 +386,7 @@ private:
         if (some([](const node_status& s) { return s.synced != s.commit; })) return "not all is shown";
         if (some([](const node_status& s) { return s.to_write != 0; })) return "something is to be written";
         if (some([](const node_status& s) { return s.displaced != 0; })) return "something is displaced";
-        // Whoever has written to one lately, his node sees it when it looks there next.
+        // A node notices a recent write to a kept file only at its next check of that file.
         if (some([](const node_status& s) { return s.kept_files != 0; }) && w_.now() - workload_ended_ < kept_look_max)
             return "kept files are looked at";
         if (some([](const node_status& s) { return s.proposals != 0; })) return "proposals are not decided";
@@ -413,7 +415,8 @@ private:
         return node ? sim::committed_path(*node, path) : path;
     }
 
-    /// Who polls looks at everything again and again: it is enough that this comes to an end each time.
+    /// Whether the node is still busy scanning. A polling node rescans forever, so it counts as busy only if it has had
+    /// pending hints for longer than `look_max`.
     bool looks_on(const node_status& s) {
         time_point& looked = looked_.try_emplace(s.id, w_.now()).first->second;
         if (s.hints == 0) looked = w_.now();
@@ -448,22 +451,22 @@ private:
     }
 
     static constexpr duration look_max = std::chrono::seconds(10);
-    static constexpr duration kept_look_max = std::chrono::seconds(35);  ///< by kept_files, and some
+    static constexpr duration kept_look_max = std::chrono::seconds(35);  ///< kept_files::pause_max plus a margin
 
     time_point workload_ended_;
 
-    std::map<node_id, time_point>
-        upgrades_;  ///< until then its starts are of a program that reads only the first log format
-    std::map<node_id, time_point> looked_;  ///< when each was last seen with nothing to look at
+    /// Upgrade time of each node; a process started earlier reads only the first log format.
+    std::map<node_id, time_point> upgrades_;
+    std::map<node_id, time_point> looked_;  ///< when each node was last seen without pending hints
     edit_history history_;
     content_checker contents_;
     stood_somewhere whole_{w_, history_, [this](node_id id) { return faults_->atlas().is_damaged(id); }};
-    /// Nodes whose full disks took committed entries without the contents. They may apply these after a restart. Programs end later
-    /// than this object, and share the set.
+    /// Nodes that accepted committed entries without their contents because the disk was full. They may apply these
+    /// entries after a restart. The set is shared with the programs, which outlive this member.
     std::shared_ptr<std::set<node_id>> lacked_room_ = std::make_shared<std::set<node_id>>();
     chunks_before_apply with_chunks_{
         w_, [this](node_id id, const content_hash& hash) { return program_of(id)->node.chunks().holds(hash); },
-        // A store that has failed says that it has nothing.
+        // A failed chunk store reports every chunk as missing.
         [this](node_id id) {
             const node_type& node = program_of(id)->node;
             const bool lacked_room = node.gate().passed() != 0 || lacked_room_->contains(id);
@@ -480,7 +483,7 @@ private:
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
     restore_faults restores_{w_, root_path};
-    std::vector<std::unique_ptr<machine_users>> users_;  ///< of each machine
+    std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
     std::unique_ptr<successive_saves> saves_;
     std::uint64_t installed_ = 0;
     std::uint64_t denials_named_ = 0;

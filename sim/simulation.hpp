@@ -1,6 +1,6 @@
-// The runs of lockstep-sim. Of a folder: a cluster of the real node on simulated machines, and users who edit on all of them.
-// Of consensus: replicated registers, and clients. Both with faults and checkers. For a state machine of one's own:
-// sim/replicated/replicated_cluster.hpp.
+// Runs a scenario with faults and checkers. The folder workload runs the real node on simulated machines, with users
+// editing on each. The consensus workload runs replicated registers with clients. To simulate your own state machine,
+// see sim/replicated/replicated_cluster.hpp.
 #pragma once
 
 #include <sim/run_result.hpp>
@@ -8,7 +8,7 @@
 
 namespace lockstep::sim {
 
-/// A pure function of the scenario. One at a time in a process: probes are counted for the one that runs.
+/// A pure function of the scenario. A process may run only one simulation at a time, because probe counters are global.
 run_result simulate(const scenario& what, const run_hooks& hooks = {});
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// The bodies of the simulator, compiled once: see lockstep/base/config.hpp.
+// The simulator's function definitions, for separate compilation. See lockstep/base/config.hpp.
 #pragma once
 
 #ifndef LOCKSTEP_SEPARATE_COMPILATION

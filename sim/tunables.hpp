@@ -1,5 +1,5 @@
-// Everything about a run that may be varied: of the node, the network, the kernel, the users. One table names each, says
-// how far it may go, and so serves drawing a run from its seed, writing it down and reading it back.
+// The parameters of node, network, kernel and users that can vary between runs. One table gives the name and range of
+// each. It is used to generate, print and parse scenarios.
 #pragma once
 
 #include <sim/machine/machine.hpp>
@@ -18,48 +18,45 @@ namespace lockstep::sim {
 
 struct tunables {
     tunables() {
-        node.collect_first_after = duration::zero();  // a run is short
-        node.barrier_files_max = 0;                   // what events have to tell would not be missed
+        node.collect_first_after = duration::zero();  // runs are too short for the default delay
+        node.barrier_files_max = 0;                   // checking every file would hide bugs in event handling
     }
 
-    node_options node;  ///< of every node, but for its id and addresses
+    node_options node;  ///< common to all nodes, except for the id and addresses
     link_options links;
     network_options network;
     runtime_options runtime;
     kernel_event_options kernel_events;
     user_options user;
-    client_options clients;                    ///< of the workload of consensus
-    std::uint64_t users_at_calls_one_in = 12;  ///< file-system calls of a node before which a user makes one of his
-    std::uint64_t races_one_in = 0;      ///< calls at which another one edits what the node is at work on; 0: none
-    duration barrier_pause_max{};        ///< between two barriers that somebody asks each node for; 0: nobody does
+    client_options clients;                    ///< for the consensus workload
+    std::uint64_t users_at_calls_one_in = 12;  ///< odds that a user's call runs just before a node's file-system call
+    std::uint64_t races_one_in = 0;      ///< odds per call that a racing user edits the node's current path; 0: never
+    duration barrier_pause_max{};        ///< longest pause between barrier requests to a node; 0: no barriers
     std::uint64_t delay_shape = 0;       ///< a delay_shape
-    message_options frames;              ///< of that model
-    bool messages = false;               ///< the model of frames, which get lost and come twice, instead of connections
-    stream_transport_options transport;  ///< over connections
-    bool polling = false;                ///< nodes are told to poll, whatever the kernel gives
-    duration clock_offset_max{};  ///< wall clocks are off from the beginning, each by another time, forward or back
-    std::uint64_t clock_drift_max = 0;  ///< and all clocks go too fast or too slow by up to so many millionths
-    std::uint64_t leases_refused_one_in =
-        0;                    ///< files of which no node is told whether somebody has them open; 0: none
-    policy_options policies;  ///< of the log and the watcher of every node
-    duration
-        upgraded_max{};  ///< nodes run the program of release 0.1 until they are upgraded, one after the other within this; 0: none does
-    replicated_options members;      ///< of a replicated state machine: what `node` does not have
-    duration stamp_grain{1};         ///< of the stamps on `coarse_disks`
-    std::uint64_t coarse_disks = 0;  ///< machines, from the first on, whose file systems keep coarse stamps
-    std::uint64_t disks_without_exchange =
-        0;  ///< machines, from the first on, whose file systems cannot exchange two names
-    std::uint64_t disks_without_case =
-        0;                           ///< machines, from the first on, whose file systems take `a` and `A` for one name
-    std::uint64_t shared_disks = 0;  ///< machines, from the first on, with a network file system
-    /// Machines, from the first on, whose file system takes every rename for a plain one until their node refuses it.
+    message_options frames;              ///< used if `messages` is set
+    bool messages = false;               ///< use the message-level network model, which loses and duplicates frames
+    stream_transport_options transport;  ///< used unless `messages` is set
+    bool polling = false;                ///< nodes poll even if kernel events are available
+    duration clock_offset_max{};         ///< largest initial offset of each wall clock, in either direction
+    std::uint64_t clock_drift_max = 0;   ///< largest initial drift of each clock in ppm, in either direction
+    /// Odds that a file refuses leases, so that nodes cannot detect its writers; 0: never.
+    std::uint64_t leases_refused_one_in = 0;
+    policy_options policies;  ///< log and watcher options of every node
+    /// Nodes start as release 0.1 and are upgraded one by one within this time; 0: no upgrades.
+    duration upgraded_max{};
+    replicated_options members;                ///< options of a replicated state machine that `node` does not cover
+    duration stamp_grain{1};                   ///< timestamp resolution on `coarse_disks`
+    std::uint64_t coarse_disks = 0;            ///< the first N machines have coarse timestamps
+    std::uint64_t disks_without_exchange = 0;  ///< the first N machines cannot exchange two names atomically
+    std::uint64_t disks_without_case = 0;      ///< the first N machines have case-insensitive file systems
+    std::uint64_t shared_disks = 0;            ///< the first N machines use a network file system
+    /// The first N machines ignore rename flags, until their node refuses to start on that file system.
     std::uint64_t unsafe_disks = 0;
-    std::uint64_t savers = 0;  ///< machines, from the first on, with a saver beside the user
-    std::uint64_t mounts =
-        0;  ///< machines, from the first on, with a disk mounted below the directory, and another one in that
+    std::uint64_t savers = 0;  ///< the first N machines run a saver in addition to the user
+    std::uint64_t mounts = 0;  ///< the first N machines have two nested mounts below the replicated directory
 };
 
-/// Calls f(name, value, low, high) for each, in an order that never changes; `T` is tunables or const tunables. Values are
+/// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
 /// unsigned numbers, durations or bools.
 template <class T, class F>
 void for_each_tunable(T& t, F f) {
@@ -223,7 +220,7 @@ void for_each_tunable(T& t, F f) {
     flag("capitals", t.user.capitals);
 }
 
-/// Nothing goes wrong by chance.
+/// Disables random faults.
 inline void make_quiet(tunables& t) {
     t.runtime.stall_one_in = t.links.slow_one_in = t.links.lost_one_in = t.links.burst_one_in = 0;
     t.links.bytes_per_second = t.network.corrupted_one_in = t.delay_shape = 0;
@@ -236,7 +233,7 @@ inline void make_quiet(tunables& t) {
     t.clock_drift_max = 0;
 }
 
-/// The file systems of a machine.
+/// Returns the initial file system options of a machine.
 inline disk_options first_disk(const tunables& t, node_id node) {
     disk_options disk;
     disk.exchanges = node.value > t.disks_without_exchange;
@@ -248,7 +245,7 @@ inline disk_options first_disk(const tunables& t, node_id node) {
     return disk;
 }
 
-/// What the clocks of a machine show when the run begins.
+/// Draws the initial clock offset and drift of a machine.
 inline clock_options first_clock(const world& w, const tunables& t, node_id node) {
     random_generator random = w.fork("first clock", node.value);
     const auto about_zero = [&](std::int64_t most) {
@@ -260,7 +257,7 @@ inline clock_options first_clock(const world& w, const tunables& t, node_id node
     return clock;
 }
 
-/// Those that depend on each other are put in order.
+/// Adjusts tunables that depend on each other, so that their combination is valid.
 inline void make_legal(tunables& t) {
     auto& raft = t.node.raft;
     raft.election_timeout_min = std::max(raft.election_timeout_min, 3 * raft.heartbeat_interval);
@@ -278,12 +275,12 @@ inline void make_legal(tunables& t) {
     transport.back_off_max = std::max(transport.back_off_max, transport.back_off_min);
     transport.silence_max = std::max(transport.silence_max, 3 * transport.ping_interval);
     raft.uncommitted_bytes_max = std::max(raft.uncommitted_bytes_max, static_cast<std::size_t>(2 * t.node.inline_max));
-    // An append crosses a connection, a buffer a round trip, well before its follower gives up the leader that is sending it.
+    // A connection carries one buffer per round trip. An append must arrive well within the election timeout.
     const auto trips =
         static_cast<std::uint64_t>(std::max<std::int64_t>(1, raft.election_timeout_min / 3 / (2 * t.links.delay_max)));
     t.network.buffer_max = std::max<std::size_t>(t.network.buffer_max, t.node.inline_max / trips);
     raft.append_bytes_max = std::min<std::size_t>(raft.append_bytes_max, trips * t.network.buffer_max);
-    // What is missing comes at some 64 KiB a second, however little is asked for at a time: a round trip, and a disk at each end of it.
+    // Keep chunk queries large enough to fetch about 64 KiB/s. Each costs a round trip and disk work at both ends.
     auto& pulls = t.node.pulls;
     const auto answers = static_cast<std::uint64_t>(
         std::max<std::int64_t>(1, std::chrono::seconds(1) / (2 * t.links.delay_max + 4 * t.runtime.job_time_max)));
@@ -291,7 +288,7 @@ inline void make_legal(tunables& t) {
     pulls.query_bytes_max = std::max<std::size_t>(pulls.query_bytes_max, answer);
     pulls.query_chunks_max =
         std::max<std::size_t>(pulls.query_chunks_max, std::min<std::uint64_t>(256, answer / cuts.average));
-    // Whatever is sent fits into a frame, with a command more than the bound says, which may be a manifest.
+    // Every message must fit in a frame. A message can exceed its limit by one command, which may hold a manifest.
     const std::size_t largest = std::max({raft.append_bytes_max, t.node.proposal_bytes_max, t.node.piece_bytes});
     transport.frame_bytes_max =
         std::max(transport.frame_bytes_max, largest + t.node.inline_max + (std::size_t{1} << 20));

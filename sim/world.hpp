@@ -1,5 +1,5 @@
-// The simulated world: one queue of events, virtual time, one seed, a hash of everything that happened.
-// It knows no nodes, disks or networks; those schedule their events here. A run is a pure function of its seed.
+// The simulated world: an event queue, virtual time, a seed, and a running hash of all events. It is independent of the
+// nodes, disks and networks that schedule the events. A run is a pure function of its seed.
 #pragma once
 
 #include <sim/checker.hpp>
@@ -28,17 +28,17 @@ namespace lockstep::sim {
 
 class trace_recorder;
 
-/// One run of a node's process. Everything that acts for it holds this token and does nothing once it is not alive.
+/// One lifetime of a node's process. Objects acting for the process hold this token and stop once `alive` is false.
 struct incarnation {
     node_id node;
     std::uint64_t number = 0;
     bool alive = true;
-    time_point runs_from{};  ///< its events wait until then: it is paused, or busy with an earlier one
-    duration event_time{};   ///< how long each event keeps it busy
+    time_point runs_from{};  ///< the process is paused or busy until this time, and its events are postponed
+    duration event_time{};   ///< how long each event keeps the process busy
 };
 using life = std::shared_ptr<incarnation>;
 
-/// What an executed event was; a part of the trace.
+/// The category of an event. It is included in the trace hash.
 enum class trace_kind : std::uint8_t {
     world,
     post,
@@ -75,25 +75,25 @@ public:
 
     std::uint64_t seed() const noexcept { return seed_; }
     time_point now() const noexcept { return now_; }
-    /// What a wall clock shows: nanoseconds since the Unix epoch.
+    /// The world's wall-clock time, in nanoseconds since the Unix epoch.
     std::int64_t wall_ns() const noexcept { return epoch_ns + now_.time_since_epoch().count(); }
 
-    /// A generator for one purpose. What one purpose draws never shifts what another one draws.
+    /// Returns an independent random generator for `purpose`. Drawing from it does not affect any other generator.
     random_generator fork(std::string_view purpose, std::uint64_t number = 0) const noexcept {
         return random_generator(mix64(seed_ ^ mix64(number)) ^ checksum(as_bytes(purpose)));
     }
 
-    /// Runs `f` at `at` (now, where that has passed), unless `who` is given and dead by then.
+    /// Runs `f` at `at`, or at the current time if that is later. Drops the event if `who` is set and has died by then.
     event_key schedule(time_point at, trace_kind kind, life who, std::uint64_t digest, task f) {
         return events_.add(std::max(at, now_), event{kind, std::move(who), digest, cause_, std::move(f)});
     }
     event_key after(duration delay, trace_kind kind, life who, std::uint64_t digest, task f) {
         return schedule(now_ + delay, kind, std::move(who), digest, std::move(f));
     }
-    /// An event that has run is ignored; one that waits for its node to go on runs nevertheless.
+    /// Has no effect on an event that already ran, or that was postponed because its node is paused or busy.
     void cancel(const event_key& key) { events_.remove(key); }
 
-    /// Takes out what waits for a dead incarnation, for the caller to destroy when nothing refers to it any more.
+    /// Removes and returns a dead incarnation's pending tasks. The caller destroys them once they are unreferenced.
     std::vector<task> take_events_of(const life& who) {
         std::vector<task> taken;
         for (event& e : events_.take_if([&](const event& waiting) { return waiting.who == who; }))
@@ -101,7 +101,7 @@ public:
         return taken;
     }
 
-    /// Runs the next event. False where there is none, or the run has failed.
+    /// Runs the next event. Returns false if there is none or the run has failed.
     bool step() {
         const event_key* first = failure_ ? nullptr : next();
         if (!first) return false;
@@ -117,13 +117,13 @@ public:
         return true;
     }
 
-    /// Runs all events up to and at `at`; then it is `at`.
+    /// Runs all events due at or before `at`, then advances the time to `at`.
     void run_until(time_point at) {
         for (const event_key* first = nullptr; !failure_ && (first = next()) && first->at <= at;) step();
         if (!failure_ && now_ < at) now_ = at;
     }
 
-    /// Runs until the predicate holds (looked at after each event); false where it did not by `deadline`.
+    /// Runs until the predicate holds, testing it after each event. Returns false if it does not hold by `deadline`.
     template <class Predicate>
     bool run_until(Predicate predicate, time_point deadline) {
         while (!predicate()) {
@@ -137,7 +137,7 @@ public:
         return true;
     }
 
-    /// Mixes something that happened into the hash.
+    /// Mixes an action into the trace hash.
     void trace(trace_kind kind, node_id node, std::uint64_t digest) noexcept {
         const auto time = static_cast<std::uint64_t>(now_.time_since_epoch().count());
         const std::uint64_t what = (static_cast<std::uint64_t>(kind) << 56) ^ (node.value << 48);
@@ -146,23 +146,23 @@ public:
     std::uint64_t trace_hash() const noexcept { return trace_; }
     std::uint64_t events_executed() const noexcept { return executed_; }
 
-    /// Told of each event once it has run and was checked.
+    /// Sets a callback that is called after each event and its checks.
     void set_after_event(std::function<void(const ran_event&)> f) { after_event_ = std::move(f); }
-    /// Who makes a trace of this run (sim/trace/recorder.hpp); null: nobody does.
+    /// Sets the trace recorder (sim/trace/recorder.hpp). Null disables tracing.
     void set_recorder(trace_recorder* r) noexcept { recorder_ = r; }
     trace_recorder* recorder() const noexcept { return recorder_; }
-    /// Of a trace: the last thing that the running event, or what had it scheduled, did. 0: none.
+    /// The id of the last trace record made by the running event, or else by the event that scheduled it. 0 if none.
     std::uint64_t cause() const noexcept { return cause_; }
     void set_cause(std::uint64_t id) noexcept { cause_ = id; }
 
-    /// Checkers are looked at in order of addition and must outlive the world's last step.
+    /// Checkers run in the order in which they were added. They must outlive the world's last step.
     void add_checker(checker& c) { checkers_.push_back(&c); }
     void check_end() {
         for (checker* c : checkers_)
             if (!failure_) c->at_end(*this);
     }
-    /// Ends the run. The first failure stays.
-    /// What is said by default of who found it holds as long as each checker has a file of its own.
+    /// Fails the run. Only the first failure is kept. The checker's name is taken from the caller's source file, so
+    /// each checker needs a file of its own.
     void fail(exit_class what, std::string text, const std::source_location& by = std::source_location::current()) {
         fail(what, std::move(text), {}, by);
     }
@@ -175,8 +175,8 @@ public:
     }
     const std::optional<failure>& failed() const noexcept { return failure_; }
 
-    /// What a run may have of events: so many for each second of virtual time, and of those that it did not have at most so many at
-    /// once. Where there are more, something goes round, and the run would never end.
+    /// The event budget, a token bucket: its rate per virtual second, and its burst size. A run that exceeds the budget
+    /// fails as a livelock.
     static constexpr std::uint64_t events_per_second_max = 500'000;
     static constexpr std::uint64_t events_at_once_max = 5'000'000;
 
@@ -196,7 +196,7 @@ private:
         if (++in_excess_ > events_at_once_max) fail(exit_class::liveness, "something goes round: " + most_of_second());
     }
 
-    /// Of which kind the events of this second mostly were, and whose.
+    /// Describes the most frequent combination of event kind and node in the current virtual second.
     std::string most_of_second() const {
         std::size_t kind = 0, node = 0;
         std::uint64_t all = 0;
@@ -218,8 +218,8 @@ private:
         task run;
     };
 
-    /// Of the event that runs next; null: there is none. Those of the dead go, and those of a node that is paused or busy
-    /// are put off, in the order in which they were due.
+    /// Returns the key of the next event to run, or null if there is none. Drops the events of dead incarnations, and
+    /// postpones those of paused or busy ones, preserving their order.
     const event_key* next() {
         while (const event_key* first = events_.first()) {
             const life& who = events_.front().who;
@@ -234,9 +234,10 @@ private:
     time_point now_{};
     std::uint64_t executed_ = 0;
     time_point second_end_{};
-    std::uint64_t in_excess_ = 0;                        ///< events, of what is allowed for each second
-    static constexpr std::size_t nodes_told_apart = 16;  // those that differ by a multiple of it are counted together
-    std::array<std::array<std::uint64_t, nodes_told_apart>, std::size(trace_kind_names)> of_second_{};  ///< events
+    std::uint64_t in_excess_ = 0;                        ///< events not yet covered by the per-second budget
+    static constexpr std::size_t nodes_told_apart = 16;  // node ids are counted modulo this number
+    /// Event counts of the current virtual second, by kind and node.
+    std::array<std::array<std::uint64_t, nodes_told_apart>, std::size(trace_kind_names)> of_second_{};
     std::uint64_t trace_;
     std::uint64_t cause_ = 0;
     trace_recorder* recorder_ = nullptr;
@@ -246,7 +247,7 @@ private:
     std::optional<failure> failure_;
 };
 
-/// For the time of its life things happen on account of something else.
+/// Overrides the current trace cause for the lifetime of this object.
 class cause_scope {
 public:
     cause_scope(world& w, std::uint64_t cause) : world_(w), before_(w.cause()) { w.set_cause(cause); }

@@ -1,5 +1,5 @@
-// A copy of a directory as backups make it: names, types, modes, modification times and contents. What is put back from it has new
-// inodes and new times of birth.
+// A backup of a directory: names, types, modes, modification times and contents. Restored files get new inodes and new
+// birth times.
 #pragma once
 
 #include <sim/disk/empty_directory.hpp>
@@ -15,11 +15,11 @@ struct copied_thing {
     file_type type = file_type::directory;
     std::uint32_t mode = 0;
     std::int64_t mtime_ns = 0;
-    byte_buffer content;  ///< of a symlink its target
+    byte_buffer content;  ///< for a symlink, its target
     std::map<std::string, copied_thing> entries;
 };
 
-/// Of a thing and all below it, without one name at its top.
+/// Copies `inode` recursively, except for the top-level entry named `leave_out`.
 inline copied_thing copy_of(const disk_inode& inode, std::string_view leave_out = {}) {
     copied_thing copy{inode.type, inode.mode, inode.mtime_ns, inode.content, {}};
     for (const auto& [name, below] : inode.entries)
@@ -27,7 +27,7 @@ inline copied_thing copy_of(const disk_inode& inode, std::string_view leave_out 
     return copy;
 }
 
-/// Below a directory; all of it is durable then. What is there already stays.
+/// Restores `copy` into `directory` and makes it durable. Does not remove existing entries.
 inline void put_back(sim_disk& disk, sim_disk::fd directory, const copied_thing& copy) {
     for (const auto& [name, thing] : copy.entries) {
         if (thing.type == file_type::symlink) {

@@ -1,6 +1,5 @@
-// What a disk does to what a node keeps on it, beyond losing what was not synced: bits that flip, at rest or on the way to
-// the program, sectors that cannot be read, writes that land somewhere else. Users' own files are spared: nobody could tell a
-// file that rotted from one that its user changed.
+// Injects damage into a node's state files: bit flips on disk or during reads, unreadable sectors and misdirected
+// writes. Users' files are spared, because corruption in them is indistinguishable from an edit.
 #pragma once
 
 #include <sim/disk/kept_files.hpp>
@@ -19,8 +18,8 @@ struct damage_counts {
     std::uint64_t astray_writes = 0;
 };
 
-/// Of one machine's disk, below `state`, a native path. Places are picked by numbers, so that each is the same whatever else
-/// befalls the disk.
+/// Damages files below the native path `state` on one disk. Each fault derives its location from its own `pick` seed,
+/// independently of other faults.
 class disk_damage {
 public:
     disk_damage(world& w, sim_disk& disk, std::uint64_t number, std::string state)
@@ -30,7 +29,7 @@ public:
 
     void set_state(std::string state) { state_ = std::move(state); }
 
-    /// A bit of what is kept flips, at rest. False where nothing is.
+    /// Flips a stored bit in a state file. Returns false if no file is eligible.
     bool rot(std::uint64_t pick) {
         random_generator random(mix64(pick));
         const auto place = pick_place(kept_places(disk_, state_), random);
@@ -41,11 +40,11 @@ public:
         return true;
     }
 
-    /// A sector of what is kept cannot be read any more until it is written.
+    /// Makes a sector of a state file unreadable until it is rewritten.
     bool spoil_sector(std::uint64_t pick) {
         random_generator random(mix64(pick));
         auto places = kept_places(disk_, state_);
-        // Not one that holds anything of what comes behind the place.
+        // Avoid sectors that also hold data beyond the eligible range.
         std::erase_if(places, [](const kept_place& p) {
             return p.kind != kept_kind::chunks && p.to / sector_bytes <= p.from / sector_bytes;
         });
@@ -61,22 +60,22 @@ public:
         return true;
     }
 
-    /// One of the next writes of chunks goes over something else that is kept, and not where it should.
+    /// Makes one of the next chunk writes land in another state file instead of its destination.
     void misdirect(std::uint64_t pick) {
         astray_ = pick;
         astray_in_ = 1 + mix64(pick) % 8;
     }
-    /// So many reads of what is kept have a bit wrong that is right on the disk: one in that many. 0: none.
+    /// Flips a bit in one of every `one_in` reads of state files, leaving the disk intact. 0 disables this.
     void rot_reads(std::uint64_t one_in) noexcept { rotten_one_in_ = one_in; }
     bool rots_reads() const noexcept { return rotten_one_in_ != 0; }
-    /// From now on nothing more goes wrong.
+    /// Stops injecting damage.
     void calm() noexcept { astray_in_ = rotten_one_in_ = 0; }
 
     const damage_counts& counts() const noexcept { return counts_; }
-    /// The file that was damaged last, for people.
+    /// The name of the most recently damaged file, for messages.
     const std::string& last() const noexcept { return last_; }
 
-    // --- asked by the file system of a node ---
+    // --- called by the node's file system ---
 
     void was_read(const inode_ptr& file, std::uint64_t at, std::span<std::byte> got) {
         if (rotten_one_in_ == 0 || got.empty() || !random_.one_in(rotten_one_in_)) return;
@@ -89,7 +88,8 @@ public:
         }
     }
 
-    /// What stays at the place where `in` is about to be written: nothing where it is not led astray.
+    /// Called before `in` is written. If the write is misdirected, returns the old bytes that remain at its intended
+    /// destination. Otherwise returns nullopt.
     std::optional<byte_buffer> leads_astray(const inode_ptr& file, std::uint64_t at, byte_view in) {
         if (astray_in_ == 0 || in.empty() || !is_chunks(file) || --astray_in_ != 0) return std::nullopt;
         random_generator random(mix64(astray_));

@@ -1,4 +1,4 @@
-// One inode of a simulated disk: what a program sees of it now, and what would be left of it after a power failure.
+// An inode of a simulated disk: its visible state, and the durable state that survives a power failure.
 #pragma once
 
 #include <sim/disk/volume.hpp>
@@ -18,11 +18,11 @@
 
 namespace lockstep::sim {
 
-/// What became of unsynced changes when the power went, or a sync failed.
+/// Counts the outcomes of unsynced changes after power failures and failed syncs.
 struct unsynced_counts {
     std::uint64_t kept = 0;
     std::uint64_t lost = 0;
-    std::uint64_t torn = 0;  ///< some sectors of it came to the disk
+    std::uint64_t torn = 0;  ///< writes of which only some sectors reached the disk
     std::uint64_t names_kept = 0;
     std::uint64_t names_lost = 0;
 };
@@ -45,23 +45,23 @@ struct disk_inode {
     /// A change of the content that is not durable yet, and how to undo it.
     struct change {
         bool resize = false;
-        std::uint64_t at = 0;  ///< offset; of a resize the new size
+        std::uint64_t at = 0;  ///< offset of a write, or new size of a resize
         byte_buffer bytes;
         std::uint64_t old_size = 0;
-        byte_buffer old_bytes;  ///< that stood from `at` on
+        byte_buffer old_bytes;  ///< the previous content, starting at `at`
     };
 
     LOCKSTEP_DECL void write(std::uint64_t at, byte_view bytes);
     LOCKSTEP_DECL void resize(std::uint64_t size);
     /// fdatasync, and fsync if `attributes`.
     LOCKSTEP_DECL void sync(bool attributes);
-    /// A sync that failed: some of it is on the disk, and the kernel counts all of it as clean.
+    /// Simulates a failed sync: only some changes reach the disk, but the kernel marks all of them clean.
     LOCKSTEP_DECL void sync_failed(random_generator& random, unsynced_counts& counts);
-    /// The power went: of what was not synced, each change is lost, kept or torn at sectors. Where it was being synced, the first
-    /// changes are on the disk, the next one is torn, and the others are lost.
+    /// Simulates a power failure: each unsynced change is lost, kept or torn at sector boundaries. If `being_synced`,
+    /// the first changes are kept, the next is torn, and the rest are lost.
     LOCKSTEP_DECL void lose_power(random_generator& random, unsynced_counts& counts, bool being_synced = false);
 
-    /// From now on these bytes are read there instead of the content.
+    /// Makes reads at offset `at` return `bytes` instead of the true content.
     void alter(std::uint64_t at, byte_view bytes) {
         for (std::size_t i = 0; i < bytes.size() && at + i < content.size(); ++i) {
             const std::byte wrong = content[static_cast<std::size_t>(at) + i] ^ bytes[i];
@@ -71,14 +71,14 @@ struct disk_inode {
     }
 
     bool is_directory() const noexcept { return type == file_type::directory; }
-    /// What is durable of a file that was just synced, or has not been changed since it was. Nothing otherwise.
+    /// Returns the durable content, or an empty view if the file has unsynced changes.
     byte_view synced_bytes() const noexcept {
         if (!unsynced.empty()) return {};
         return durable ? byte_view(*durable) : byte_view(content);
     }
 
-    std::shared_ptr<volume> pool;  ///< the file system that it is in
-    std::uint64_t serial;          ///< never used again, unlike `number`
+    std::shared_ptr<volume> pool;  ///< the file system that contains this inode
+    std::uint64_t serial;          ///< never reused, unlike `number`
     std::uint64_t number = 0;
     file_type type;
     std::uint32_t mode;
@@ -87,28 +87,28 @@ struct disk_inode {
     std::int64_t ctime_ns;
     std::int64_t birth_ns;
     std::int64_t durable_mtime_ns;
-    std::uint64_t links = 0;    ///< names that stand for it
-    std::uint64_t open = 0;     ///< descriptors
+    std::uint64_t links = 0;    ///< number of hard links
+    std::uint64_t open = 0;     ///< number of open descriptors
     std::uint64_t writers = 0;  ///< descriptors open for writing
     bool locked = false;
     bool top = false;         ///< the root of its file system
-    bool out_of_use = false;  ///< a directory in which users miss their files: another one belongs there
-    bool told_gone = false;   ///< watchers know that it was deleted
-    std::uint64_t mark = 0;   ///< of the disk's current walk
+    bool out_of_use = false;  ///< users avoid this directory, because a missing or extra mount hides their files
+    bool told_gone = false;   ///< watchers were notified of the deletion
+    std::uint64_t mark = 0;   ///< visit marker for the disk's current traversal
 
-    byte_buffer content;  ///< of a symlink its target
+    byte_buffer content;  ///< for a symlink, its target
     std::map<std::string, std::shared_ptr<disk_inode>, std::less<>> entries;
-    // Of a directory where it stands, or stood when it was removed: an open one is still known by that.
+    // A directory's parent and name. They are kept after removal, because events of an open directory still use them.
     std::weak_ptr<disk_inode> parent;
     std::string name;
-    std::shared_ptr<disk_inode> covered;  ///< of a mounted root: the directory that it is mounted over
+    std::shared_ptr<disk_inode> covered;  ///< for a mounted root, the directory that it is mounted over
 
     std::deque<change> unsynced;
-    // What the device makes of it, until it is written again. What ought to be there is still the content.
-    std::set<std::uint64_t> unreadable;          ///< sectors
-    std::map<std::uint64_t, std::byte> altered;  ///< by offset, the bits that read wrong
-    std::optional<byte_buffer> before_loss;      ///< what stood there when the power went, where it took some of it
-    std::optional<byte_buffer> durable;          ///< the durable content, where undoing `unsynced` does not give it
+    // Media damage, which lasts until the range is rewritten. `content` still holds the correct bytes.
+    std::set<std::uint64_t> unreadable;          ///< sector numbers
+    std::map<std::uint64_t, std::byte> altered;  ///< XOR masks applied to reads, by offset
+    std::optional<byte_buffer> before_loss;      ///< the content before the last power failure that changed it
+    std::optional<byte_buffer> durable;          ///< the durable content, if undoing `unsynced` does not yield it
 
 private:
     byte_buffer durable_content();
@@ -117,7 +117,7 @@ private:
 };
 using inode_ptr = std::shared_ptr<disk_inode>;
 
-/// Calls `f` with each regular file that it is or holds, once for each of its names.
+/// Calls `f` for each regular file at or below `inode`, once per hard link.
 template <class F>
 void for_each_file(const disk_inode& inode, const F& f) {
     if (inode.type == file_type::regular) f(inode);
@@ -125,7 +125,7 @@ void for_each_file(const disk_inode& inode, const F& f) {
 }
 
 inline constexpr std::size_t sector_bytes = 512;
-/// More unsynced changes than this, and the oldest are written back: a kernel may do that at any time.
+/// Beyond this number of unsynced changes, the oldest are written back, as a kernel may do at any time.
 inline constexpr std::size_t unsynced_changes_max = 512;
 
 }  // namespace lockstep::sim

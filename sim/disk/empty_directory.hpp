@@ -1,4 +1,4 @@
-// Everything in a directory of a simulated disk goes, as rm -r does it, and is gone for good.
+// Removes the contents of a simulated directory recursively and durably.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

@@ -1,5 +1,5 @@
-// A directory that is found by its path, and as the one that it was last while nothing is found there: it was moved away with
-// what is above it, and whoever has it open uses it on.
+// Looks up a directory by path, and falls back to the inode last found there. This tracks a directory whose ancestor
+// was moved away, since a process that has it open keeps using it.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -14,7 +14,7 @@ class found_directory {
 public:
     found_directory(const sim_disk& disk, std::string path) : disk_(disk), path_(std::move(path)) {}
 
-    /// Null: it was never there, or is gone for good.
+    /// Returns null if the directory was never found or no longer exists.
     inode_ptr get() const {
         if (inode_ptr there = disk_.find(path_)) last_ = there;
         return last_.lock();

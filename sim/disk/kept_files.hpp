@@ -1,9 +1,9 @@
-// What a node keeps on its disk, as it looks from outside: the files in its state directory, and which bytes of them can be
-// damaged so that damage is what the node has to call it. For faults that strike at rest.
+// Finds the byte ranges in a node's state files in which the node must recognise damage as corruption. Faults that
+// damage stored data choose from these ranges.
 //
-// Left out is what no program could tell from a crash: the last batches of a log and the last records of a journal, as long
-// as nothing behind them says that they were synced (docs/formats/wal.md, "Recovery"). A log that lost such a batch and was
-// not told has broken no promise that its format makes.
+// The last log batches and journal records are excluded until a later one confirms that they were synced
+// (docs/formats/wal.md, "Recovery"). Damage there is indistinguishable from a crash, so the format allows losing them
+// silently.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -22,15 +22,15 @@ namespace lockstep::sim {
 
 enum class kept_kind : std::uint8_t {
     log,      ///< a segment: votes, terms, entries
-    chunks,   ///< a pack, or the index of one
-    journal,  ///< what is known to stand in the directory
-    record,   ///< who the node is, and which snapshot it begins with
+    chunks,   ///< a pack or its index
+    journal,  ///< the records of the directory's known contents
+    record,   ///< the node's identity file or snapshot record
 };
 
 /// Bytes [from, to) of a file.
 struct kept_place {
     inode_ptr file;
-    std::string name;  ///< below the state directory
+    std::string name;  ///< relative to the state directory
     kept_kind kind = kept_kind::record;
     std::uint64_t from = 0;
     std::uint64_t to = 0;
@@ -50,7 +50,7 @@ inline std::uint64_t end_of_data(const byte_buffer& bytes) {
     return end;
 }
 
-/// Each segment up to the end of the last batch in it that a later one vouches for.
+/// Adds each segment, up to the end of its last batch that a later batch confirms as durable.
 inline void add_log(std::vector<kept_place>& places, const disk_inode& directory) {
     namespace format = storage::wal_format;
     std::vector<kept_place> segments;
@@ -85,7 +85,7 @@ inline void add_journal(std::vector<kept_place>& places, const inode_ptr& file) 
     const auto salt = format::decode_header(file->content);
     if (!salt) return;
     std::uint64_t vouched = 0;
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> ends;  // number, end
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> ends;  // record number and end offset
     for (std::uint64_t at = format::header_size; at < file->content.size();) {
         const auto record = format::read_record(file->content, at, *salt);
         if (!record) {
@@ -104,7 +104,7 @@ inline void add_journal(std::vector<kept_place>& places, const inode_ptr& file) 
 
 }  // namespace detail
 
-/// Of what is at rest: files with writes that were not synced are left out. `state` is a native path.
+/// Returns the ranges that may be damaged, skipping files with unsynced writes. `state` is a native path.
 inline std::vector<kept_place> kept_places(const sim_disk& disk, std::string_view state) {
     std::vector<kept_place> places;
     const inode_ptr home = disk.find(state);
@@ -126,8 +126,7 @@ inline std::vector<kept_place> kept_places(const sim_disk& disk, std::string_vie
     return places;
 }
 
-/// One of them, by a number that says which: every kind that there is as likely as any other, but for chunks, which come more
-/// often. Nothing where there is none.
+/// Picks a random range, or nullopt if there is none. Chunks are favoured; the other kinds are equally likely.
 inline std::optional<kept_place> pick_place(const std::vector<kept_place>& places, random_generator& random) {
     if (places.empty()) return std::nullopt;
     for (;;) {

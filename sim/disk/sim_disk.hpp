@@ -1,11 +1,11 @@
-// The disk of one simulated machine: a POSIX-like tree of inodes that survives the machine's processes, with the rules of
-// what a power failure takes. Programs use it through descriptors; an owner is an incarnation's number, or 0 for users.
+// The disk of one simulated machine: a POSIX-like inode tree that outlives processes and models power failures.
+// Programs access it through descriptors. A descriptor's owner is an incarnation number, or 0 for users.
 //
-// Durability: contents by disk_inode. A directory's changes are lost from some point on; a rename is whole or absent,
-// in both directories alike; different directories are independent, except that no file system loses what was merely
-// moved. Permissions are kept and not enforced.
+// disk_inode models the durability of contents. In a power failure, each directory loses its unsynced changes from some
+// point on. A rename is kept or lost atomically in both directories. Otherwise directories are independent, except that
+// a move never loses the moved entry. Permissions are stored, but enforced only after enforce_modes().
 //
-// Other file systems can be mounted over its directories: the root of one takes the place of the directory that it covers.
+// Other file systems can be mounted on directories. The mounted root replaces the covered directory in the tree.
 #pragma once
 
 #include <sim/disk/disk_inode.hpp>
@@ -27,24 +27,24 @@ namespace lockstep::sim {
 
 enum class crash_kind : std::uint8_t {
     process,  ///< the page cache survives
-    power,    ///< what was not synced is lost, kept or torn
+    power,    ///< unsynced changes are lost, kept or torn
 };
 
-/// Told about each change of a directory, as inotify would be.
+/// Receives each directory change, as inotify does.
 class disk_observer {
 public:
     virtual ~disk_observer() = default;
     virtual void changed(const disk_inode& directory, event_kind kind, bool is_directory, std::uint32_t cookie,
                          std::string_view name) = 0;
-    /// The same of a file itself, by whatever name it was changed.
+    /// Called when a file changes through any of its hard links.
     virtual void file_changed(const disk_inode&, event_kind) {}
-    /// A sync of a file or a directory succeeded: what was written to it, or the names in it, are durable.
+    /// Called after a successful sync. The file's content, or the directory's entries, are durable.
     virtual void synced(const disk_inode&) {}
 };
 
 enum class unmount_mode : std::uint8_t {
-    when_unused,  ///< busy while anything in it is open, or something is mounted in it
-    lazy,         ///< at once, with all that is mounted in it; open descriptors go on working
+    when_unused,  ///< fails while the volume has open descriptors or nested mounts
+    lazy,         ///< detaches the volume and nested mounts immediately; open descriptors keep working
 };
 
 class sim_disk {
@@ -54,7 +54,7 @@ public:
 
     LOCKSTEP_DECL sim_disk(world& w, std::uint64_t number, disk_options options = {});
 
-    // Descriptors. `owner` frees all of its own when it ends.
+    // Descriptors. All descriptors of `owner` are closed when its process ends.
     LOCKSTEP_DECL result<fd> open_directory(std::uint64_t owner, std::string_view native_path);
     LOCKSTEP_DECL result<fd> open_directory_at(std::uint64_t owner, fd dir, std::string_view path);
     LOCKSTEP_DECL result<fd> open_file(std::uint64_t owner, fd dir, std::string_view name, open_mode om,
@@ -74,79 +74,82 @@ public:
     LOCKSTEP_DECL result<> rename(fd from, std::string_view name, fd to, std::string_view new_name, rename_mode how);
     LOCKSTEP_DECL result<> sync_directory(fd dir);
     LOCKSTEP_DECL result<> set_mode(fd f, std::uint32_t mode);
-    /// As utimensat does it: with the access time left alone (`touch` sets both, and that is another kernel event).
+    /// Like utimensat without changing the access time. `touch` models setting both times, which raises an attribute
+    /// event instead of a modify event.
     LOCKSTEP_DECL result<> set_mtime(fd f, std::int64_t ns, bool touch = false);
     LOCKSTEP_DECL result<> set_mtime_at(fd dir, std::string_view name, std::int64_t ns);
     LOCKSTEP_DECL result<std::size_t> read_at(fd f, std::uint64_t at, std::span<std::byte> out) const;
     LOCKSTEP_DECL result<> write_at(fd f, std::uint64_t at, byte_view in);
     LOCKSTEP_DECL result<> resize(fd f, std::uint64_t size);
     LOCKSTEP_DECL result<> sync(fd f, bool attributes);
-    /// A sync of it begins, and the power may go in its midst. 0: none is under way any more.
+    /// Marks `f` as being synced, so that a power failure interrupts that sync. 0 clears the mark.
     void set_being_synced(fd f) { being_synced_ = inode_of(f); }
-    LOCKSTEP_DECL result<> sync_failing(fd f);  ///< io_error, and an unknown part of it durable
+    LOCKSTEP_DECL result<> sync_failing(fd f);  ///< returns io_error; a random part of the changes is durable
     LOCKSTEP_DECL result<bool> has_writers(fd f) const;
     std::uint64_t available_bytes() const noexcept { return root_->pool->available_bytes(); }
     std::uint64_t available_bytes(fd f) const noexcept {
         return (inode_of(f) ? inode_of(f) : root_)->pool->available_bytes();
     }
     std::uint64_t used_bytes() const noexcept { return root_->pool->used_bytes; }
-    /// The stamps of files are of the machine's wall clock. Null: the world's.
+    /// Sets the clock used for file timestamps. Null selects the world's clock.
     void set_clock(const node_clock* clock) noexcept { clock_ = clock; }
     std::int64_t clock_ns() const noexcept { return stamp_of(*root_->pool); }
-    /// The time that a change of it would be stamped with.
+    /// Returns the timestamp that a change of `f` would get.
     std::int64_t clock_ns(fd f) const noexcept { return stamp_of(*(inode_of(f) ? inode_of(f) : root_)->pool); }
-    /// Calls of nodes that failed for that.
+    /// The number of node calls that failed because the disk was full.
     std::uint64_t refused_for_room() const noexcept { return refused_for_room_; }
     void refuse_leases(std::uint64_t one_in) noexcept { root_->pool->options.leases_refused_one_in = one_in; }
-    /// From now on names that differ in case only are one.
+    /// Makes names case-insensitive.
     void fold_case() noexcept { root_->pool->options.tells_case = false; }
     bool tells_case() const noexcept { return root_->pool->options.tells_case; }
-    /// From now on two names cannot change places in one step.
+    /// Disables the atomic exchange of two names.
     void refuse_exchanges() noexcept { root_->pool->options.exchanges = false; }
     bool ignores_rename_flags() const noexcept { return root_->pool->options.ignores_rename_flags; }
     void ignore_rename_flags(bool on) noexcept { root_->pool->options.ignores_rename_flags = on; }
     std::uint64_t capacity() const noexcept { return root_->pool->options.capacity_bytes; }
     void set_capacity(std::uint64_t bytes) noexcept { root_->pool->options.capacity_bytes = bytes; }
 
-    // File systems beside its own, by the root directory of each; that stays the same inode, but for one that is in memory and
-    // was emptied by a loss of power.
+    // Additional file systems (volumes). Each keeps the same root inode, except that a power failure gives an in-memory
+    // volume a new, empty root.
     using mount_id = std::size_t;
     LOCKSTEP_DECL mount_id make_volume(disk_options options = {});
     const inode_ptr& root_of(mount_id id) const noexcept { return volumes_[id]; }
     bool is_mounted(mount_id id) const noexcept { return volumes_[id]->covered != nullptr; }
     /// Paths of mount points below an open directory, relative to it.
     LOCKSTEP_DECL std::vector<std::string> mounts_below(fd directory) const;
-    /// What cannot be found from the root: file systems that are not mounted, and directories that others cover. For checkers.
+    /// Calls `f` for each tree unreachable from the root: unmounted volumes and covered directories. For checkers.
     template <class F>
     void for_each_hidden(F f) const {
         for (const inode_ptr& root : volumes_) f(root->covered ? *root->covered : *root);
     }
-    /// Over the directory at an absolute path; links are not followed. Nobody is told, and no stamp changes.
+    /// Mounts a volume at an absolute path, without following symlinks. Raises no event and changes no timestamp.
     LOCKSTEP_DECL result<> mount(mount_id id, std::string_view path);
-    /// All in it is durable then. What it covered is there again, as it was. Whoever watches in it is told, once nothing there is open.
+    /// Makes the volume durable and reveals the covered directory, unchanged. Watchers in the volume are notified once
+    /// its last descriptor is closed.
     LOCKSTEP_DECL result<> unmount(mount_id id, unmount_mode how = unmount_mode::when_unused);
 
-    /// From now on programs may not use what stands at an absolute path: a file is not opened, and nothing below a directory
-    /// is reached by its name. Users may. False where nothing is there.
+    /// Denies nodes access to an absolute path: they cannot open the file, or look up names below the directory. Users
+    /// are unaffected. Returns false if the path does not exist or is already denied.
     bool deny(std::string_view path) {
         const inode_ptr inode = find(path);
         return inode && denied_.insert(inode->serial).second;
     }
     void allow(std::uint64_t serial) noexcept { denied_.erase(serial); }
     void allow_all() noexcept { denied_.clear(); }
-    /// From now on programs are not root's: a mode that closes a thing to its owner closes it to them. Not to users, who get their way.
+    /// Makes the owner's permission bits apply to nodes, as if they did not run as root. Users are exempt.
     void enforce_modes(bool on) noexcept { enforces_modes_ = on; }
-    /// Whether programs are kept from all names in a directory.
+    /// Whether nodes are denied access to all names in the directory.
     bool denies(fd dir) const { return !denied_.empty() && is_denied(inode_of(dir), ""); }
 
-    /// An owner's process ended: its descriptors and locks are gone.
+    /// Closes the descriptors and releases the locks of a process that ended.
     LOCKSTEP_DECL void release(std::uint64_t owner);
-    /// The power went, for all owners.
+    /// Simulates a power failure, which affects all owners.
     LOCKSTEP_DECL void lose_power();
     std::uint64_t power_losses() const noexcept { return power_losses_; }
     const unsynced_counts& unsynced() const noexcept { return unsynced_; }
 
-    /// Whose calls are made for as long as what this gives is kept: an owner's, where it is not a user's. For observers.
+    /// Attributes disk calls to `owner` instead of a user while this guard exists. Observers read the owner from
+    /// actor().
     class acting {
     public:
         acting(sim_disk& disk, std::uint64_t owner) noexcept
@@ -164,9 +167,9 @@ public:
 
     void add_observer(disk_observer& o) { observers_.push_back(&o); }
     void remove_observer(disk_observer& o) { std::erase(observers_, &o); }
-    /// The inode behind a descriptor; nothing where there is none. For observers and checkers.
+    /// Returns a descriptor's inode, or null if the descriptor is not open. For observers and checkers.
     LOCKSTEP_DECL inode_ptr inode_of(fd f) const;
-    /// What a name in an open directory stands for; null where nothing has it.
+    /// Returns the inode of `name` in an open directory, or null if there is no such entry.
     inode_ptr inode_at(fd dir, std::string_view name) const {
         const inode_ptr directory = inode_of(dir);
         const auto entry = entry_of(*directory, name);
@@ -175,9 +178,9 @@ public:
     const inode_ptr& root() const noexcept { return root_; }
     /// The inode at an absolute path, without following links. For checkers.
     LOCKSTEP_DECL inode_ptr find(std::string_view path) const;
-    /// Whether what a name stands for, and whether it stands for anything, would survive a power failure. For checkers.
+    /// Whether the directory entry `name`, or its absence, is certain to survive a power failure. For checkers.
     LOCKSTEP_DECL bool is_durable_name(const disk_inode& directory, std::string_view name) const;
-    /// Of the newest inode.
+    /// The serial number of the newest inode.
     std::uint64_t last_serial() const noexcept { return last_serial_; }
     std::size_t open_descriptors() const noexcept { return descriptors_.size(); }
 
@@ -187,7 +190,7 @@ private:
         std::uint64_t owner = user;
         bool writable = false;
         bool lock = false;
-        inode_ptr directory;  ///< where it was opened, and where that name was moved since
+        inode_ptr directory;  ///< the directory in which the file was opened; updated by renames
         std::string name;
     };
     struct name_edit {
@@ -196,16 +199,16 @@ private:
         inode_ptr before;
         inode_ptr after;
     };
-    /// One call's changes of names: whole or absent after a power failure.
+    /// The directory changes made by one call. A power failure keeps or loses them atomically.
     struct name_change {
         std::vector<name_edit> edits;
-        bool moves = false;  ///< from one directory to another
+        bool moves = false;  ///< a rename from one directory to another
     };
 
-    /// For a file of that size.
+    /// Fails with no_space if the file cannot grow to `size`.
     LOCKSTEP_DECL result<> make_room(const descriptor& d, std::uint64_t size);
     LOCKSTEP_DECL bool is_denied(inode_ptr at, std::string_view path) const;
-    /// Whether the one who calls has all of these rights of an owner.
+    /// Whether the current actor has all of the owner permissions in `rights`.
     bool may(const disk_inode& inode, std::uint32_t rights) const noexcept {
         return !enforces_modes_ || actor_ == user || (inode.mode & rights) == rights;
     }
@@ -213,7 +216,7 @@ private:
     LOCKSTEP_DECL result<inode_ptr> lookup(fd dir, std::string_view name) const;
     using entries = decltype(disk_inode::entries);
     static LOCKSTEP_DECL entries::const_iterator entry_of(const disk_inode& directory, std::string_view name);
-    /// The name that a directory lists for what answers to `name`; `name` itself where nothing does.
+    /// Returns the stored spelling of the entry that matches `name`, or `name` itself if none matches.
     static LOCKSTEP_DECL std::string stored_name(const disk_inode& directory, std::string_view name);
     LOCKSTEP_DECL fd add_descriptor(descriptor d);
     LOCKSTEP_DECL inode_ptr make_inode(const std::shared_ptr<volume>& in, file_type type, std::uint32_t mode);
@@ -256,13 +259,13 @@ private:
     std::uint64_t last_serial_ = 0;
     inode_ptr root_;
     std::vector<inode_ptr> volumes_;  ///< the root of each other file system, mounted or not
-    std::vector<mount_id> mounted_;   ///< in the order in which they were
+    std::vector<mount_id> mounted_;   ///< in mount order
     fd last_fd_ = 0;
     std::map<fd, descriptor> descriptors_;
     std::deque<name_change> unsynced_names_;
     std::vector<disk_observer*> observers_;
     std::uint64_t actor_ = user;
-    std::set<std::uint64_t> denied_;  ///< by serial
+    std::set<std::uint64_t> denied_;  ///< serial numbers of denied inodes
     bool enforces_modes_ = false;
     std::uint32_t last_cookie_ = 0;
     std::uint64_t last_mark_ = 0;

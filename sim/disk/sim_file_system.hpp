@@ -1,5 +1,5 @@
-// The `file_system` of one incarnation of a simulated node, over its machine's disk. Before each call the world may act:
-// run a user's edit, or crash the node; from then on every call answers errc::halted and changes nothing.
+// The `file_system` of one incarnation of a simulated node, backed by its machine's disk. Before each call, a hook may
+// run a user's edit or crash the node. After a crash, every call returns errc::halted and has no effect.
 #pragma once
 
 #include <sim/disk/disk_damage.hpp>
@@ -43,11 +43,11 @@ inline bool changes(fs_call c) noexcept {
     }
 }
 
-/// What may happen at a call. Returns the error that the call shall give instead of being made, or none.
+/// Runs before each call. If it returns an error, the call fails with that error instead of being executed.
 using call_hook = unique_function<error_code(fs_call)>;
 
 class sim_file_system {
-    /// A descriptor of this incarnation's.
+    /// A descriptor owned by this incarnation.
     class handle {
     public:
         handle(handle&& other) noexcept
@@ -90,13 +90,13 @@ public:
         using handle::handle;
     };
 
-    /// `damage`: what the disk does to what the node keeps; null: nothing.
+    /// `damage` injects faults into reads and writes of state files. It may be null.
     sim_file_system(world& w, sim_disk& disk, life who, call_hook& hook, disk_damage* damage = nullptr)
         : world_(w), disk_(disk), who_(std::move(who)), hook_(hook), damage_(damage) {}
     sim_file_system(const sim_file_system&) = delete;
     sim_file_system& operator=(const sim_file_system&) = delete;
 
-    /// The last name in a directory that the program named: what it is at work on.
+    /// The directory and name that the node accessed last.
     const std::pair<sim_disk::fd, std::string>& at_hand() const noexcept { return at_hand_; }
 
     result<directory> open_directory(const std::string& path) {
@@ -114,12 +114,12 @@ public:
         return opened<lock>(fs_call::lock_file, name, [&] { return disk_.lock_file(owner(), d.fd_, name); });
     }
 
-    /// No call of the file system: the kernel has a list of them.
+    /// Does not count as a file-system call, because it only reads the kernel's mount table.
     std::vector<std::string> mounts_below(const directory& d) const {
         return who_->alive ? disk_.mounts_below(d.fd_) : std::vector<std::string>{};
     }
 
-    /// No call either, so that runs on other disks do not change.
+    /// Does not count as a call either, so that it does not affect runs on case-sensitive disks.
     bool ignores_case(const directory& d, std::string_view) const {
         return who_->alive && !disk_.inode_of(d.fd_)->pool->options.tells_case;
     }
@@ -220,10 +220,11 @@ public:
 
 private:
     std::uint64_t owner() const noexcept { return who_->number; }
-    /// Preallocation is big and zero: its bytes tell nothing.
+    /// Whether to include a write's data in the trace hash. Large writes are skipped, since preallocation writes only
+    /// zeros.
     static bool world_tracing(byte_view in) noexcept { return in.size() <= (std::size_t{1} << 16); }
 
-    /// The one way in: the world acts first, then the call happens if this incarnation still lives.
+    /// Runs the hook at the start of every call. The call proceeds only if the incarnation is still alive afterwards.
     error_code enter(fs_call c, std::string_view name) {
         if (!who_->alive) return make_error_code(errc::halted);
         world_.trace(trace_kind::fs_call, who_->node, checksum(as_bytes(name), static_cast<std::uint64_t>(c)));
@@ -238,7 +239,7 @@ private:
         return f();
     }
 
-    /// Of a name in a directory.
+    /// Like call(), for an operation on a name in a directory.
     template <class F>
     auto call_at(fs_call c, const directory& d, std::string_view name, F f) -> std::invoke_result_t<F&> {
         at_hand_ = {d.fd_, std::string(name)};

@@ -1,7 +1,8 @@
-// The `kernel_events` of one incarnation: inotify on a simulated disk. One ordered bounded queue; identical adjacent
-// events merge; what does not fit is lost behind one overflow; the queue dies with its process. On request it is also as
-// bad as file systems of networks and stacked ones are: events are dropped without a word, repeated, late, or their halves
-// come apart.
+// The `kernel_events` of one incarnation: inotify on a simulated disk. Events go into one bounded FIFO queue that ends
+// with the process. Identical adjacent events merge. Events that do not fit are replaced by one overflow event.
+//
+// Options add the faults of network and stacked file systems: silently dropped, duplicated or late events, and
+// separated halves of a rename.
 #pragma once
 
 #include <sim/disk/sim_file_system.hpp>
@@ -14,19 +15,19 @@
 namespace lockstep::sim {
 
 struct kernel_event_options {
-    std::size_t queue_max = 256;  ///< events; small, so that overflows are common
-    std::size_t read_max = 64;    ///< events a read() gives at most
+    std::size_t queue_max = 256;  ///< in events; small, so that overflows are common
+    std::size_t read_max = 64;    ///< maximum number of events per read()
     std::size_t watches_max = 8192;
     duration delay_max = std::chrono::milliseconds(2);
-    bool fails_to_start = false;  ///< no instances left
-    // One in so many; 0: none.
-    std::uint64_t dropped_one_in = 0;  ///< events that nobody hears of
+    bool fails_to_start = false;  ///< start() fails as if the inotify instance limit were reached
+    // Each `_one_in` option gives the odds of a fault. 0 disables it.
+    std::uint64_t dropped_one_in = 0;  ///< an event is dropped silently
     std::uint64_t repeated_one_in = 0;
-    std::uint64_t late_one_in = 0;  ///< times that the owner is told later than `delay_max`
+    std::uint64_t late_one_in = 0;  ///< the reader is woken later than `delay_max`
     duration late_max = std::chrono::milliseconds(500);
-    std::uint64_t apart_one_in = 0;    ///< renames whose second half comes after what happens next
-    std::uint64_t halved_one_in = 0;   ///< renames of which one half does not come
-    std::uint64_t refused_one_in = 0;  ///< watches, as if there were too many
+    std::uint64_t apart_one_in = 0;    ///< the second half of a rename arrives after the next event
+    std::uint64_t halved_one_in = 0;   ///< one half of a rename is dropped
+    std::uint64_t refused_one_in = 0;  ///< adding a watch fails as if the watch limit were reached
 };
 
 struct kernel_event_counts {
@@ -38,15 +39,15 @@ struct kernel_event_counts {
     std::uint64_t apart = 0;
     std::uint64_t halved = 0;
     std::uint64_t refused = 0;
-    std::uint64_t filled_before =
-        0;  ///< watches on directories that were made while this ran, and had something in them by then
-    std::uint64_t unavailable = 0;  ///< starts at which there were none
-    std::uint64_t polls = 0;        ///< looks at everything that watchers asked for, as they poll
+    /// Directories created after start() that already had entries when their watch was added.
+    std::uint64_t filled_before = 0;
+    std::uint64_t unavailable = 0;  ///< starts without kernel events
+    std::uint64_t polls = 0;        ///< full scans requested by polling watchers
 };
 
 class sim_kernel_events final : disk_observer {
 public:
-    /// `counts`, where given, goes on over incarnations.
+    /// `counts`, if given, accumulates across incarnations.
     sim_kernel_events(world& w, sim_disk& disk, life who, kernel_event_options options = {},
                       kernel_event_counts* counts = nullptr)
         : world_(w), disk_(disk), who_(std::move(who)), options_(options),
@@ -85,7 +86,7 @@ public:
         return watches_.emplace(inode->serial, ++last_watch_).first->second;
     }
 
-    /// As inotify does with IN_ONESHOT.
+    /// Watches a file for a single event, like inotify with IN_ONESHOT.
     result<watch_id> add_file(const sim_file_system::directory& dir, std::string_view name) {
         if (!who_->alive || !started_) return make_error_code(errc::halted);
         const inode_ptr parent = disk_.inode_of(dir.fd_);
@@ -115,7 +116,7 @@ public:
         while (!queue_.empty() && out.size() < options_.read_max) {
             out.push_back(std::move(queue_.front()));
             queue_.pop_front();
-            if (out.back().kind == event_kind::overflow) overflowed_ = false;  // the next loss is told again
+            if (out.back().kind == event_kind::overflow) overflowed_ = false;  // report the next loss too
         }
         losing_ = losing_ && !lost_;
         armed_ = started_;
@@ -133,20 +134,20 @@ public:
         armed_ = false;
     }
 
-    /// The queue is as good as full: what comes next is lost, and all behind it until the queue was read.
+    /// Forces an overflow: drops the next event, and all later ones until the queue is read.
     void lose() {
         losing_ = started_;
         lost_ = false;
     }
     void set_queue_max(std::size_t events) noexcept { options_.queue_max = events; }
     kernel_event_options& options() noexcept { return options_; }
-    /// The faults are over. What was dropped stays dropped.
+    /// Stops injecting faults. Dropped events are not redelivered.
     void calm() {
         options_.dropped_one_in = options_.repeated_one_in = options_.late_one_in = options_.apart_one_in = 0;
         options_.halved_one_in = options_.refused_one_in = 0;
     }
     const kernel_event_counts& counts() const noexcept { return counts_; }
-    /// A watcher over this asks for a look at everything, as it polls.
+    /// Counts a full scan requested by a polling watcher.
     void polled() noexcept { ++counts_.polls; }
 
 private:
@@ -169,7 +170,7 @@ private:
         push({id, event_kind::ignored, false, 0, {}});
     }
 
-    /// What happens to an event on its way to the queue. The kernel's own word that a watch is gone is never lost.
+    /// Applies random faults to an event before queueing it. `ignored`, which reports a removed watch, is never lost.
     void spoil(kernel_event e) {
         if (e.kind == event_kind::ignored) return push(std::move(e));
         if (faults_.one_in(options_.dropped_one_in)) {
@@ -192,7 +193,7 @@ private:
         release();
     }
 
-    /// Until the next event, or for a short while if there is none.
+    /// Delays `e` until after the next event, or for `delay_max` at most.
     void hold_back(kernel_event e) {
         ++counts_.apart;
         held_back_ = std::move(e);
@@ -214,7 +215,8 @@ private:
 
     void push(kernel_event e) {
         if (!started_) return;
-        // Linux puts `ignored` in too when the queue is full; the marker of the loss is always last.
+        // If the queue is full, an overflow marker at its end replaces the event. `ignored` is still queued, as on
+        // Linux.
         const bool full = losing_ || queue_.size() >= options_.queue_max;
         if (full && e.kind != event_kind::ignored) return overflow();
         if (!queue_.empty() && same(queue_.back(), e)) {
@@ -258,12 +260,12 @@ private:
     kernel_event_counts own_counts_;
     kernel_event_counts& counts_;
     bool started_ = false;
-    bool armed_ = false;       ///< the next event tells the owner
-    bool overflowed_ = false;  ///< an overflow waits in the queue
-    bool losing_ = false;      ///< whatever comes is lost
-    bool lost_ = false;        ///< something was, since that began
+    bool armed_ = false;       ///< the next event wakes the reader
+    bool overflowed_ = false;  ///< the queue holds an overflow event
+    bool losing_ = false;      ///< lose() is in effect: new events are dropped
+    bool lost_ = false;        ///< an event was dropped since lose()
     watch_id last_watch_ = 0;
-    std::uint64_t made_before_ = 0;  ///< the newest inode when it started
+    std::uint64_t made_before_ = 0;  ///< serial number of the newest inode at start()
     std::shared_ptr<unique_function<void()>> ready_;
     std::map<std::uint64_t, watch_id> watches_;  ///< by the inode's serial
     std::deque<kernel_event> queue_;

@@ -1,5 +1,4 @@
-// One file system of a simulated machine: its sizes, the grain of its time stamps, its inode numbers, and what of it a loss of
-// power leaves.
+// One file system of a simulated machine: its capacity, timestamp resolution, inode numbers and durability.
 #pragma once
 
 #include <cstdint>
@@ -7,21 +6,21 @@
 
 namespace lockstep::sim {
 
-/// What a loss of power leaves of a file system.
+/// Which data of a file system survives a power failure.
 enum class durability : std::uint8_t {
     of_what_was_synced,  ///< unsynced changes are lost, kept or torn
-    of_everything,       ///< it is mounted with `sync`
-    of_nothing,          ///< it is in memory, and empty after a boot
+    of_everything,       ///< a file system mounted with `sync`
+    of_nothing,          ///< an in-memory file system, empty after a boot
 };
 
 struct disk_options {
     std::uint64_t capacity_bytes = std::uint64_t{1} << 32;
-    std::int64_t clock_grain_ns = 4'000'000;  ///< the clock that stamps files goes in such steps, as Linux's does
-    std::int64_t stamp_grain_ns = 1;  ///< stored stamps, those that users set too, are cut to this: FAT keeps 2 s
+    std::int64_t clock_grain_ns = 4'000'000;  ///< tick of the clock used for file timestamps, as on Linux
+    std::int64_t stamp_grain_ns = 1;          ///< resolution of stored timestamps, even explicit ones; 2 s on FAT
     durability keeps = durability::of_what_was_synced;
-    std::uint64_t leases_refused_one_in = 0;  ///< files of which nobody is told whether they are open; 0: none, 1: all
-    bool tells_case = true;                   ///< `a` and `A` are two names: not on FAT, and where ext4 folds names
-    bool exchanges = true;                    ///< two names change places in one step: not on FUSE and NFS
+    std::uint64_t leases_refused_one_in = 0;  ///< odds that a file's writers cannot be detected; 0: never, 1: always
+    bool tells_case = true;                   ///< names are case-sensitive; false for FAT and ext4 with casefold
+    bool exchanges = true;                    ///< two names can be exchanged atomically; false for FUSE and NFS
     bool shared = false;  ///< a network file system: its users are other clients, whose changes cause no events
     bool ignores_rename_flags = false;  ///< exchange and no_replace report success, and replace the target
 };
@@ -34,20 +33,20 @@ struct volume {
         const std::int64_t past = ns % options.stamp_grain_ns;
         return ns - (past < 0 ? past + options.stamp_grain_ns : past);
     }
-    /// How a change at that time of the machine's clock is stamped.
+    /// Returns the timestamp of a change made at wall-clock time `wall_ns`.
     std::int64_t stamp(std::int64_t wall_ns) const noexcept {
         return stored(wall_ns - wall_ns % options.clock_grain_ns +
                       1);  // no tick of a real clock falls on a whole second
     }
 
     disk_options options;
-    std::uint64_t device = 0;  ///< another one after each boot, where a machine has several file systems
-    std::set<std::uint64_t>
-        free;  ///< inode numbers, lowest first: one comes back as soon as nothing refers to the inode that had it
+    std::uint64_t device = 0;  ///< changes at each boot if the machine has several file systems
+    /// Free inode numbers, reused lowest first; a number is freed as soon as its inode is unreferenced.
+    std::set<std::uint64_t> free;
     std::uint64_t next = 2;
-    std::uint64_t used_bytes = 0;   ///< of all contents
-    std::uint64_t descriptors = 0;  ///< open on it
-    bool detached = false;          ///< unmounted while descriptors were open: it ends with the last of them
+    std::uint64_t used_bytes = 0;   ///< total size of all contents
+    std::uint64_t descriptors = 0;  ///< number of open descriptors
+    bool detached = false;          ///< unmounted with open descriptors; the volume closes with the last of them
 };
 
 }  // namespace lockstep::sim

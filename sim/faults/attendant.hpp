@@ -1,6 +1,5 @@
-// Looks after the machines of a run as an operator does: starts a node again that ended itself for a reason that the world
-// gave it, and wipes the state of one that will not start over what is damaged; its users' files stay. For any other end
-// there is no excuse.
+// Simulates an operator. Restarts a node that stopped because of an injected fault. If damaged state keeps a node from
+// starting, wipes that state and keeps the users' files. A stop for any other reason fails the run.
 #pragma once
 
 #include <sim/faults/fault_plan.hpp>
@@ -14,9 +13,9 @@
 namespace lockstep::sim {
 
 struct attendant_counts {
-    std::uint64_t stops_for_room = 0;    ///< of nodes that found no room for their own records
-    std::uint64_t stops_for_io = 0;      ///< that a write or sync failed
-    std::uint64_t stops_for_damage = 0;  ///< of nodes that found what they keep damaged
+    std::uint64_t stops_for_room = 0;    ///< the disk had no space for the node's state
+    std::uint64_t stops_for_io = 0;      ///< a write or sync failed
+    std::uint64_t stops_for_damage = 0;  ///< the node found its state damaged
 };
 
 /// Lifetime: outlives the events of the world.
@@ -26,7 +25,7 @@ public:
     attendant(const attendant&) = delete;
     attendant& operator=(const attendant&) = delete;
 
-    /// A node started, and works.
+    /// Called when a node has started successfully.
     void started(machine& m) {
         refusals_[m.id()] = 0;
         if (m.disk().ignores_rename_flags())
@@ -34,9 +33,9 @@ public:
                                                      " started on a file system whose renames overwrite files");
     }
 
-    /// A node ended itself, with a word. False: nothing that befell its machine explains that.
+    /// Called when a node stopped itself with message `why`. Returns false if no injected fault explains the stop.
     bool ended(machine& m, const std::string& why) { return see_to(m, why, false); }
-    /// A node did not start.
+    /// Called when a node refused to start. Returns false if no injected fault explains the refusal.
     bool refused(machine& m, error_code code, const std::string& why) {
         if (code == errc::unsupported && m.disk().ignores_rename_flags()) {
             m.disk().ignore_rename_flags(false);  // the operator chooses another file system
@@ -46,7 +45,7 @@ public:
         return see_to(m, why + ": " + code.message(), true);
     }
 
-    /// What ended in order is started again in a while, with its state wiped before if `wipes`.
+    /// Ends the node's process and restarts it after a delay. If `wipes`, wipes its state before the restart.
     void begin_anew(machine& m, bool wipes = false) {
         world_.schedule(world_.now(), trace_kind::fault, nullptr, m.id().value, [this, &m, wipes] {
             m.crash(crash_kind::process);
@@ -57,7 +56,8 @@ public:
     const attendant_counts& counts() const noexcept { return counts_; }
 
 private:
-    /// So often the same node is started again before its state is wiped: what it read may have been read wrong.
+    /// The number of refused starts after which the state is wiped. A single refusal may be due to a transient read
+    /// error.
     static constexpr std::uint64_t refusals_max = 2;
 
     bool see_to(machine& m, const std::string& why, bool at_start) {
@@ -83,7 +83,7 @@ private:
 
     void start_again(machine& m, bool wipes) {
         world_.after(std::chrono::milliseconds(500), trace_kind::fault, nullptr, m.id().value, [this, &m, wipes] {
-            if (m.running()) return;  // somebody else did
+            if (m.running()) return;  // already restarted
             if (wipes) {
                 refusals_[m.id()] = 0;
                 plan_.disks().wipe(m);
@@ -95,9 +95,9 @@ private:
 
     world& world_;
     fault_plan& plan_;
-    std::map<node_id, std::uint64_t> refusals_;          ///< in a row
-    std::map<node_id, std::uint64_t> failed_calls_;      ///< that explained an end, and others before
-    std::map<node_id, std::uint64_t> refused_for_room_;  ///< the same
+    std::map<node_id, std::uint64_t> refusals_;          ///< consecutive refused starts
+    std::map<node_id, std::uint64_t> failed_calls_;      ///< count of failed calls at the last stop that they explained
+    std::map<node_id, std::uint64_t> refused_for_room_;  ///< likewise for calls that failed on a full disk
     attendant_counts counts_;
 };
 

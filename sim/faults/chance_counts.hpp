@@ -1,6 +1,5 @@
-// What went wrong by chance, beside planned faults: each packet, frame, kernel event and job of a run may be hit, with odds that are
-// tunables. And what planned faults came to: the shapes of partitions, and what became of unsynced writes. How often each came to
-// pass, and under which name the report says so.
+// Counters of random faults, and their names in the report. These faults hit packets, frames, kernel events and jobs
+// with odds set by tunables. Also counts details of planned faults: partition shapes and outcomes of unsynced writes.
 #pragma once
 
 #include <sim/disk/disk_inode.hpp>
@@ -18,7 +17,7 @@
 namespace lockstep::sim {
 
 struct crash_counts {
-    std::uint64_t at_call = 0;  ///< in the midst of a file-system call
+    std::uint64_t at_call = 0;  ///< crashes during a file-system call
     std::uint64_t with_power = 0;
 };
 
@@ -33,7 +32,7 @@ struct chance_counts {
     crash_counts crashes;
 };
 
-/// f(name, number) for each; `T` is chance_counts or const chance_counts.
+/// Calls f(name, count) for each counter. `T` is chance_counts or const chance_counts.
 template <class T, class F>
 void for_each_chance(T& c, F f) {
     f("event-overflows", c.events.overflows);

@@ -1,5 +1,5 @@
-// What befalls the replicated directory of a machine: something in it is kept from programs for a while; the whole of it is
-// taken away, as by an unmount or a person, and put back. While it is away, users find nothing to edit.
+// Temporary faults of a machine's replicated directory: the node is denied access to an entry, or the whole directory
+// is moved away or unmounted. Users cannot edit while the directory is missing.
 #pragma once
 
 #include <sim/machine/machine.hpp>
@@ -16,10 +16,10 @@
 
 namespace lockstep::sim {
 
-/// What stands where a directory was taken away.
+/// The state of the root path while the replicated directory is missing.
 enum class stand_in : std::uint8_t {
-    nothing,          ///< it was moved; a node that is started finds no directory, and refuses
-    empty_directory,  ///< it was unmounted; nodes are started again when it is back, as their unit says
+    nothing,          ///< the directory was moved; a node refuses to start without it
+    empty_directory,  ///< the directory was unmounted; starts wait for its return, as with a systemd mount dependency
 };
 
 /// Lifetime: outlives the events of the world.
@@ -32,12 +32,13 @@ public:
     directory_faults(const directory_faults&) = delete;
     directory_faults& operator=(const directory_faults&) = delete;
 
-    /// Told before a thing may be used again, with the path that it had, and before a directory is put back: whoever wants to
-    /// know what the node made of it looks now.
+    /// Called before access is restored (with the path originally denied), and before the root returns. They let the
+    /// caller inspect how the node handled the fault.
     std::function<void(node_id, const std::string&)> on_allow;
     std::function<void(node_id)> on_return;
 
-    /// Programs may not use the n-th thing in the directory, counted round. False where there is none that they may.
+    /// Denies the node access to the n-th entry in the tree, modulo the number of entries. Returns false if there are
+    /// no entries or that one is already denied.
     bool deny(machine& m, std::uint64_t n, duration lasts) {
         std::vector<std::string> paths;
         if (const inode_ptr root = m.disk().find(above_ + name_)) collect(*root, {}, paths);
@@ -51,8 +52,8 @@ public:
         return true;
     }
 
-    /// False where it is away already, or would be unmounted under a node that is starting, and has not found it yet: that one
-    /// would take what stands there for its own, as anybody's first start does.
+    /// Takes the root away for `lasts`. Returns false if it is already missing. Also refuses to unmount it before a
+    /// starting node has locked it: the node would adopt the empty mount point, as on a first start.
     bool take_root(machine& m, stand_in what, duration lasts) {
         if (what == stand_in::empty_directory && m.running() && !is_held(m)) return false;
         if (away_.contains(m.id()) || !rename(m, name_, away_name_)) return false;
@@ -71,7 +72,7 @@ public:
         return true;
     }
 
-    /// Whether programs there could use all of it since then.
+    /// Whether the node has had access to every entry from `since` on.
     bool allowed_all(node_id id, time_point since) const {
         const auto denied = denied_.lower_bound({id, 0});
         const auto last = allowed_at_.find(id);
@@ -79,14 +80,14 @@ public:
                (last == allowed_at_.end() || last->second < since);
     }
 
-    /// All is allowed, and in its place.
+    /// Restores access to all entries, and puts the root back.
     void heal(machine& m) {
         for (auto it = denied_.lower_bound({m.id(), 0}); it != denied_.end() && it->first.first == m.id();)
             allow(m, (it++)->first.second);
         if (away_.contains(m.id())) put_back(m);
     }
 
-    /// Whether it is away, or was at some moment since then: what was begun then may fail for want of it.
+    /// Whether the root was missing at any time from `since` on. If so, an operation begun at `since` may fail.
     bool lacked_root(node_id id, time_point since) const {
         const auto back = back_at_.find(id);
         return away_.contains(id) || (back != back_at_.end() && since <= back->second);
@@ -98,7 +99,7 @@ private:
         time_point until;
     };
 
-    /// By the node that runs: it locks what it keeps there.
+    /// Whether the running node holds the lock in its control directory.
     bool is_held(machine& m) const {
         const inode_ptr control = m.disk().find(above_ + name_ + "/" + std::string(control_name));
         if (!control) return false;
@@ -106,7 +107,7 @@ private:
         return std::any_of(control->entries.begin(), control->entries.end(), locked);
     }
 
-    /// In an order that is the same each time.
+    /// Collects the paths of files and directories in a deterministic order.
     static void collect(const disk_inode& directory, const std::string& path, std::vector<std::string>& into) {
         for (const auto& [name, inode] : directory.entries) {
             if (name == control_name) continue;
@@ -136,7 +137,8 @@ private:
         if (was.what == stand_in::empty_directory && !m.running()) m.start();
     }
 
-    /// No node takes it for its own: at most one that was started there made its control directory before it knew better.
+    /// Removes the empty mount point, and fails the run if the node wrote to it. A control directory is tolerated,
+    /// since a starting node may create it before noticing the wrong root.
     void remove_stand_in(machine& m) {
         const inode_ptr there = m.disk().find(above_ + name_);
         for (const auto& [name, inode] : there->entries) {
@@ -152,7 +154,7 @@ private:
         m.disk().close(*above);
     }
 
-    /// For good, whatever becomes of the power.
+    /// Renames durably, so that a power failure cannot undo the rename.
     bool rename(machine& m, const std::string& from, const std::string& to) {
         const auto above = m.disk().open_directory(sim_disk::user, above_);
         if (!above) return false;
@@ -166,9 +168,10 @@ private:
 
     world& world_;
     std::string above_, name_, away_name_;
-    std::map<std::pair<node_id, std::uint64_t>, std::string> denied_;  ///< by machine and serial: the path that it had
+    /// Originally denied paths, by node and inode serial.
+    std::map<std::pair<node_id, std::uint64_t>, std::string> denied_;
     std::map<node_id, absence> away_;
-    std::map<node_id, time_point> allowed_at_;  ///< when something was last
+    std::map<node_id, time_point> allowed_at_;  ///< when each node's last denial ended
     std::map<node_id, time_point> back_at_;
 };
 

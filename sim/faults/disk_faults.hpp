@@ -1,4 +1,4 @@
-// Carries out the faults of disks, as far as the fault_atlas lets them, and knows what it did to whom.
+// Injects disk faults within the limits of the fault_atlas, and records which nodes they affected.
 #pragma once
 
 #include <sim/faults/fault.hpp>
@@ -20,17 +20,18 @@ public:
     disk_faults(const disk_faults&) = delete;
     disk_faults& operator=(const disk_faults&) = delete;
 
-    /// Called before all that a machine's node keeps goes. False: not yet.
+    /// Sets a callback that runs before a node's state is wiped. It returns false to postpone the wipe.
     void set_wiping(std::function<bool(machine&)> wiping) { wiping_ = std::move(wiping); }
-    /// Whether the cluster is there: until then nothing is damaged, as it is founded once, with the disks of all.
+    /// Sets the test for whether the cluster is founded. No disk is damaged earlier, because founding happens once and
+    /// needs every disk.
     void set_founded(std::function<bool()> founded) { founded_ = std::move(founded); }
 
-    /// Precondition: is_of_disks(f.kind). Counts each time that it made a difference, but for what comes later: see add_to().
-    /// Nothing is begun at `end` or later.
+    /// Injects `f`, and increments `count` if it has an effect. Faults triggered by a later call are counted by
+    /// add_to() instead. Starts nothing at or after `end`. Precondition: is_of_disks(f.kind).
     void befall(const fault& f, machine& m, std::uint64_t& count, time_point end) {
         end_ = end;
         const auto amount = static_cast<std::uint64_t>(std::max<std::int64_t>(f.by, 1));
-        if (damages(f.kind) && m.options().state.empty()) return;  // it is not known what is kept
+        if (damages(f.kind) && m.options().state.empty()) return;  // the state directory is unknown
         if (damages(f.kind) && !may_damage(m)) return;
         switch (f.kind) {
             case fault_kind::rot: count += m.damage().rot(amount); return;
@@ -58,16 +59,16 @@ public:
         }
     }
 
-    /// Whether what a node keeps may be damaged; then it counts as such from now on.
+    /// Whether the node's state may be damaged. If so, marks the node as damaged.
     bool may_damage(const machine& m) { return !(founded_ && !founded_()) && atlas_.take(m.id()); }
-    /// Another state took the place of the one that its node had, which counts as wiped. Precondition: may_damage() said yes.
+    /// Records that the node's state was replaced, which counts as a wipe. Precondition: may_damage() returned true.
     void replaced(const machine& m) {
         atlas_.wiped(m.id());
         ++wiped_;
     }
 
-    /// Nothing that a machine's node keeps is left, and it is started. When nothing of it runs, and nothing hinders.
-    /// Precondition: the atlas knows it as damaged.
+    /// Stops the node, wipes its state and restarts it. Waits until the process is destroyed and the set_wiping()
+    /// callback agrees. Precondition: the atlas lists the node as damaged.
     void wipe(machine& m, std::uint64_t* count = nullptr) {
         LOCKSTEP_ASSERT(atlas_.is_damaged(m.id()));
         m.crash(crash_kind::process);
@@ -80,7 +81,7 @@ public:
         m.start();
     }
 
-    /// The faults are over. What is damaged stays so.
+    /// Stops injecting faults. Existing damage remains.
     void calm(machine& m) {
         m.damage().calm();
         m.fail_at_call(0, errc::io_error);
@@ -88,7 +89,7 @@ public:
         m.end_disk_stall();
     }
 
-    /// What came when its time had come.
+    /// Adds the faults that were armed first and triggered by a later file-system call.
     template <class Counts>
     static void add_to(Counts& counts, const machine& m) {
         const auto add = [&](fault_kind kind, std::uint64_t n) { counts[static_cast<std::size_t>(kind)] += n; };
@@ -101,7 +102,7 @@ public:
     }
 
     const fault_atlas& atlas() const noexcept { return atlas_; }
-    /// Wiped disks, and state that was wiped because a node refused it.
+    /// The number of states wiped by a fault, or because a node refused to start.
     std::uint64_t wiped() const noexcept { return wiped_; }
 
 private:
@@ -110,7 +111,7 @@ private:
         world_.after(delay, trace_kind::fault, nullptr, m.id().value, [&m, f] { f(m); });
     }
 
-    /// Ends what lasts: the longest counts.
+    /// Calls `end` when the fault expires. Overlapping faults of one kind end together, at the latest expiry.
     void until(machine& m, const fault& f, void (*end)(machine&)) {
         time_point& last = until_[{m.id(), f.kind}];
         last = std::max(last, world_.now() + f.lasts);
@@ -120,7 +121,7 @@ private:
     }
 
     void make_older(machine& m, std::uint64_t& count) {
-        if (m.running() || world_.now() >= end_) return;  // somebody was faster
+        if (m.running() || world_.now() >= end_) return;  // already restarted, or the faults are over
         count += make_log_older(m.disk(), m.options().state + "/wal");
         if (!m.start()) later(std::chrono::milliseconds(5), m, [this, &count](machine& x) { make_older(x, count); });
     }

@@ -1,4 +1,4 @@
-// What goes wrong in a run, drawn from its seed: how often, whom, and for how long.
+// Generates a run's faults from its seed: their times, targets and durations.
 #pragma once
 
 #include <sim/faults/fault.hpp>
@@ -49,15 +49,15 @@ struct fault_rates {
     duration cut_max = std::chrono::seconds(5);
     duration full_max = std::chrono::seconds(8);
     std::int64_t room_max = 40'000;    ///< bytes left on a full disk
-    std::uint64_t power_one_in = 2;    ///< crashes that take the power
-    std::uint64_t at_call_one_in = 2;  ///< crashes that wait for one of the next calls
+    std::uint64_t power_one_in = 2;    ///< odds that a crash is a power failure
+    std::uint64_t at_call_one_in = 2;  ///< odds that a crash is deferred to a later file-system call
     std::uint64_t calls_max = 400;
-    std::uint64_t aimed_one_in = 0;  ///< faults of one machine that befall who leads, or who would next; 0: none
-    std::uint64_t all_one_in = 12;   ///< crashes that take all machines at once; they come back one by one
+    std::uint64_t aimed_one_in = 0;  ///< odds that a single-machine fault targets the leader or next leader; 0: never
+    std::uint64_t all_one_in = 12;   ///< odds that a crash hits all machines; they restart one by one
 };
 
-/// Ordered by time, all of them before `end`. Each kind draws from a generator of its own, so that one that is switched
-/// off shifts none of the others.
+/// Draws faults sorted by time, all before `end`. Each kind has its own generator, so disabling one kind does not
+/// change the others.
 class fault_drawer {
 public:
     fault_drawer(const world& w, std::uint64_t nodes, duration end, fault_rates rates)
@@ -114,14 +114,14 @@ public:
         simple(fault_kind::unmount, rates_.unmount_every, seconds(8), 0, 1000);
         simple(fault_kind::cover, rates_.cover_every, seconds(6), 0, 1000);
         simple(fault_kind::stop_proposing, rates_.stop_proposing_every, seconds(2), 1, 40);
-        // Not files alone: what is missing then without a trace waits for a person to decide.
+        // Never restore only the files: the node would hold the unexplained removals until an operator decides.
         damage(fault_kind::restore, rates_.restore_every, seconds(8), 0, 1);
         order_by_time(faults_);
         return std::move(faults_);
     }
 
 private:
-    /// Again and again, with a random pause about the mean.
+    /// Calls `f` for successive times before `end_`, at random intervals that average `mean`.
     template <class F>
     void repeat(fault_kind kind, duration mean, F f) {
         if (mean <= duration::zero()) return;
@@ -139,7 +139,7 @@ private:
     }
     node_id any(random_generator& random) const { return node_id(1 + random.below(nodes_)); }
 
-    /// With a generator of its own: who is hit changes nothing of when and how.
+    /// Retargets some faults at the leader or next leader. A separate generator keeps their other parameters unchanged.
     void take_aim() {
         if (rates_.aimed_one_in == 0) return;
         random_generator random = world_.fork("roles");
@@ -156,7 +156,7 @@ private:
         }
     }
 
-    /// What damages is aimed at a few disks, or the fault_atlas would refuse most of it; but not always.
+    /// Picks a few disks to receive most of the damage. The fault_atlas would refuse most evenly spread damage.
     std::set<node_id> some_disks() const {
         random_generator random = world_.fork("unlucky disks");
         std::set<node_id> unlucky{any(random)};
@@ -182,7 +182,7 @@ private:
             f.who.ids = {node_id(id)};
             f.how = how;
             if (random.one_in(rates_.at_call_one_in)) f.call = random.between(1, rates_.calls_max);
-            // What is written and not synced yet is torn then.
+            // A power failure during a sync tears the unsynced writes.
             f.at_sync = f.call != 0 && how == crash_kind::power &&
                         world_.fork("at a sync", static_cast<std::uint64_t>(at.count()) + id).one_in(2);
             if (f.at_sync) f.call = 1 + f.call / 20;
@@ -190,7 +190,7 @@ private:
         }
     }
 
-    /// One at a time, of any of the shapes that partition.hpp knows; or the leader alone from all others.
+    /// Adds a partition unless one is still active. It isolates the leader or has one of the shapes in partition.hpp.
     void cut(random_generator& random, duration at) {
         if (at < whole_again_) return;
         const duration lasts = sim::draw(random, std::chrono::milliseconds(50), rates_.cut_max);
@@ -207,7 +207,7 @@ private:
         std::vector<node_id> nodes;
         for (std::uint64_t id = 1; id <= nodes_; ++id) nodes.push_back(node_id(id));
         const auto kind = static_cast<partition_kind>(random.below(partition_kind_count));
-        // A cut for each node that is kept from hearing others.
+        // Add a one-way cut for each sender that cannot reach some of the nodes.
         std::map<node_id, std::set<node_id>> unheard_by;
         for (const auto& [from, to] : partition(kind, nodes, any(random), random)) unheard_by[from].insert(to);
         for (const auto& [from, to] : unheard_by) {

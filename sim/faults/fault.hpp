@@ -1,5 +1,5 @@
-// What can go wrong, as values: drawn from a seed (draw_faults.hpp), read from a scenario (scenario.hpp), thinned out when
-// a failing run is shrunk, and carried out by the fault_plan.
+// Faults as values. They are drawn from a seed (draw_faults.hpp) or read from a scenario (scenario.hpp). The shrinker
+// removes unneeded ones, and the fault_plan injects them.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -20,61 +20,61 @@
 namespace lockstep::sim {
 
 enum class fault_kind : std::uint8_t {
-    crash,        ///< a machine's process ends, or its power fails; it is started again after `lasts`
-    cut,          ///< nothing gets through between two sides for `lasts`
-    reset,        ///< a connection breaks in both directions
-    cut_frame,    ///< likewise, in the midst of what it carries: some of it still arrives
-    stall,        ///< nothing comes through one direction of a connection for `lasts`
-    lose_events,  ///< the next kernel event is lost, and all behind it until the queue was read
-    full,         ///< a disk has no more than `by` bytes left, for `lasts`
-    crash_loop,   ///< a process ends `by` times, each time within `lasts` of its start
-    pause,        ///< as SIGSTOP, and SIGCONT after `lasts`
-    slow,         ///< everything on a machine takes `by` times as long, for `lasts`
-    drift,        ///< a machine's clocks go faster by so many millionths (or slower, below 0) from now on
-    stall_clock,  ///< they stand still for `lasts`: it was suspended
-    step_clock,   ///< its wall clock is set by so many nanoseconds, forward or back
-    campaign,     ///< a node's election timer ends: its clock leaps ahead to that
-    deny,         ///< programs may not use the `by`-th thing in the directory, for `lasts`
-    root_gone,  ///< the directory is taken away for `lasts`; what stands there meanwhile, `by` says (directory_faults.hpp)
-    rot,        ///< a bit of what a node keeps flips on its disk; `by` picks which
-    rot_reads,   ///< for `lasts`, one in `by` reads of what a node keeps has a bit wrong that is right on the disk
-    bad_sector,  ///< a sector of what a node keeps cannot be read any more until it is written; `by` picks which
-    misdirect,   ///< one of the next writes of chunks lands on something else that is kept; `by` picks which, and where
-    fail_write,  ///< the `by`-th write from then on fails (EIO), and is not made
-    fail_sync,  ///< the `by`-th sync from then on fails (EIO): some of what it was for is on the disk, and the next one says that all is
-    slow_disk,  ///< all that a disk does takes `by` times as long, for `lasts`
-    stall_disk,      ///< nothing comes back from a disk for `lasts`
-    wipe,            ///< all that a node keeps is gone, and it is started again after `lasts`; the users' files stay
-    older,           ///< a node ends, and finds after `lasts` what an older binary would have left
-    unmount,         ///< the `by`-th disk that is mounted below the directory is taken away for `lasts`
+    crash,           ///< a machine's process ends, or its power fails; it is started again after `lasts`
+    cut,             ///< the network is partitioned between two sides for `lasts`
+    reset,           ///< a connection breaks in both directions
+    cut_frame,       ///< a connection breaks in mid-transfer, after some of the bytes have arrived
+    stall,           ///< one direction of a connection delivers nothing for `lasts`
+    lose_events,     ///< the next kernel event is lost, as are all later ones until the queue is read
+    full,            ///< a disk has no more than `by` bytes left, for `lasts`
+    crash_loop,      ///< a process ends `by` times, each time within `lasts` of its start
+    pause,           ///< as SIGSTOP, and SIGCONT after `lasts`
+    slow,            ///< everything on a machine takes `by` times as long, for `lasts`
+    drift,           ///< a machine's clock drift is set to `by` ppm; negative values slow the clocks
+    stall_clock,     ///< a machine's clocks stop for `lasts`, as if it were suspended
+    step_clock,      ///< a machine's wall clock jumps by `by` nanoseconds, forward or back
+    campaign,        ///< a node's clock jumps ahead to its election timeout
+    deny,            ///< the node is denied access to the `by`-th entry of its directory for `lasts`
+    root_gone,       ///< the directory is missing for `lasts`; `by` selects the stand_in (directory_faults.hpp)
+    rot,             ///< a stored bit in a state file flips; `by` selects the bit
+    rot_reads,       ///< for `lasts`, one in `by` reads of state files returns a flipped bit; the disk is intact
+    bad_sector,      ///< a sector of a state file is unreadable until rewritten; `by` selects the sector
+    misdirect,       ///< an upcoming chunk write lands in another state file; `by` selects the write and the place
+    fail_write,      ///< the `by`-th following write fails with EIO and has no effect
+    fail_sync,       ///< the `by`-th following sync fails with EIO and may lose data; the next sync reports success
+    slow_disk,       ///< disk operations take `by` times as long, for `lasts`
+    stall_disk,      ///< no disk operation completes for `lasts`
+    wipe,            ///< a node stops, and restarts after `lasts` with its state wiped; the users' files stay
+    older,           ///< a node stops, and restarts after `lasts` with its log in an older format
+    unmount,         ///< the `by`-th disk mounted below the directory is unmounted for `lasts`
     cover,           ///< an empty disk is mounted over the `by`-th directory that has files in it, for `lasts`
-    stop_proposing,  ///< a process ends at its `by`-th file-system call beside an edit that was proposed and is not decided; started after `lasts`
-    restore,         ///< a node is put back from a backup that is `lasts` old; of what, `by` says (restore_faults.hpp)
+    stop_proposing,  ///< a process crashes at its `by`-th file-system call with an undecided edit; down for `lasts`
+    restore,         ///< a node is restored from a backup of age `lasts`; `by` selects the parts (restore_faults.hpp)
 };
 
 inline bool is_of_disks(fault_kind kind) noexcept { return kind >= fault_kind::rot && kind <= fault_kind::older; }
-/// Kinds after which something that was kept is not there any more, or not what it was.
+/// Whether this kind of fault destroys or corrupts a node's state.
 inline bool damages(fault_kind kind) noexcept {
     return (kind >= fault_kind::rot && kind <= fault_kind::misdirect) || kind == fault_kind::wipe;
 }
 
-/// Kinds that befall only what keeps a folder.
+/// Whether this kind of fault applies only to the folder workload.
 inline bool is_of_folders(fault_kind kind) noexcept {
     return damages(kind) || kind == fault_kind::older || kind == fault_kind::lose_events || kind == fault_kind::deny ||
            kind == fault_kind::root_gone || kind == fault_kind::unmount || kind == fault_kind::cover ||
            kind == fault_kind::stop_proposing || kind == fault_kind::restore;
 }
 
-/// How a kind is written, and what is said of it beside whom it hits.
+/// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
 struct fault_grammar {
     std::string_view name;
-    bool by = false;       ///< a number
-    bool lasts = false;    ///< a time
-    bool anybody = false;  ///< nobody need be named
-    std::int64_t low = 0;  ///< of the number: below it and above `high` it would make no difference, or no sense
+    bool by = false;       ///< takes "by NUMBER"
+    bool lasts = false;    ///< takes "for DURATION"
+    bool anybody = false;  ///< the target nodes are optional
+    std::int64_t low = 0;  ///< `by` must be in [low, high]; other values are ineffective or meaningless
     std::int64_t high = 0;
 };
-/// Clocks go at half their speed at least, and at half as much again at most.
+/// In ppm: clocks run at 0.5 to 1.5 times their nominal speed.
 inline constexpr std::int64_t drift_max = 500'000;
 inline constexpr std::int64_t any_number = std::numeric_limits<std::int64_t>::max();
 inline constexpr std::int64_t day_ns = 86'400'000'000'000;
@@ -112,30 +112,30 @@ inline constexpr fault_grammar fault_grammars[] = {
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 
-/// Some nodes. Who leads, who would next, and who is left, is found out when it happens.
+/// A selection of nodes. `leader`, `next` and `others` are resolved when the fault is injected.
 struct some_nodes {
     std::set<node_id> ids;
     bool leader = false;
-    bool next = false;    ///< of those with the newest log beside the leader, the one whose time-out ends first
-    bool others = false;  ///< all that are not on the other side
+    bool next = false;    ///< the likely next leader (next_leader.hpp)
+    bool others = false;  ///< all nodes that are not on the opposite side of the cut
     friend bool operator==(const some_nodes&, const some_nodes&) = default;
 };
 
 struct fault {
     duration at{};  ///< since the run began
     fault_kind kind = fault_kind::crash;
-    some_nodes who;        ///< of what befalls a connection: one end of it; none is any
-    some_nodes from_whom;  ///< of a cut: the other side
-    bool one_way = false;  ///< of a cut: only what `who` says to the other side is lost
+    some_nodes who;        ///< the targets; for a connection fault, one end of it, or empty for any connection
+    some_nodes from_whom;  ///< for a cut: the other side
+    bool one_way = false;  ///< for a cut: drop only the traffic from `who` to the other side
     crash_kind how = crash_kind::process;
-    std::uint64_t call = 0;  ///< of a crash: at the n-th file-system call from then on; 0: at once
-    bool at_sync = false;    ///< of such calls those that sync count only
-    std::int64_t by = 0;     ///< of what kind of number, the kind says
+    std::uint64_t call = 0;  ///< for a crash: defer it to the n-th following file-system call; 0: crash at once
+    bool at_sync = false;    ///< `call` counts only syncs
+    std::int64_t by = 0;     ///< numeric argument; see fault_kind
     duration lasts{};
     friend bool operator==(const fault&, const fault&) = default;
 };
 
-/// Things that have a time, in its order; those of one time stay in the order that they had.
+/// Sorts stably by the member `at`.
 template <class Timed>
 void order_by_time(std::vector<Timed>& list) {
     std::multimap<duration, Timed> ordered;

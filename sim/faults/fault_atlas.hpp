@@ -1,10 +1,9 @@
-// Knows which disks of a run were damaged, and refuses what would leave too few good ones: so that whatever a run does not
-// recover from is a bug.
+// Tracks the damaged disks of a run, and refuses damage that would leave too few intact ones. Any failure to recover is
+// therefore a bug.
 //
-// All damage of a run befalls one and the same minority of the voters. The others hold, undamaged, whatever a majority ever
-// acknowledged: at least one of them each vote, each entry and each content. A node that lost its state counts for ever, since
-// its vote is gone for good; one whose disk was damaged does too, since nobody can tell when the last of it has been found.
-// (docs/decisions/0022-fault-atlas.md)
+// All damage in a run hits the same minority of the voters. So every vote, entry and content that a majority
+// acknowledged survives on at least one intact disk. A wiped node stays in that minority, because it never votes again.
+// So does a damaged node, because undetected damage may remain. See docs/decisions/0022-fault-atlas.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -18,20 +17,20 @@ class fault_atlas {
 public:
     explicit fault_atlas(std::uint64_t voters) : voters_(voters) {}
 
-    /// The disk of a node may be damaged, or lose all that its node keeps: from now on it counts as such. False: it may not, for
-    /// too many others are; that is counted.
+    /// Asks for permission to damage or wipe the node's state, and marks the node as damaged. If too many other nodes
+    /// are damaged, counts a refusal and returns false.
     bool take(node_id node) {
         if (damaged_.contains(node)) return true;
         if (2 * (damaged_.size() + 1) >= voters_) return ++refused_, false;
         damaged_.insert(node);
         return true;
     }
-    /// Its state is gone. Precondition: take() said that it may be.
+    /// Records that the node's state was wiped. Precondition: take() returned true.
     void wiped(node_id node) { wiped_.insert(node); }
 
-    /// What its node says of damage may be true.
+    /// Whether the node may legitimately report damage.
     bool is_damaged(node_id node) const { return damaged_.contains(node); }
-    /// It has another disk than the cluster was founded with, and does not vote.
+    /// Whether the node has lost the disk id that the cluster was founded with, and so does not vote.
     bool is_wiped(node_id node) const { return wiped_.contains(node); }
     std::uint64_t damaged() const noexcept { return damaged_.size(); }
     std::uint64_t refused() const noexcept { return refused_; }

@@ -1,5 +1,4 @@
-// Carries out the faults of a run at their times. Everything stops at one time, and whatever is down or cut then is started
-// and mended.
+// Injects a run's faults on schedule. All faults end at the same time; then nodes are restarted and partitions healed.
 #pragma once
 
 #include <sim/faults/directory_faults.hpp>
@@ -21,7 +20,7 @@
 
 namespace lockstep::sim {
 
-/// How often each kind came to pass: a fault that finds nothing to befall does not count.
+/// The number of injected faults of each kind. A fault that finds no target is not counted.
 using fault_counts = std::array<std::uint64_t, fault_kind_count>;
 inline std::uint64_t count_of(const fault_counts& counts, fault_kind kind) {
     return counts[static_cast<std::size_t>(kind)];
@@ -37,29 +36,29 @@ public:
     fault_plan(const fault_plan&) = delete;
     fault_plan& operator=(const fault_plan&) = delete;
 
-    /// Names the leader's machine, for faults that are aimed at it. No leader: the first machine stands in for it.
+    /// Sets the function that finds the leader, for faults aimed at it. Without a leader, they hit the first machine.
     void set_leader(std::function<node_id()> leader) { leader_ = std::move(leader); }
-    /// Likewise the machine of who would be elected if the leader went. Nobody: the first one but the leader's.
+    /// Sets the function that finds the likely next leader. The fallback is the first machine other than the leader.
     void set_next_leader(std::function<node_id()> next) { next_leader_ = std::move(next); }
-    /// What users edit and nodes replicate. Without one, no fault befalls it.
+    /// Enables faults of the replicated directory.
     void set_directory(directory_faults& directory) { directory_ = &directory; }
-    /// Disks that are mounted below it. Likewise.
+    /// Enables faults of the disks mounted below the replicated directory.
     void set_mounts(mount_faults& mounts) { mounts_ = &mounts; }
 
-    /// Backups of it, and of what its node keeps. Likewise.
+    /// Enables restores of files and node state from backups.
     void set_restores(restore_faults& restores) {
         restores_ = &restores;
         restores.on_old_state = [this](machine& m) { disks_.replaced(m); };
     }
-    /// Tells whether a machine's node has proposed an edit that is not decided yet.
+    /// Sets the test for whether a node has an undecided proposal.
     void set_proposing(std::function<bool(const machine&)> proposing) { proposing_ = std::move(proposing); }
-    /// Tells how long a machine's node waits until it stands for election; nothing: it leads, or nothing runs there.
+    /// Sets the function that returns the time until a node's election timeout, or nullopt if it leads or is down.
     void set_election_timers(std::function<std::optional<duration>(const machine&)> left) {
         timer_left_ = std::move(left);
     }
 
-    /// When everything stops, those that `who` then says stay away, without power (`down`) or cut off from all others, until
-    /// they are brought back.
+    /// When the faults end, the nodes returned by `who` stay unavailable until bring_back(). They are powered off if
+    /// `down`, and otherwise isolated.
     void leave_out(bool down, std::function<std::set<node_id>()> who) {
         left_out_down_ = down;
         leave_out_ = std::move(who);
@@ -71,7 +70,7 @@ public:
         }
     }
 
-    /// The run begins now; what would come at `end` or later does not come.
+    /// Schedules the faults relative to the current time. Skips those due at or after `end`.
     void start(time_point end) {
         end_ = end;
         for (const fault& f : faults_) {
@@ -89,7 +88,7 @@ public:
         return all;
     }
     const partition_counts& partitions() const noexcept { return partitions_; }
-    /// Which disks were damaged, and what else befell them.
+    /// The injector of disk faults, which records the damaged and wiped disks.
     disk_faults& disks() noexcept { return disks_; }
     const fault_atlas& atlas() const noexcept { return disks_.atlas(); }
     time_point end() const noexcept { return end_; }
@@ -108,13 +107,13 @@ private:
             default: break;
         }
         for (const node_id id : resolve(f.who, f.from_whom)) {
-            const cause_scope own(world_, world_.cause());  // that of one node is none for the next
+            const cause_scope own(world_, world_.cause());  // one node's trace records do not cause the next node's
             if (is_of_disks(f.kind)) disks_.befall(f, at(id), count, end_);
             else count += befall(f, at(id));
         }
     }
 
-    /// True: it made a difference.
+    /// Injects `f` on one machine. Returns whether to count it as having taken effect.
     bool befall(const fault& f, machine& m) {
         const auto amount = static_cast<std::uint64_t>(std::max<std::int64_t>(f.by, 0));
         switch (f.kind) {
@@ -128,7 +127,7 @@ private:
                 return true;
             case fault_kind::full: return fill(m, amount, f.lasts);
             case fault_kind::pause:
-                m.pause(std::min(f.lasts, end_ - world_.now()));  // and goes on when the faults are over, as all does
+                m.pause(std::min(f.lasts, end_ - world_.now()));  // resume when the faults end, at the latest
                 return m.running();
             case fault_kind::slow: return slow_down(m, std::max<std::uint64_t>(amount, 1), f.lasts);
             case fault_kind::drift:
@@ -147,12 +146,12 @@ private:
                 if (!proposing_) return false;
                 m.crash_when(amount, [this, &m] { return proposing_(m); });
                 revive_after(m, f.lasts);
-                return false;  // counted when it comes
+                return false;  // counted when the crash happens
             case fault_kind::restore:
                 if (restores_ && (amount == 2 || disks_.may_damage(m)))
                     restores_->back_up(m, static_cast<restored>(amount), f.lasts, end_,
                                        counts_[static_cast<std::size_t>(f.kind)]);
-                return false;  // counted when it is put back
+                return false;  // counted when the backup is restored
             default: break;
         }
         return false;
@@ -167,7 +166,7 @@ private:
         if (f.call != 0) m.crash_at_call(f.call, f.how, f.at_sync ? &is_sync : &is_any);
         else m.crash(f.how);
         revive_after(m, f.lasts);
-        return ran && f.call == 0;  // counted when it comes
+        return ran && f.call == 0;  // a deferred crash is counted when it happens
     }
 
     bool campaign(machine& m) {
@@ -188,7 +187,7 @@ private:
         return true;
     }
 
-    /// An armed crash comes when it comes.
+    /// Restarts the machine after `pause`. Keeps waiting while a deferred crash has not happened yet.
     void revive_after(machine& m, duration pause) {
         world_.after(pause, trace_kind::fault, nullptr, m.id().value, [this, &m, pause] {
             if (world_.now() >= end_) return;
@@ -216,7 +215,7 @@ private:
         });
     }
 
-    /// As it was until now: a partition may be made of several cuts, which end at the same time.
+    /// Counts the shape of the partition that is about to heal. Several cuts that end together count as one partition.
     void count_partition() {
         if (links_.whole() || (partitions_end_ == world_.now() && partitions_end_ != time_point{})) return;
         partitions_end_ = world_.now();
@@ -267,7 +266,7 @@ private:
         return **found;
     }
 
-    /// In a trace all that the fault does follows from this.
+    /// Records the fault in the trace, as the cause of all its effects.
     void tell_begin(const fault& f) {
         trace_recorder* r = world_.recorder();
         if (!r) return;
@@ -285,7 +284,7 @@ private:
         if (trace_recorder* r = world_.recorder()) r->record({}, traced::mend, std::move(text));
     }
 
-    /// From now on nothing goes wrong.
+    /// Ends all faults.
     void stop() {
         tell_end("from now on nothing goes wrong");
         count_partition();
@@ -317,7 +316,7 @@ private:
         }
     }
 
-    /// A machine that crashed in this very instant is buried first.
+    /// Starts the machine. Retries if its crashed process has not been destroyed yet.
     void revive(machine& m) {
         if (m.running() || m.start()) return;
         world_.after(std::chrono::milliseconds(1), trace_kind::fault, nullptr, m.id().value, [this, &m] { revive(m); });

@@ -1,5 +1,5 @@
-// Disks that are mounted below the replicated directory of a machine, and what befalls them: one is taken away for a while, or
-// an empty one is mounted over a directory that has files in it. Users keep away from both, as they would miss their files.
+// Disks mounted below a machine's replicated directory, and their temporary faults. A disk is unmounted, or an empty
+// disk is mounted over a non-empty directory. Users avoid the affected directories, since their files are not visible.
 #pragma once
 
 #include <sim/machine/machine.hpp>
@@ -25,10 +25,10 @@ public:
     mount_faults(const mount_faults&) = delete;
     mount_faults& operator=(const mount_faults&) = delete;
 
-    /// Told before files are there again, with the directory that holds them.
+    /// Called just before hidden files become visible again, with the directory that contains them.
     std::function<void(node_id, const disk_inode& hidden)> on_return;
 
-    /// Before the run. `path` is below the directory, and those above it are there.
+    /// Mounts a new disk before the run. `path` is relative to the root, and its parent must exist.
     void add(machine& m, const std::string& path, disk_options options) {
         make_directory(m, path);
         mounts& all = machines_[m.id()];
@@ -37,9 +37,9 @@ public:
         (void)m.disk().mount(all.disks.back().id, root_ + "/" + path);
     }
 
-    /// Takes away the n-th disk that is there, counted round, and what is mounted in it. False where there is none.
+    /// Unmounts the n-th mounted disk (modulo their number) and its nested mounts. Returns false if none is mounted.
     bool take(machine& m, std::uint64_t n, duration lasts) {
-        std::vector<std::pair<disk*, inode_ptr>> there;  // with the mount point of each
+        std::vector<std::pair<disk*, inode_ptr>> there;  // mounted disks and their mount points
         for (disk& d : machines_[m.id()].disks)
             if (m.disk().is_mounted(d.id)) there.emplace_back(&d, m.disk().root_of(d.id)->covered);
         if (there.empty()) return false;
@@ -53,7 +53,7 @@ public:
         return true;
     }
 
-    /// Mounts an empty disk over the n-th directory that has something in it, counted round. False where there is none.
+    /// Mounts an empty disk over the n-th non-empty directory (modulo their number). Returns false if there is none.
     bool cover(machine& m, std::uint64_t n, duration lasts) {
         std::vector<std::string> paths;
         if (const inode_ptr root = m.disk().find(root_)) collect(*root, root_, paths);
@@ -67,7 +67,7 @@ public:
         return true;
     }
 
-    /// All disks are where they belong, and nothing else is mounted.
+    /// Remounts all regular disks and removes all covering mounts.
     void heal(machine& m) {
         mounts& all = machines_[m.id()];
         for (disk& d : all.disks) d.away_until = std::min(d.away_until, world_.now());
@@ -75,7 +75,7 @@ public:
         come_back(m);
     }
 
-    /// Whether all files of the machine are where its node can see them, and were since then.
+    /// Whether all files of the machine have been visible to its node from `since` on.
     bool all_seen(node_id id, time_point since) const {
         const auto found = machines_.find(id);
         if (found == machines_.end()) return true;
@@ -84,14 +84,14 @@ public:
                std::ranges::none_of(all.disks, [](const disk& d) { return d.away_until != time_point{}; });
     }
 
-    /// Whether a disk of that machine belongs at that path, below the directory.
+    /// Whether `path`, relative to the root, is the mount point of one of the machine's regular disks.
     bool is_disk(node_id id, const std::string& path) const {
         const auto found = machines_.find(id);
         return found != machines_.end() &&
                std::ranges::any_of(found->second.disks, [&](const disk& d) { return d.path == path; });
     }
 
-    /// Whether something else was ever mounted there.
+    /// Whether cover() ever mounted a disk over `path`.
     bool was_covered(node_id id, const std::string& path) const {
         const auto found = machines_.find(id);
         return found != machines_.end() && found->second.covered.contains(path);
@@ -101,14 +101,14 @@ private:
     struct disk {
         sim_disk::mount_id id;
         std::string path;
-        time_point away_until;  ///< none: it is not away
+        time_point away_until;  ///< zero unless a fault has unmounted the disk
     };
     struct mounts {
         std::vector<disk> disks;  ///< the outer ones first
         std::map<sim_disk::mount_id, time_point> covers;
-        std::set<std::string> covered;  ///< paths that something was mounted over
+        std::set<std::string> covered;  ///< paths that cover() has mounted over
         std::uint64_t root_serial = 0;
-        time_point back_at{};  ///< when something was last
+        time_point back_at{};  ///< when the last mount fault ended
     };
 
     void make_directory(machine& m, const std::string& path) {
@@ -121,7 +121,7 @@ private:
         m.disk().close(*above);
     }
 
-    /// In an order that is the same each time.
+    /// Collects the paths of non-empty directories in a deterministic order.
     static void collect(const disk_inode& directory, const std::string& path, std::vector<std::string>& into) {
         for (const auto& [name, inode] : directory.entries) {
             if (name == ".lockstep" || !inode->is_directory() || inode->out_of_use) continue;
@@ -134,7 +134,7 @@ private:
         world_.after(pause, trace_kind::fault, nullptr, m.id().value, [this, &m] { come_back(m); });
     }
 
-    /// What is due. While the whole directory is away, nothing can be mounted in it.
+    /// Ends the expired faults. Retries later if a disk cannot be mounted, as when the root is missing.
     void come_back(machine& m) {
         mounts& all = machines_[m.id()];
         const inode_ptr root = m.disk().find(root_);
@@ -162,12 +162,12 @@ private:
     }
 
     void remove_cover(machine& m, sim_disk::mount_id id) {
-        if (!m.disk().is_mounted(id)) return;  // the power took the directory, or it went with the disk that it was in
+        if (!m.disk().is_mounted(id)) return;  // a power failure or an outer unmount already removed it
         if (on_return) on_return(m.id(), *m.disk().root_of(id)->covered);
         (void)m.disk().unmount(id, unmount_mode::lazy);
     }
 
-    /// False where the disk that it is mounted in is away.
+    /// Remounts a disk. Returns false if the disk that contains its mount point is missing.
     bool put_back(machine& m, const disk& d) {
         const std::string path = root_ + "/" + d.path;
         if (const inode_ptr above = m.disk().find(path.substr(0, path.rfind('/'))); !above || above->out_of_use)

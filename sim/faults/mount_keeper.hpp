@@ -1,5 +1,5 @@
-// A person who looks after the disks of a machine. A node cannot tell which file systems belong below its directory: he decides what
-// it goes on holding although every disk is in its place.
+// Simulates an operator who decides about files that a node still holds after all disks are back. The node itself
+// cannot know which file systems belong below its directory.
 #pragma once
 
 #include <sim/faults/mount_faults.hpp>
@@ -12,11 +12,12 @@
 
 namespace lockstep::sim {
 
-/// How long a node has to find a disk that is back by itself.
+/// The time that a node gets to detect a remounted disk without help.
 inline constexpr duration disks_found_within = std::chrono::seconds(5);
 
-/// Has held files written to what is there now. Two cases need that: a disk was mounted for the first time over files that the node had
-/// written below its mount point, or the node took for a disk what was mounted there for a while. Gives the number of paths.
+/// Tells the node to restore held files onto the currently mounted file system, and returns the number of paths. This
+/// is needed when a disk is first mounted over files that the node wrote below its mount point. It is also needed when
+/// the node mistook a temporary mount for a regular disk.
 template <class Node>
 std::size_t settle_mounts(Node& node, node_id id, const mount_faults& mounts, time_point now) {
     if (!node.sync() || !mounts.all_seen(id, now - disks_found_within)) return 0;
@@ -32,8 +33,8 @@ std::size_t settle_mounts(Node& node, node_id id, const mount_faults& mounts, ti
     return settled;
 }
 
-/// Accepts removals that a node holds because its clock was set back: a directory that was changed meanwhile looks like that of an older
-/// copy of the disk. Gives the number of paths.
+/// Accepts removals that a node holds because its clock was set back. A directory changed after that appears to come
+/// from an older copy of the disk. Returns the number of paths.
 template <class Node>
 std::size_t accept_removals(Node& node) {
     return node.sync() ? node.decide_removals({}, removal_choice::accept) : 0;

@@ -1,4 +1,4 @@
-// Who would lead next: for faults that are aimed at that machine before it does.
+// Predicts the next leader, so that faults can target it before its election.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -14,8 +14,8 @@ struct running_core {
     const raft::core* core;  ///< not null
 };
 
-/// Of the running nodes but the leader, those have the newest log that all others may vote for; and of these, the one whose
-/// time-out ends first. no_node: none runs.
+/// Returns the running non-leader with the most up-to-date log, for which all others could vote. The earliest election
+/// timeout breaks ties. Returns no_node if no such node is running.
 inline node_id next_leader(const std::vector<running_core>& running, node_id leader) {
     const auto standing = [](const running_core& r) {
         const log_index last = r.core->durable_index();

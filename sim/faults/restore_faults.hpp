@@ -1,5 +1,4 @@
-// A machine's node is put back from a backup: its state, its users' files or both are as they were some time ago, in new files, and it
-// is started again.
+// Restores a node's state, its users' files or both from a backup, as new inodes, and restarts the node.
 #pragma once
 
 #include <sim/disk/directory_copy.hpp>
@@ -25,12 +24,12 @@ public:
     restore_faults(const restore_faults&) = delete;
     restore_faults& operator=(const restore_faults&) = delete;
 
-    /// Told before files or state go. False: not now.
+    /// Called before files or state are replaced. Returns false to postpone the restore.
     std::function<bool(machine&, restored)> on_restore;
-    /// Told once the node has been started on the copy of a state.
+    /// Called after the node has been started on a restored state.
     std::function<void(machine&)> on_old_state;
 
-    /// Makes the backup, and puts it back in a while; not at `end` or later.
+    /// Takes a backup and restores it after `age`. No restore happens at or after `end`.
     void back_up(machine& m, restored what, duration age, time_point end, std::uint64_t& count) {
         const inode_ptr root = m.disk().find(root_);
         const inode_ptr state = m.disk().find(m.options().state);
@@ -39,7 +38,7 @@ public:
         copy->what = what;
         if (what != restored::state) copy->files = copy_of(*root, control_name);
         if (what != restored::files) copy->state = copy_of(*state);
-        // A copy that is put back within the grain of the disk's stamps has the birth time of its original, and nobody can tell them apart.
+        // Wait at least two timestamp ticks. A copy with its original's birth time could not be recognised as a copy.
         const duration older = std::max(age, 2 * duration(m.options().disk.clock_grain_ns));
         later(m, older, [this, copy, end, &count](machine& x) { stop(x, copy, end, count); });
     }
@@ -61,7 +60,7 @@ private:
         if (!m.is_down() || !on_restore(m, copy->what))
             return later(m, std::chrono::milliseconds(50),
                          [this, copy, end, &count](machine& x) { stop(x, copy, end, count); });
-        // Whoever restores files makes room for them. Otherwise files would be cut short, which a node takes for edits.
+        // Lift the capacity limit. A full disk would truncate restored files, which the node would treat as edits.
         const std::uint64_t capacity = m.disk().capacity();
         m.disk().set_capacity(std::numeric_limits<std::uint64_t>::max());
         if (copy->what != restored::files) {
@@ -85,7 +84,7 @@ private:
         m.disk().close(*directory);
     }
 
-    /// All but what the node keeps.
+    /// Removes everything in the root except the node's control directory.
     void empty_files(machine& m) {
         const auto root = m.disk().open_directory(sim_disk::user, root_);
         if (!root) return;

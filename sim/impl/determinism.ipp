@@ -49,8 +49,8 @@ LOCKSTEP_DECL determinism_check::pass determinism_check::look_at(const event_ran
     return p;
 }
 
-/// What is not a function of the run differs from pair to pair: each pair is compared on its own, until one parts in the block
-/// that was looked at.
+/// Each pair of nondeterministic runs may diverge at a different place. So this tries new pairs until one diverges
+/// within the block whose events were recorded.
 LOCKSTEP_DECL std::string determinism_check::first_difference(event_range window) {
     const event_range first = window;
     for (int pair = 0; pair < pairs_max; ++pair) {

@@ -10,7 +10,7 @@
 namespace lockstep::sim {
 namespace detail {
 
-/// Small sizes meet each other often, and tell more about a program than large ones: a few of them are drawn for any run.
+/// Draws the few sizes that vary in every run. Small limits are reached often, so they expose more bugs.
 inline void draw_sizes(random_generator& random, tunables& t) {
     t.messages = random.one_in(3);
     t.kernel_events.queue_max = random.one_in(2) ? 64 : 4096;
@@ -28,7 +28,7 @@ inline void draw_sizes(random_generator& random, tunables& t) {
     }
 }
 
-/// Between the bounds, small differences as likely as large ones.
+/// Draws a value in [low, high]. Its distance from a bound is roughly log-uniform.
 template <class T>
 T draw_between(random_generator& random, T low, T high) {
     const auto span = static_cast<std::uint64_t>(high - low);
@@ -42,7 +42,8 @@ inline duration draw_between(random_generator& random, duration low, duration hi
 }
 inline bool draw_between(random_generator& random, bool, bool) { return random.one_in(2); }
 
-/// Three, the fewest that may lose one, unless it is said how many. Some swarms have other numbers: a ring of majorities needs four.
+/// Returns the requested number of nodes, or else three, the fewest that tolerate a failure. Some swarm runs draw
+/// another number; a ring of majorities, for example, needs four nodes.
 inline std::uint64_t draw_nodes(const world& w, const drawing& how) {
     constexpr std::uint64_t others[] = {1, 2, 4, 5, 5, 7};
     random_generator random = w.fork("nodes");
@@ -50,7 +51,7 @@ inline std::uint64_t draw_nodes(const world& w, const drawing& how) {
     return how.swarm && random.one_in(4) ? others[random.below(std::size(others))] : 3;
 }
 
-/// Who there is beside the one user of each machine.
+/// Draws optional kinds of edits, and the actors that run in addition to each machine's user.
 inline void draw_users(const world& w, const drawing& how, std::uint64_t nodes, tunables& t) {
     if (w.fork("trees").one_in(2)) t.user.trees_one_in = 3;
     if (w.fork("rewrites").one_in(3)) t.user.rewrites_one_in = 2;
@@ -63,13 +64,13 @@ inline void draw_users(const world& w, const drawing& how, std::uint64_t nodes, 
     if (random.one_in(3)) t.races_one_in = random.between(20, 400);
 }
 
-/// Where no event gets lost without a word, nodes find everything without looking for it. With passes over everything, what they
-/// overlook would come right before the end of a run.
+/// Disables periodic rescans in half of the plain runs. Without silent event loss, nodes must detect every change from
+/// events alone, and a rescan would hide a missed change.
 inline void draw_passes(const world& w, const drawing& how, tunables& t) {
     if (!how.swarm && w.fork("passes").one_in(2)) t.node.rescan_interval = duration::zero();
 }
 
-/// What is drawn for a run as a whole, or not at all.
+/// Whether this tunable is drawn by a dedicated function instead of draw_tunables().
 inline bool is_drawn_apart(std::string_view name) {
     constexpr std::string_view apart[] = {"mounts",        "savers",
                                           "coarse-disks",  "disks-without-exchange",
@@ -79,20 +80,20 @@ inline bool is_drawn_apart(std::string_view name) {
     return std::ranges::find(apart, name) != std::end(apart);
 }
 
-/// Limits that decide between two ways are small in some runs, so that small contents go both.
+/// Lowers a threshold between two code paths in some runs, so that small contents exercise both paths.
 inline void draw_limits(const world& w, tunables& t) {
     if (random_generator random = w.fork("limits"); random.one_in(3))
         t.node.cuts.listed_max = static_cast<std::uint32_t>(random.between(1, 8));
 }
 
-/// Each of them is left alone in most runs, so that runs differ in what they vary.
+/// Draws a random subset of the tunables. Each stays unchanged in most runs, so runs vary different ones.
 inline void draw_tunables(const world& w, random_generator& random, tunables& t) {
     const std::uint64_t rarity = random.between(2, 12);
     std::uint64_t number = 0;
     for_each_tunable(t, [&](std::string_view name, auto& value, auto low, auto high) {
         random_generator own = w.fork("tunable", ++number);
         if (name == "no-kernel-events" || is_drawn_apart(name) || !own.one_in(rarity))
-            return;  // those are drawn for every run
+            return;  // drawn elsewhere, or not varied in this run
         value = draw_between(own, low, high);
     });
 }
@@ -103,8 +104,8 @@ inline auto disk_rates(fault_rates& rates) {
                       &rates.wipe_every,       &rates.older_every};
 }
 
-/// How far apart entries come to a follower, where what may be under way to it is little: what is left when the faults end has to come
-/// within the time that a run has then.
+/// Estimates the time per entry replicated to a follower under the in-flight limits. It bounds the edit rate, so that
+/// the backlog can drain in time after the faults end.
 inline duration time_of_an_entry(const tunables& t) {
     constexpr std::size_t entry_bytes = 150;
     const raft::options& raft = t.node.raft;
@@ -115,7 +116,7 @@ inline duration time_of_an_entry(const tunables& t) {
     return 2 * t.links.delay_max / static_cast<std::int64_t>(a_message * messages);
 }
 
-/// Each kind is left out of half of the runs: a disk that has everything at once has lost all that it kept before long.
+/// Disables each kind of disk fault in half of the runs. All kinds together would soon destroy a node's whole state.
 inline void draw_disk_rates(const world& w, fault_rates& rates) {
     random_generator random = w.fork("rates of disk faults");
     for (duration* every : disk_rates(rates)) {
@@ -124,7 +125,7 @@ inline void draw_disk_rates(const world& w, fault_rates& rates) {
     }
 }
 
-/// Whole kinds of faults are left out of some runs, and come much more often in others.
+/// Disables each kind of fault in some runs, and makes it much more frequent in others.
 inline void draw_rates(const world& w, random_generator& random, fault_rates& rates) {
     for (duration* every : {&rates.crash_every, &rates.cut_every, &rates.reset_every, &rates.lose_events_every,
                             &rates.full_every, &rates.cut_frame_every, &rates.stall_every, &rates.crash_loop_every,
@@ -146,7 +147,7 @@ inline void draw_rates(const world& w, random_generator& random, fault_rates& ra
 
 namespace detail {
 
-/// Crashes, cuts, resets, lost events and full disks only.
+/// Keeps only crashes, partitions, connection resets, lost events and full disks.
 inline void leave_out_the_rest(fault_rates& rates) {
     for (duration* every : {&rates.cut_frame_every, &rates.stall_every, &rates.crash_loop_every, &rates.pause_every,
                             &rates.slow_every, &rates.drift_every, &rates.stall_clock_every, &rates.step_clock_every,
@@ -154,8 +155,7 @@ inline void leave_out_the_rest(fault_rates& rates) {
         *every = duration::zero();
 }
 
-/// Leases claim a bound for all clocks. What breaks it is no fault that a run has to bear: drift stays within, and nothing is
-/// suspended.
+/// Leases assume bounded clock drift. If they are enabled, clamps all drift to that bound and removes clock stalls.
 inline void keep_to_claimed_drift(scenario& s) {
     const std::int64_t claimed = s.tuned.node.raft.lease_drift_ppm;
     if (claimed == 0) return;
@@ -165,9 +165,9 @@ inline void keep_to_claimed_drift(scenario& s) {
         if (f.kind == fault_kind::drift) f.by = std::clamp(f.by, -claimed, claimed);
 }
 
-/// What only folders have is left out: kernel events, a disk that is full again and again, and damage, which `replicated` has nobody
-/// to look after. Mostly frames instead of
-/// connections, which lose and reorder more and cost less; and leases in some runs, which only clients can tell the truth of.
+/// Adapts a run to the consensus workload. Disables folder faults and makes full disks rarer. Disables disk damage,
+/// which `replicated` cannot repair. Prefers the message-level network, which is cheaper and loses and reorders more.
+/// Enables leases in some runs, since only client histories can verify them.
 inline void keep_to_consensus(const world& w, tunables& t, fault_rates& rates) {
     rates.lose_events_every = rates.deny_every = rates.root_gone_every = duration::zero();
     rates.full_every *= 4;
@@ -175,12 +175,12 @@ inline void keep_to_consensus(const world& w, tunables& t, fault_rates& rates) {
                             &rates.wipe_every, &rates.older_every})
         *every = duration::zero();
     if (random_generator random = w.fork("reads"); random.one_in(4))
-        t.members.reads_max = random.between(2, 16);  // clients meet it
+        t.members.reads_max = random.between(2, 16);  // low enough for clients to reach
     t.messages = !w.fork("model of the network").one_in(8);
     if (w.fork("leases").one_in(3)) t.node.raft.lease_drift_ppm = 50'000;
 }
 
-/// What a run ends with. In every other a majority has to get along by itself first, where there is a node to spare.
+/// Draws the final phases. In half of the runs with three or more nodes, a majority must first settle on its own.
 inline void draw_end(const world& w, scenario& s) {
     if (random_generator random = w.fork("left out"); random.one_in(2) && s.nodes > 2) {
         const std::uint64_t count = random.between(1, (s.nodes - 1) / 2);
@@ -205,7 +205,7 @@ inline void draw_workload(const world& w, scenario& s) {
     order_by_time(s.edits);
 }
 
-/// File systems with stamps of whole seconds, some that cannot exchange names, and some that ignore case.
+/// Draws file system limitations, such as coarse timestamps, no atomic exchange, or case-insensitive names.
 inline void draw_disks(const world& w, std::uint64_t nodes, tunables& t) {
     if (random_generator names = w.fork("disks without exchange"); names.one_in(4))
         t.disks_without_exchange = names.between(1, nodes);
@@ -223,13 +223,13 @@ inline void draw_disks(const world& w, std::uint64_t nodes, tunables& t) {
     }
 }
 
-/// Nodes that are put back from backups.
+/// Enables restores from backups in some runs.
 inline void draw_restores(const world& w, fault_rates& rates) {
     if (random_generator random = w.fork("restores"); random.one_in(3))
         rates.restore_every = duration(random.between(4'000'000'000, 20'000'000'000));
 }
 
-/// Disks that are mounted below the directory, taken away, and covered by others.
+/// Enables mounts below the replicated directory in some runs, with faults that unmount or cover them.
 inline void draw_mounts(const world& w, std::uint64_t nodes, tunables& t, fault_rates& rates) {
     random_generator random = w.fork("mounts");
     if (!random.one_in(3)) return;
@@ -238,7 +238,7 @@ inline void draw_mounts(const world& w, std::uint64_t nodes, tunables& t, fault_
     if (random.one_in(2)) rates.cover_every = std::chrono::seconds(random.between(5, 20));
 }
 
-/// Programs that save one file again and again, and processes that end between two saves.
+/// Enables savers in some runs, with crashes of the node while an edit is undecided.
 inline void draw_savers(const world& w, std::uint64_t nodes, tunables& t, fault_rates& rates) {
     random_generator random = w.fork("savers");
     if (!random.one_in(3)) return;
@@ -272,12 +272,12 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         detail::draw_disks(w, s.nodes, s.tuned);
         detail::draw_mounts(w, s.nodes, s.tuned, rates);
         detail::draw_savers(w, s.nodes, s.tuned, rates);
-        // Older files that were put back on one node are edits of what a program on another saves, and may remove the place of its disk.
-        // On a network file system, a node does not recognise a restored state.
+        // Restored files count as edits, which could conflict with another node's saver or remove its mount point. On a
+        // network file system, a node does not recognise a restored state.
         if (s.tuned.mounts == 0 && s.tuned.savers == 0 && s.tuned.shared_disks == 0) detail::draw_restores(w, rates);
     }
     if (how.workload != workload_kind::consensus) detail::draw_users(w, how, s.nodes, s.tuned);
-    // Each edit is work for every machine: more of them have fewer, or a run takes minutes.
+    // Each edit causes work on every machine. Lower the edit rate in larger clusters, or a run takes minutes.
     s.tuned.user.pause_max =
         std::max<duration>(s.tuned.user.pause_max, s.nodes * s.nodes * std::chrono::milliseconds(2));
     detail::draw_passes(w, how, s.tuned);

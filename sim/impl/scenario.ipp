@@ -1,4 +1,4 @@
-// Writes a scenario as text, and durations. scenario_parser.ipp reads that text.
+// Formats scenarios as text, and formats and parses durations. scenario_parser.ipp parses scenarios.
 #pragma once
 
 #include <sim/scenario.hpp>

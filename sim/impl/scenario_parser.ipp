@@ -1,4 +1,4 @@
-// Reads a scenario from text. The first mistake ends the reading, and is named with its line.
+// Parses a scenario from text. Stops at the first error and reports it with its line number.
 #pragma once
 
 #include <sim/impl/scenario.ipp>
@@ -38,7 +38,7 @@ inline bool parse(std::string_view text, bool& out) {
 }
 inline bool parse(std::string_view text, duration& out) { return parse_duration(text, out); }
 
-/// Which of the names it is; nothing: none of them.
+/// Returns the index of `word` in `names`, or nullopt if it is absent.
 template <std::size_t N>
 std::optional<std::size_t> place_of(std::string_view word, const std::string_view (&names)[N]) {
     for (std::size_t i = 0; i < N; ++i)
@@ -133,7 +133,7 @@ private:
         return at_ == words_.size() ? std::string{} : "\"" + std::string(peek()) + "\" is too much";
     }
 
-    /// Numbers of nodes, and `down` behind them.
+    /// Parses a list of node ids, optionally followed by `down`.
     std::string without() {
         scenario& s = out_.what;
         for (node_id id; at_ < words_.size() && parse_whole(peek(), id.value); next()) s.without.insert(id);
@@ -147,7 +147,8 @@ private:
         return rest();
     }
 
-    /// What a value may be that lies outside its range: never, or what it is by default. Empty: nothing.
+    /// Returns the one value that a tunable accepts outside its range: zero for "never", or else its default. Returns
+    /// an empty string if there is no such value.
     template <class Value>
     static std::string beside_range(std::string_view name, Value low, Value high) {
         if (name.ends_with("-one-in")) return "0";
@@ -199,7 +200,7 @@ private:
         return "\"" + std::string(what) + "\" is nothing that happens";
     }
 
-    /// A node, and a number behind a letter.
+    /// Parses a node id and a number prefixed with `letter`, such as "2 n17".
     bool node_and_number(char letter, node_id& node, std::uint64_t& number) {
         const bool who = parse_whole(next(), node.value);
         const std::string_view which = next();
@@ -221,7 +222,7 @@ private:
         return rest();
     }
 
-    /// What is to be done, and at which call of the node.
+    /// Parses an explicit edit: an optional `call N`, a verb and its arguments.
     std::string order(planned_edit& e) {
         if (peek() == "call") {
             next();
@@ -267,7 +268,7 @@ private:
         return rest();
     }
 
-    /// Of the run as a whole.
+    /// Parses an expectation about the whole run.
     std::string expect_of_run() {
         const auto what = place_of(next(), expectation_names);
         const std::string name(next());
@@ -282,7 +283,7 @@ private:
         return rest();
     }
 
-    /// Of an operation or a node, as it is then.
+    /// Parses an expectation about an operation or a node at time `when`.
     std::string expect(duration when) {
         expectation e;
         e.at = when;
@@ -323,7 +324,7 @@ private:
         return who;
     }
 
-    /// What is over at once has not been; but what ends a node may let it start at once.
+    /// Whether the fault's duration is valid. Zero is allowed only if it means an immediate restart.
     static bool may_last(const fault& f) {
         return f.lasts > duration::zero() || f.kind == fault_kind::wipe || f.kind == fault_kind::older;
     }
@@ -378,7 +379,7 @@ private:
         return rest();
     }
 
-    /// What only the whole tells of this line: gives what is wrong about it, or "".
+    /// Defers a check of the current line until all lines are parsed. `wrong` returns an error message, or "".
     template <class F>
     void check_later(F wrong) {
         later_.emplace_back(line_number_, std::move(wrong));

@@ -1,5 +1,5 @@
-// One simulated machine: a disk that lasts, and at most one running incarnation of a node's program with the system
-// models that it was given. Here a node starts, crashes and is buried.
+// A simulated machine: a persistent disk, and at most one running incarnation of a node with its system models. The
+// machine starts, crashes and destroys these incarnations.
 #pragma once
 
 #include <sim/disk/empty_directory.hpp>
@@ -17,7 +17,7 @@ namespace lockstep::sim {
 
 struct machine_options {
     disk_options disk;
-    std::string state;  ///< where its node keeps what disks may damage; empty: nowhere
+    std::string state;  ///< the node's state directory, which disk faults may damage; empty if there is none
     runtime_options runtime;
     kernel_event_options kernel_events;
     clock_options clock;
@@ -27,16 +27,16 @@ struct machine_options {
 
 struct machine_counts {
     std::uint64_t crashes = 0;
-    std::uint64_t armed_crashes = 0;    ///< at the call that they waited for
-    std::uint64_t awaited_crashes = 0;  ///< at a call that a condition held for
-    std::uint64_t power_losses = 0;     ///< crashes that took the power
+    std::uint64_t armed_crashes = 0;    ///< triggered by crash_at_call()
+    std::uint64_t awaited_crashes = 0;  ///< triggered by crash_when()
+    std::uint64_t power_losses = 0;     ///< crashes that were power failures
     std::uint64_t crash_loops = 0;
     std::uint64_t pauses = 0;
     std::uint64_t slowdowns = 0;
     std::uint64_t slow_disks = 0;
     std::uint64_t wiped = 0;
     std::uint64_t failed_calls = 0;
-    std::uint64_t failed_syncs = 0;  ///< of those
+    std::uint64_t failed_syncs = 0;  ///< the syncs among `failed_calls`
 };
 
 /// The system models of one incarnation, and the program that runs on them.
@@ -52,15 +52,15 @@ struct node_system {
     sim_file_system file_system;
     sim_kernel_events kernel_events;
     sim_streams streams;
-    std::shared_ptr<void> program;  ///< destroyed before what it runs on
+    std::shared_ptr<void> program;  ///< destroyed before the models that it uses
 };
 
-/// What befalls a machine that checkers have to know. `starts`: its program does nothing yet.
+/// Machine events reported to checkers. `starts` is reported before the program is created.
 enum class machine_event : std::uint8_t { starts, ended, power_lost, wiped };
 
 class machine {
 public:
-    /// Makes the program on a fresh system; starting it may go on in events of its own.
+    /// Creates the program on a fresh system. Its startup may continue in later events.
     using start_function = unique_function<std::shared_ptr<void>(node_system&)>;
 
     machine(world& w, links& l, sim_network& network, message_network* messages, node_id id,
@@ -83,11 +83,11 @@ public:
     disk_damage& damage() noexcept { return damage_; }
     const disk_damage& damage() const noexcept { return damage_; }
     bool running() const noexcept { return system_ && system_->who->alive; }
-    /// Nothing runs, and nothing of what ran is left.
+    /// Whether no program is running and the last incarnation has been destroyed.
     bool is_down() const noexcept { return !system_; }
-    /// The running system; null where none runs.
+    /// Returns the running system, or null if there is none.
     node_system* system() noexcept { return running() ? system_.get() : nullptr; }
-    /// How often it was started.
+    /// The number of times that the program was started.
     std::uint64_t starts() const noexcept { return last_incarnation_; }
     machine_options& options() noexcept { return options_; }
     const machine_counts& counts() const noexcept { return counts_; }
@@ -95,23 +95,23 @@ public:
     const job_counts& jobs() const noexcept { return job_counts_; }
     const node_clock& clock() const noexcept { return clock_; }
 
-    /// Where its node keeps what disks may damage.
+    /// Sets the node's state directory, which disk faults may damage.
     void set_state(std::string directory) {
         options_.state = directory;
         damage_.set_state(std::move(directory));
     }
     void set_program(start_function start) { start_ = std::move(start); }
-    /// All of them.
+    /// All three callbacks in `taps` must be set.
     void set_taps(sim_streams::frame_taps taps) { taps_ = std::move(taps); }
     void set_ledger(log_ledger* ledger) noexcept { ledger_ = ledger; }
-    /// Called after it.
+    /// Sets a callback that runs after each machine_event.
     void set_watch(std::function<void(machine_event)> f) { watch_ = std::move(f); }
-    /// Called when the power went, after the disk lost what it lost.
+    /// Sets a callback that runs after a power failure, once the disk has lost its unsynced data.
     void set_power_lost(task f) { power_lost_ = std::move(f); }
-    /// Called before each file-system call of the node, before what is armed here: users act there.
+    /// Sets a callback that lets users act before each file-system call of the node. It runs before any armed fault.
     void set_before_call(unique_function<void(fs_call)> f) { before_call_ = std::move(f); }
 
-    /// Starts the program, if nothing runs here. False where the last one is not buried yet, or starts are held.
+    /// Starts the program. Returns false if the previous incarnation still exists, or if starts are held.
     bool start() {
         if (system_ || starts_held_) return false;
         links_.set_down(id_, false);
@@ -131,10 +131,10 @@ public:
         return true;
     }
 
-    /// Whoever starts programs here waits until something else is there, as a unit waits for its mount.
+    /// Makes start() fail while `held`, to model a systemd unit that waits for its mount.
     void hold_starts(bool held) noexcept { starts_held_ = held; }
 
-    /// Ends the running program here and now, whatever is on the stack; it is destroyed at the next event.
+    /// Kills the running program immediately, even from inside one of its calls. A later event destroys it.
     void crash(crash_kind how) {
         crash_in_ = crash_when_ = 0;
         if (!running()) return;
@@ -160,18 +160,18 @@ public:
         if (how == crash_kind::power && power_lost_) power_lost_();
     }
 
-    /// Crashes now, and again within `alive_max` of each start, `times` in all; each time it is started again at once, as a
-    /// supervisor does, the last time too.
+    /// Crashes immediately, and again within `alive_max` of each start, `times` in total. The program is restarted
+    /// right after every crash, including the last, as under a supervisor.
     void crash_loop(std::uint64_t times, duration alive_max, crash_kind how) {
         if (times == 0) return;
         ++counts_.crash_loops;
         crash_again(times, alive_max, how);
     }
-    /// It runs on from here, or from its next start.
+    /// Cancels the remaining crashes of crash loops. A pending restart still happens.
     void end_crash_loops() noexcept { ++crash_loops_ended_; }
 
-    /// As SIGSTOP, and SIGCONT after that time: nothing of the running program goes on, while its kernel takes what comes
-    /// until its buffers are full. Timers that were due come all at once.
+    /// Like SIGSTOP, followed by SIGCONT after `time`. The kernel accepts input until its buffers are full. Expired
+    /// timers all fire when the program resumes.
     void pause(duration time) {
         if (!running()) return;
         ++counts_.pauses;
@@ -179,7 +179,7 @@ public:
         system_->who->runs_from = std::max(system_->who->runs_from, world_.now() + time);
     }
 
-    /// All that it does takes so many times as long, this incarnation and the next ones; 1: as usual.
+    /// Slows the machine by a factor of `times`, for this and later incarnations. 1 is normal speed.
     void set_slowness(std::uint64_t times) {
         if (times > options_.runtime.slowness) ++counts_.slowdowns;
         options_.runtime.slowness = times;
@@ -188,13 +188,13 @@ public:
         system_->who->event_time = event_time * static_cast<duration::rep>(times - 1);
     }
 
-    /// The disk takes so many times as long, for this incarnation and the next ones; 1: as usual.
+    /// Slows the disk by a factor of `times`, for this and later incarnations. 1 is normal speed.
     void set_disk_slowness(std::uint64_t times) {
         if (times > options_.runtime.disk_slowness) ++counts_.slow_disks;
         options_.runtime.disk_slowness = times;
         if (running()) system_->runtime.set_disk_slowness(times);
     }
-    /// Nothing comes back from the disk for so long, whoever runs then.
+    /// Keeps disk operations from completing for `time`, even across restarts.
     void stall_disk(duration time) {
         time_point& until = options_.runtime.disk_stalled_until;
         until = std::max(until, world_.now() + time);
@@ -205,7 +205,7 @@ public:
         if (running()) system_->runtime.end_disk_stall();
     }
 
-    // The clocks. The monotonic one is that of the machine's runs; the wall clock stamps its files.
+    // Clock faults. The monotonic clock drives the program's timers; the wall clock provides file timestamps.
     void set_drift(std::int32_t ppm) {
         clock_.set_drift(ppm);
         clock_changed();
@@ -219,14 +219,14 @@ public:
         clock_was_set_back_ = clock_was_set_back_ || ns < 0;
     }
     bool clock_was_set_back() const noexcept { return clock_was_set_back_; }
-    /// The monotonic one goes ahead by so much at once: whatever waited for that comes now.
+    /// Advances the monotonic clock by `time`. Timers that expire as a result fire immediately.
     void leap_clock(duration time) {
         clock_.leap(time);
         clock_changed();
     }
 
-    /// Another disk, or one that was made anew: everything below the directory is gone, for good. Only while nothing runs;
-    /// false otherwise, or where there is no such directory.
+    /// Durably removes everything below `directory`, as if the disk were replaced or reformatted. Returns false unless
+    /// the machine is down and the directory exists.
     bool wipe(std::string_view directory) {
         if (system_) return false;
         const auto fd = disk_.open_directory(sim_disk::user, directory);
@@ -239,19 +239,19 @@ public:
         return true;
     }
 
-    /// Crashes at the n-th file-system call from now (1: the next). 0: not any more.
+    /// Crashes at the n-th following file-system call that matches `which`. 1 is the next call; 0 disarms the crash.
     void crash_at_call(std::uint64_t n, crash_kind how, bool (*which)(fs_call) = &is_any) {
         crash_in_ = n;
         crash_how_ = how;
         crash_which_ = which;
     }
-    /// Its process ends at the n-th call from now for which that holds. 0: not any more.
+    /// Crashes the process at the n-th following call at which `holds` returns true. 0 disarms the crash.
     void crash_when(std::uint64_t n, std::function<bool()> holds) {
         crash_when_ = n;
         crash_condition_ = std::move(holds);
     }
     bool crash_armed() const noexcept { return crash_in_ != 0 || crash_when_ != 0; }
-    /// The n-th call from now of those that `which` picks fails with `error`.
+    /// Makes the n-th following call that matches `which` fail with `error`.
     void fail_at_call(std::uint64_t n, errc error, bool (*which)(fs_call) = &changes) {
         fail_in_ = n;
         fail_with_ = error;
@@ -260,7 +260,7 @@ public:
     std::uint64_t calls() const noexcept { return calls_; }
 
 private:
-    /// What an event of a program costs on a machine that is slow.
+    /// The processing time added to each event for each step of slowness above 1.
     static constexpr duration event_time = std::chrono::microseconds(20);
 
     error_code before(fs_call c) {
@@ -289,7 +289,7 @@ private:
 
     void crash_again(std::uint64_t times, duration alive_max, crash_kind how) {
         crash(how);
-        // It is buried first.
+        // Delay the restart until the crashed incarnation has been destroyed.
         world_.after(std::chrono::microseconds(100), trace_kind::fault, nullptr, id_.value,
                      [this, times, alive_max, how] {
                          if (!start() || times == 1) return;
@@ -305,7 +305,8 @@ private:
         if (running()) system_->runtime.clock_changed();
     }
 
-    /// First the program, while what it may call still stands; then what waited for it; then the models.
+    /// Destroys a dead incarnation. The program goes first, while the objects that it may call still exist. Its pending
+    /// callbacks follow, and then the system models.
     void bury(std::vector<std::shared_ptr<void>> remains) {
         if (!system_) return;
         auto waiting = world_.take_events_of(system_->who);

@@ -1,5 +1,5 @@
-// What an older binary would have left on a disk, as far as there are older formats: the log of version 1 (docs/formats/wal.md).
-// All else that a node keeps (identity, journal, packs, snapshots, manifests) has had one version only.
+// Converts a log to format version 1 (docs/formats/wal.md), as an older binary would have left it. The node's other
+// state files (identity, journal, packs, snapshots, manifests) are not converted.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -14,7 +14,7 @@ namespace lockstep::sim {
 
 namespace detail {
 
-/// Whether a segment says where its log begins, which version 1 cannot.
+/// Whether the segment records the log's base position, which version 1 cannot represent.
 inline bool has_base(byte_view segment) {
     using namespace storage::wal_format;
     constexpr std::size_t kind_at = batch_header_size + 12;
@@ -29,8 +29,9 @@ inline bool has_base(byte_view segment) {
 
 }  // namespace detail
 
-/// Makes the log in a directory one of version 1, byte for byte what that wrote, while no program runs on it. Segments
-/// differ in the version alone. Nothing is changed, and false told, where there is no log or it has begun anew since.
+/// Rewrites the log in `directory` exactly as version 1 would have written it. Only the version and checksum in each
+/// segment header change. The node must not be running. Returns false, changing nothing, if there is no log or it was
+/// compacted or reset.
 inline bool make_log_older(sim_disk& disk, std::string_view directory) {
     using namespace storage::wal_format;
     const inode_ptr top = disk.find(directory);

@@ -1,4 +1,4 @@
-// What the policies are given that a node makes itself, and of which its own options say nothing: its log and its watcher.
+// Options of the log and the watcher. A node constructs these policies itself, and node_options does not cover them.
 #pragma once
 
 #include <lockstep/storage/wal.hpp>
@@ -10,8 +10,8 @@
 namespace lockstep::sim {
 
 struct policy_options {
-    storage::wal_options log{std::uint64_t{128} << 10,
-                             std::size_t{1} << 20};  ///< small segments, so that runs cross their ends
+    /// Small segments, so that runs cross segment boundaries.
+    storage::wal_options log{std::uint64_t{128} << 10, std::size_t{1} << 20};
     inotify_watcher_options watcher;
 };
 

@@ -1,4 +1,4 @@
-// The bag of types of a simulated node: the shipped log, transport and watcher over simulated system models.
+// The policies of a simulated node: the shipped log, transport and watcher on top of simulated system models.
 #pragma once
 
 #include <sim/machine/machine.hpp>
@@ -12,7 +12,7 @@
 
 namespace lockstep::sim {
 
-/// The shipped transport over connections, or the message-level model where the machine was given one.
+/// The shipped transport over connections, or the message-level model if the machine has one.
 class chosen_transport {
     template <class F>
     auto visit(F f) {
@@ -79,7 +79,7 @@ public:
         : wal(rt, fs, std::move(state_directory), rt.policies().log) {}
 };
 
-/// The shipped watcher, with the options of its machine. How often it polls is counted.
+/// The shipped watcher, with the options of its machine. Counts its polls.
 class sim_watcher : public selected_watcher<sim_runtime, sim_file_system, sim_kernel_events> {
 public:
     sim_watcher(sim_runtime& rt, sim_file_system& fs, sim_kernel_events& kernel, watcher_choice choice)

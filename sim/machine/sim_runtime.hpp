@@ -1,5 +1,5 @@
-// The `runtime` of one incarnation of a simulated node: timers and posts are events of the world, and an offloaded job
-// runs in one go at a later event of that node. Nothing of a dead incarnation runs.
+// The `runtime` of one incarnation of a simulated node. Timers and posted tasks are world events. An offloaded job runs
+// to completion within one later event. Tasks of a dead incarnation never run.
 #pragma once
 
 #include <sim/machine/policy_options.hpp>
@@ -15,11 +15,11 @@ namespace lockstep::sim {
 struct runtime_options {
     duration job_start_max = std::chrono::microseconds(100);
     duration job_time_max = std::chrono::microseconds(800);
-    std::uint64_t stall_one_in = 500;  ///< jobs that take much longer, as disks do; 0: none
+    std::uint64_t stall_one_in = 500;  ///< odds that a job stalls, as disk I/O sometimes does; 0: never
     duration stall_max = std::chrono::milliseconds(600);
-    std::uint64_t slowness = 1;       ///< how many times as long as that each job takes
-    std::uint64_t disk_slowness = 1;  ///< and how many times that, as the disk is slow
-    time_point disk_stalled_until{};  ///< no job ends before
+    std::uint64_t slowness = 1;       ///< factor applied to job times on a slow machine
+    std::uint64_t disk_slowness = 1;  ///< additional factor for a slow disk
+    time_point disk_stalled_until{};  ///< no job completes before this time
 };
 
 struct job_counts {
@@ -28,7 +28,7 @@ struct job_counts {
 
 class log_ledger;
 
-/// Lifetime: outlives everything of its incarnation that may call it. `counts`, where given, goes on over incarnations.
+/// Lifetime: outlives all its callers in the incarnation. `counts`, if given, accumulates across incarnations.
 class sim_runtime {
 public:
     sim_runtime(world& w, const node_clock& clock, life who, runtime_options options = {}, job_counts* counts = nullptr)
@@ -39,21 +39,22 @@ public:
 
     time_point now() const noexcept { return clock_.now(); }
     std::uint64_t random() { return random_(); }
-    /// The faults are over: nothing stalls any more.
+    /// Disables random job stalls.
     void stop_stalls() noexcept { options_.stall_one_in = 0; }
-    /// Where a log that checkers cannot read tells what is durable (checkers/observed_log.hpp); null: nowhere.
+    /// Sets the ledger to which a log reports its durable state if checkers cannot read its format
+    /// (checkers/observed_log.hpp). May be null.
     void set_ledger(log_ledger* ledger) noexcept { ledger_ = ledger; }
     log_ledger* ledger() const noexcept { return ledger_; }
-    /// Of the policies that its node makes.
+    /// Sets the options of the policies that the node constructs.
     void set_policy_options(const policy_options& options) { policy_options_ = options; }
     const policy_options& policies() const noexcept { return policy_options_; }
     void set_slowness(std::uint64_t times) noexcept { options_.slowness = times; }
     void set_disk_slowness(std::uint64_t times) noexcept { options_.disk_slowness = times; }
-    /// Nothing that was given to the disk comes back before.
+    /// Delays the completion of offloaded jobs until `until`.
     void stall_disk(time_point until) noexcept {
         options_.disk_stalled_until = std::max(options_.disk_stalled_until, until);
     }
-    /// What was held back comes as soon as it would have without that.
+    /// Ends the stall. Delayed jobs complete at their original times, or immediately if those have passed.
     void end_disk_stall() {
         options_.disk_stalled_until = {};
         for (std::size_t l = 0; l < lane_count; ++l) {
@@ -63,7 +64,7 @@ public:
             wait_for_end(static_cast<lane>(l));
         }
     }
-    /// The clock goes at another rate: all timers wait anew.
+    /// Reschedules all timers after the clock has changed its rate, stalled or jumped.
     void clock_changed() {
         for (auto& [id, t] : timers_) {
             world_.cancel(t.event);
@@ -103,11 +104,12 @@ private:
         task done;
     };
     struct lane_state {
-        std::deque<work> queue;  ///< the first is under way
-        time_point ends{};       ///< of that, when its job is done: not before, and
-        bool held = false;       ///< not as long as the disk stalls
+        std::deque<work> queue;  ///< the first job is in progress
+        time_point ends{};       ///< earliest completion time of that job
+        bool held = false;       ///< a disk stall is delaying the completion
         event_key end;
-        std::uint64_t awaited = 0;  ///< ends that were put off may still come, once a paused node goes on
+        /// Number of the valid completion event; cancelled ones can still run after a pause.
+        std::uint64_t awaited = 0;
     };
     struct timer {
         time_point at;
@@ -119,7 +121,7 @@ private:
         t.event = world_.schedule(clock_.when(t.at), trace_kind::timer, who_, id, [this, id] { fire(id); });
     }
 
-    /// A timer that was cancelled or waits anew may still come once, where the node was paused.
+    /// Ignores stale events: after a pause, the event of a cancelled or rescheduled timer can still run once.
     void fire(timer_id id) {
         const auto t = timers_.find(id);
         if (t == timers_.end() || t->second.at > now()) return;
@@ -139,12 +141,12 @@ private:
     void run(lane l) {
         auto& here = lanes_[static_cast<std::size_t>(l)];
         {
-            // The job may end this incarnation; it may not outlive the work either.
+            // Take ownership, because the job may crash this incarnation. Destroy the job as soon as it has run.
             const task job = std::move(here.queue.front().job);
             job();
         }
         if (!who_->alive) return;
-        // A stall is as long as it is: on a slow machine too.
+        // The slowness factors scale the normal job time, but not a stall.
         duration time = slowed(draw(delays_, duration(1000), options_.job_time_max)) *
                         static_cast<duration::rep>(options_.disk_slowness);
         if (delays_.one_in(options_.stall_one_in)) {

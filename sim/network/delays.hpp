@@ -1,5 +1,5 @@
-// How long things take on a simulated network: distributions of delays, drawn in integers alone, so that a seed gives the
-// same delays with every compiler and library of mathematics.
+// Distributions of network delays. They use only integer arithmetic, so a seed gives the same delays with every
+// compiler and math library.
 #pragma once
 
 #include <sim/world.hpp>
@@ -11,19 +11,19 @@
 namespace lockstep::sim {
 
 enum class delay_shape : std::uint8_t {
-    uniform,       ///< between the shortest and the longest
-    exponential,   ///< the shortest, and more by a mean of half the longest
+    uniform,       ///< between the minimum and the maximum delay
+    exponential,   ///< the minimum plus an exponential delay whose mean is half the range
     heavy_tailed,  ///< Pareto of shape 2: one in n² takes more than n times as long as usual
 };
 
 inline constexpr std::size_t delay_shape_count = 3;
 
-/// -ln(u) of a uniform u in (0, 1], in units of 2^-16: by repeated squaring, a bit of the logarithm each time.
+/// Returns -ln(u) in units of 2^-16, for u = uniform / 2^64. Each squaring yields one bit of the logarithm.
 constexpr std::uint64_t minus_log(std::uint64_t uniform) noexcept {
     __extension__ using wide = unsigned __int128;
     const std::uint64_t x = uniform | 1;
     const auto zeros = static_cast<unsigned>(std::countl_zero(x));
-    std::uint64_t mantissa = x << zeros;  // in [1, 2), the point after the first bit
+    std::uint64_t mantissa = x << zeros;  // in [1, 2), with the binary point after the first bit
     std::uint64_t fraction = 0;
     for (int bit = 0; bit < 16; ++bit) {
         const auto square = static_cast<std::uint64_t>((static_cast<wide>(mantissa) * mantissa) >> 64);  // in [1, 4)
@@ -41,7 +41,8 @@ inline duration draw_exponential(random_generator& random, duration mean) {
     return duration(static_cast<duration::rep>(ns >> 16));
 }
 
-/// At least `shortest`, at most `longest`. The greater one of two uniform numbers is distributed as the root of one.
+/// Draws a Pareto delay in [shortest, longest]. The maximum of two uniform numbers has the same distribution as the
+/// square root of one.
 inline duration draw_heavy_tailed(random_generator& random, duration shortest, duration longest) {
     __extension__ using wide = unsigned __int128;
     const std::uint64_t u = std::max({random(), random(), std::uint64_t{1}});
@@ -50,7 +51,7 @@ inline duration draw_heavy_tailed(random_generator& random, duration shortest, d
     return duration(static_cast<duration::rep>(ns));
 }
 
-/// Of the uniform ones none is beyond `high`; of the others, none beyond `most`.
+/// Draws a delay. Uniform delays are at most `high`; the other shapes are capped at `most`.
 inline duration draw(random_generator& random, delay_shape shape, duration low, duration high, duration most) {
     switch (shape) {
         case delay_shape::uniform: return draw(random, low, high);

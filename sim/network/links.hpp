@@ -1,5 +1,5 @@
-// Which machine hears which, how late, how much at a time, and what gets lost on the way. Shared by both models of the
-// network: one loses the packets that are lost here, the other one sends them again, as TCP does.
+// The links between machines: reachability, delay, bandwidth and packet loss. Both network models use them. The message
+// model drops lost packets; the connection model retransmits them, as TCP does.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -17,25 +17,24 @@ struct link_options {
     duration delay_min = std::chrono::microseconds(50);
     duration delay_max = std::chrono::milliseconds(2);
     delay_shape shape = delay_shape::uniform;
-    std::uint64_t slow_one_in = 200;  ///< much later than that; 0: never
+    std::uint64_t slow_one_in = 200;  ///< odds that a packet takes between `delay_max` and `slow_max`; 0: never
     duration slow_max = std::chrono::milliseconds(80);
-    std::uint64_t lost_one_in = 0;  ///< packets; 0: none
-    /// Packets of a link at which a burst begins there: the next ones, `burst_packets` on average, are all as slow as
-    /// the slow ones. 0: never.
+    std::uint64_t lost_one_in = 0;  ///< odds that a packet is lost; 0: never
+    /// Odds that a packet starts a burst of slow packets on its link; 0: never. Bursts average `burst_packets` packets.
     std::uint64_t burst_one_in = 0;
     std::uint64_t burst_packets = 20;
-    std::uint64_t bytes_per_second = 0;        ///< of each link; 0: any number
-    std::size_t queue_bytes_max = 256 * 1024;  ///< that wait for this width; what comes on top is lost
+    std::uint64_t bytes_per_second = 0;        ///< bandwidth of each link; 0: unlimited
+    std::size_t queue_bytes_max = 256 * 1024;  ///< queue of a link with limited bandwidth; excess packets are lost
 };
 
 struct link_counts {
     std::uint64_t slow = 0;
     std::uint64_t bursts = 0;
     std::uint64_t lost = 0;
-    std::uint64_t queued = 0;                                 ///< behind others, as the link is narrow
-    std::uint64_t queue_full = 0;                             ///< lost because of that
-    std::uint64_t sent_again = 0;                             ///< on connections
-    std::array<std::uint64_t, delay_shape_count> of_shape{};  ///< whose delay was drawn from each
+    std::uint64_t queued = 0;                                 ///< packets that waited for bandwidth
+    std::uint64_t queue_full = 0;                             ///< packets lost because the queue was full
+    std::uint64_t sent_again = 0;                             ///< retransmissions on connections
+    std::array<std::uint64_t, delay_shape_count> of_shape{};  ///< delays drawn from each distribution
 };
 
 class links {
@@ -46,28 +45,28 @@ public:
     bool open(node_id from, node_id to) const {
         return !cut_.contains({from, to}) && !apart_.contains(from) && !apart_.contains(to);
     }
-    /// Cuts a node off from all others, whatever is cut and mended beside.
+    /// Isolates a node from all others or ends its isolation, independently of other cuts.
     void set_apart(node_id node, bool is_apart) {
         if (is_apart) apart_.insert(node);
         else apart_.erase(node);
     }
-    /// Cuts or mends one direction.
+    /// Cuts or restores one direction of a link.
     void set(node_id from, node_id to, bool is_open) {
         if (is_open) cut_.erase({from, to});
         else cut_.insert({from, to});
     }
-    /// Cuts these too.
+    /// Adds `more` to the cut links.
     void cut(const cut_links& more) { cut_.insert(more.begin(), more.end()); }
     void heal() { cut_.clear(); }
     const cut_links& cut() const noexcept { return cut_; }
-    /// A machine without power answers nothing, not even that nobody is there.
+    /// Sets whether a machine is powered off. Such a machine sends no replies, not even resets.
     void set_down(node_id node, bool is_down) {
         if (is_down) down_.insert(node);
         else down_.erase(node);
     }
     bool is_down(node_id node) const { return down_.contains(node); }
     bool whole() const noexcept { return cut_.empty(); }
-    /// What goes through one link in a second, instead of what the options say.
+    /// Overrides the bandwidth of one link.
     void set_width(node_id from, node_id to, std::uint64_t bytes_per_second) {
         ways_[{from, to}].bytes_per_second = bytes_per_second;
     }
@@ -78,7 +77,7 @@ public:
     link_options& options() noexcept { return options_; }
     const link_counts& counts() const noexcept { return counts_; }
 
-    /// Of something small that is not lost.
+    /// Draws the delay of a small packet that cannot be lost.
     duration delay() {
         if (random_.one_in(options_.slow_one_in)) {
             ++counts_.slow;
@@ -88,7 +87,7 @@ public:
         return draw(random_, options_.shape, options_.delay_min, options_.delay_max, options_.slow_max);
     }
 
-    /// How long a packet takes from one machine to another; nothing where it gets lost.
+    /// Returns a packet's travel time between two machines, or nullopt if the packet is lost.
     std::optional<duration> travel(node_id from, node_id to, std::size_t bytes) {
         way& w = ways_[{from, to}];
         const duration takes = is_in_burst(w) ? draw(random_, options_.delay_max, options_.slow_max) : delay();
@@ -101,7 +100,8 @@ public:
         return *waits + takes;
     }
 
-    /// The same on a connection: what gets lost is sent again, after a time that doubles, and all behind it waits.
+    /// Like travel(), for a connection. A lost packet is retransmitted with exponential backoff, which delays later
+    /// data.
     duration travel_surely(node_id from, node_id to, std::size_t bytes) {
         duration late{};
         for (duration pause = send_again; pause <= send_again_max; pause *= 2) {
@@ -112,7 +112,7 @@ public:
         return late + delay();
     }
 
-    /// The faults are over.
+    /// Ends fault injection.
     void calm() {
         heal();
         options_.slow_one_in = options_.lost_one_in = options_.burst_one_in = options_.bytes_per_second = 0;
@@ -120,9 +120,9 @@ public:
         ways_.clear();
     }
 
-    /// How long something that is stuck waits until it looks again, as a retransmission does.
+    /// The retry interval of a blocked delivery or handshake.
     static constexpr duration retry = std::chrono::milliseconds(40);
-    /// Linux' shortest time-out of a retransmission, and the longest one here.
+    /// Linux's minimum retransmission timeout, and the maximum used in this model.
     static constexpr duration send_again = std::chrono::milliseconds(200);
     static constexpr duration send_again_max = std::chrono::milliseconds(3200);
 
@@ -144,7 +144,7 @@ private:
         return w.in_burst;
     }
 
-    /// How long a packet waits for the way to be free and takes to get on it; nothing where the queue is full.
+    /// Returns a packet's queueing and transmission time, or nullopt if the queue is full.
     std::optional<duration> queue(way& w, std::size_t bytes) {
         __extension__ using wide = unsigned __int128;
         const std::uint64_t width = width_of(w);
@@ -164,7 +164,7 @@ private:
     world& world_;
     link_options options_;
     random_generator random_;
-    random_generator faults_;  ///< apart, so that a fault that is off shifts no delay
+    random_generator faults_;  ///< separate, so that disabling a fault does not change the delays drawn
     link_counts counts_;
     std::map<directed_link, way> ways_;
     cut_links cut_;

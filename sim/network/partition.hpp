@@ -1,5 +1,5 @@
-// Partitions: for a set of nodes, the directed links that are cut. Pure functions; `links::cut` applies what they give.
-// Shapes as Jepsen's nemeses know them (one node, halves, bridge, ring of majorities), and one-way cuts besides.
+// Pure functions that compute the directed links cut by a partition; `links::cut` applies the result. The shapes are
+// those of Jepsen's nemeses (one node, halves, bridge, ring of majorities), plus one-way cuts.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -18,7 +18,7 @@
 
 namespace lockstep::sim {
 
-/// From one node to another: what the first one sends the second one does not hear.
+/// A link as (sender, receiver).
 using directed_link = std::pair<node_id, node_id>;
 using cut_links = std::set<directed_link>;
 
@@ -47,7 +47,7 @@ inline cut_links one_way(std::span<const node_id> from, std::span<const node_id>
     return cut;
 }
 
-/// Both directions between two sides.
+/// All links between the two sides, in both directions.
 inline cut_links apart(std::span<const node_id> a, std::span<const node_id> b) {
     cut_links cut = one_way(a, b);
     cut.merge(one_way(b, a));
@@ -64,19 +64,19 @@ inline std::vector<node_id> others(std::span<const node_id> nodes, std::span<con
     return rest;
 }
 
-/// Two sides that do not hear each other and share one node that hears all, and is heard by all.
+/// Splits the nodes into two sides that cannot reach each other. Node `shared` stays connected to both.
 inline cut_links bridge(std::span<const node_id> nodes, node_id shared) {
     const std::vector<node_id> rest = others(nodes, {&shared, 1});
     const std::span<const node_id> all(rest);
     return apart(all.first(rest.size() / 2), all.subspan(rest.size() / 2));
 }
 
-/// Each node hears and is heard by a majority (itself counted), and no two by the same one: the nodes stand in a ring in
-/// the order given and hear their nearest. Three nodes or fewer have no such ring; nothing is cut there.
+/// Connects each node to a different majority, counting itself. The nodes form a ring in the given order, and each
+/// reaches only its nearest neighbours. Cuts nothing if there are fewer than four nodes.
 inline cut_links ring(std::span<const node_id> nodes) {
     cut_links cut;
     const std::size_t n = nodes.size();
-    const std::size_t reach = (n / 2 + 1) / 2;  // to either side: n / 2 others at least
+    const std::size_t reach = (n / 2 + 1) / 2;  // neighbours on each side; at least n / 2 in total
     for (std::size_t a = 0; a < n; ++a) {
         for (std::size_t b = 0; b < n; ++b) {
             const std::size_t there = (b + n - a) % n;
@@ -86,8 +86,8 @@ inline cut_links ring(std::span<const node_id> nodes) {
     return cut;
 }
 
-/// A partition of a kind that is aimed at `target` (the leader, say): it is the one node, is in the minority, or is the
-/// bridge. What is left open is drawn. Where the nodes are too few for the kind, the target alone is cut off.
+/// Builds a partition in which `target` (the leader, say) is the isolated node, in the minority, or the bridge. The
+/// other nodes are placed at random. If there are too few nodes for `kind`, only `target` is isolated.
 inline cut_links partition(partition_kind kind, std::span<const node_id> nodes, node_id target,
                            random_generator& random) {
     const std::span<const node_id> one(&target, 1);
@@ -117,7 +117,7 @@ inline cut_links partition(partition_kind kind, std::span<const node_id> nodes, 
     return apart(one, rest);
 }
 
-/// Which of the shapes it is, if any; a minority of one is one node.
+/// Classifies a partition, or returns nullopt if no shape matches. A minority of one node is partition_kind::one.
 inline std::optional<partition_kind> shape_of(const cut_links& cut, std::span<const node_id> nodes) {
     const auto open = [&](node_id a, node_id b) { return !cut.contains({a, b}); };
     const auto reached_from = [&](node_id first, const std::vector<node_id>& among) {
@@ -128,7 +128,7 @@ inline std::optional<partition_kind> shape_of(const cut_links& cut, std::span<co
                     side.push_back(n);
         return side;
     };
-    /// The smaller of two sides that do not hear each other, and all of which hear one another; else nothing.
+    /// If the cut splits `among` into two fully connected sides, returns the smaller. Otherwise the result is empty.
     const auto smaller_side = [&](const std::vector<node_id>& among) -> std::vector<node_id> {
         if (among.empty()) return {};
         std::vector<node_id> side = reached_from(among.front(), among);
@@ -159,12 +159,12 @@ inline std::optional<partition_kind> shape_of(const cut_links& cut, std::span<co
     return partition_kind::ring;
 }
 
-/// Of what shape the partitions of a run were. Some are of none: where faults overlap, or a scenario has one of its own.
+/// Counts a run's partitions by shape. Overlapping faults and custom cuts in a scenario may match no shape.
 struct partition_counts {
     std::array<std::uint64_t, partition_kind_count> of_shape{};
     std::uint64_t of_none = 0;
-    std::uint64_t at_leader = 0;  ///< faults that were aimed at whoever led then
-    std::uint64_t at_next = 0;    ///< and at who would lead next
+    std::uint64_t at_leader = 0;  ///< faults aimed at the leader
+    std::uint64_t at_next = 0;    ///< faults aimed at the likely next leader
 };
 
 }  // namespace lockstep::sim

@@ -1,6 +1,6 @@
-// The network between simulated machines: connections with delay, resets, partitions and half-open ends, and the
-// `byte_streams` of one incarnation over it. Inside a connection nothing is lost, repeated or reordered, as with TCP;
-// what a program sees of loss and reordering comes from connections that break and are made anew.
+// The connection-level network model, with delays, resets, partitions and half-open connections, and the `byte_streams`
+// of one incarnation on it. As with TCP, a connection never loses, duplicates or reorders data. Programs see loss and
+// reordering only when connections break and are reopened.
 #pragma once
 
 #include <sim/network/links.hpp>
@@ -20,7 +20,7 @@ class message_network;
 
 namespace detail {
 
-/// One direction of a connection: what was written and has not arrived, what arrived and was not read.
+/// One direction of a connection: the bytes in flight, and the bytes received but not yet read.
 struct pipe {
     std::deque<shared_bytes> sending;
     std::size_t sending_bytes = 0;
@@ -28,8 +28,8 @@ struct pipe {
     std::size_t received_bytes = 0;
     bool end_written = false;
     bool end_received = false;
-    bool moving = false;           ///< an event is under way that delivers
-    std::size_t moving_bytes = 0;  ///< at most so many
+    bool moving = false;           ///< a delivery event is scheduled
+    std::size_t moving_bytes = 0;  ///< maximum size of that delivery
     time_point stalled_until{};
     bool cut_in_frame = false;  ///< some of the next bytes arrive, and then the connection breaks
 };
@@ -37,7 +37,7 @@ struct pipe {
 /// One end of a connection, of one incarnation.
 struct endpoint {
     life who;
-    bool open = false;  ///< the program holds it
+    bool open = false;  ///< the program has this end open
     error_code broken;  ///< once set, every call fails with it
     pipe out;           ///< towards the other end
     std::span<std::byte> read_into;
@@ -53,10 +53,10 @@ struct connection {
 }  // namespace detail
 
 struct network_options {
-    std::size_t buffer_max = 256 * 1024;               ///< bytes under way or unread, a direction; then writes wait
-    std::uint64_t split_one_in = 4;                    ///< deliveries that bring only some of the bytes
-    duration refused_after = std::chrono::seconds(3);  ///< a connect that nobody answers
-    std::uint64_t corrupted_one_in = 0;  ///< deliveries of which a bit is turned and TCP does not see it; 0: none
+    std::size_t buffer_max = 256 * 1024;  ///< limit on bytes in flight or unread per direction; beyond it, writes wait
+    std::uint64_t split_one_in = 4;       ///< odds that a delivery carries only part of the bytes
+    duration refused_after = std::chrono::seconds(3);  ///< timeout of an unanswered connect
+    std::uint64_t corrupted_one_in = 0;  ///< odds that a delivery has a bit flip undetected by TCP; 0: never
 };
 
 struct network_counts {
@@ -75,16 +75,16 @@ public:
     sim_network(const sim_network&) = delete;
     sim_network& operator=(const sim_network&) = delete;
 
-    /// The process ended. Its kernel, if that goes on, tells the others; after a power failure nobody does.
-    /// Returns what the dead one left registered, to be destroyed when nothing of it is on the stack any more.
+    /// Breaks a dead process's connections. Peers get a reset after a process crash, but not after a power failure.
+    /// Returns the process's registered callbacks; destroy them once none of its code is on the stack.
     LOCKSTEP_DECL std::vector<std::shared_ptr<void>> node_died(const life& who, crash_kind how);
-    /// Breaks one established connection that involves the node (any node where none is given), in both directions.
+    /// Resets both directions of one established connection of `node`, or of any node for no_node.
     LOCKSTEP_DECL bool reset_one(node_id node);
-    /// The same at the next bytes that come through one direction of it: some of them still arrive and are read.
+    /// Like reset_one(), but during the next delivery in one direction. Some of its bytes still arrive and can be read.
     LOCKSTEP_DECL bool cut_one_in_frame(node_id node);
-    /// Nothing comes through one direction of a connection for a time, though both ends live and the link is open.
+    /// Blocks one direction of a connection for `time`, although both ends are alive and the link is open.
     LOCKSTEP_DECL bool stall_one(node_id node, duration time);
-    /// The faults are over.
+    /// Ends fault injection.
     void calm() { options_.corrupted_one_in = 0; }
     network_options& options() noexcept { return options_; }
     const network_counts& counts() const noexcept { return counts_; }
@@ -128,8 +128,8 @@ private:
     network_counts counts_;
     std::uint64_t last_number_ = 0;
     std::map<std::string, listener> listeners_;
-    std::map<std::string, node_id> addresses_;             ///< who listened there last
-    std::map<std::uint64_t, connection_ptr> connections_;  ///< some end may still say something
+    std::map<std::string, node_id> addresses_;             ///< the last node that listened on each address
+    std::map<std::uint64_t, connection_ptr> connections_;  ///< connections that may still have an active end
 };
 
 /// One end of a connection as a program holds it. Destroying it closes it.
@@ -156,7 +156,7 @@ class sim_streams {
 public:
     using stream = sim_stream;
 
-    /// `messages` is the other model of the network, for transports that use that one.
+    /// `messages` is the message-level network model, for transports that use it. It may be null.
     sim_streams(sim_network& n, life who, message_network* messages = nullptr)
         : network_(n), who_(std::move(who)), messages_(messages) {}
     ~sim_streams() { stop_listening(); }
@@ -169,15 +169,15 @@ public:
                                unique_function<void(result<std::shared_ptr<stream>>)> connected);
 
     message_network* messages() const noexcept { return messages_; }
-    /// Of a transport over these connections.
+    /// Sets the options of the transport that uses these connections.
     void set_transport_options(const stream_transport_options& options) { transport_options_ = options; }
     const stream_transport_options& transport_options() const noexcept { return transport_options_; }
     using frame_tap = std::function<void(node_id from, node_id to, const shared_bytes& frame)>;
-    /// Shown each frame that a transport over this network
+    /// Callbacks that observe every frame of a transport on this network.
     struct frame_taps {
-        frame_tap said;     ///< accepts for sending
-        frame_tap refused;  ///< does not accept
-        frame_tap heard;    ///< gives to its node, before that has it
+        frame_tap said;     ///< the transport accepted a frame for sending
+        frame_tap refused;  ///< the transport refused to send a frame
+        frame_tap heard;    ///< the transport is about to deliver a frame to its node
     };
     void set_taps(const frame_taps* taps) noexcept { taps_ = taps; }
     const frame_taps* taps() const noexcept { return taps_; }

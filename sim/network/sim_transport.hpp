@@ -1,5 +1,6 @@
-// A model of `transport` for messages: each frame on its own may be lost, repeated, delayed past others or cut off by a
-// partition; bulk on its own odds, apart from control. Harsher than what connections can do, and cheaper. Runs choose by seed between this and stream_transport.
+// A message-level model of `transport`. Each frame can be lost, duplicated, reordered or blocked by a partition. The
+// bulk and control channels have separate odds. This model is harsher and cheaper than simulated connections. A run's
+// seed chooses between it and stream_transport.
 #pragma once
 
 #include <sim/machine/sim_runtime.hpp>
@@ -22,13 +23,13 @@ namespace lockstep::sim {
 struct message_options {
     std::uint64_t lost_one_in = 50;  ///< 0: never
     std::uint64_t repeated_one_in = 50;
-    std::uint64_t broken_one_in = 2000;  ///< frames at which the way to the peer breaks
+    std::uint64_t broken_one_in = 2000;  ///< odds that sending a frame breaks the connection
     std::size_t queue_bytes_max = std::size_t{96} << 20;
     std::uint64_t bulk_lost_one_in = 50;
     std::uint64_t bulk_repeated_one_in = 50;
     std::uint64_t bulk_broken_one_in = 500;
     std::size_t bulk_queue_bytes_max = std::size_t{8} << 20;
-    /// From one node to another; control has no width.
+    /// Bandwidth of the bulk channel from one node to another. The control channel has no such limit.
     std::uint64_t bulk_bytes_per_second = std::uint64_t{32} << 20;
     duration dial_every = std::chrono::milliseconds(25);
     bool in_order = false;  ///< no frame overtakes an earlier one of its channel
@@ -55,7 +56,7 @@ public:
     }
     message_options& options() noexcept { return options_; }
     const message_counts& counts() const noexcept { return counts_; }
-    /// Breaks the bulk that a node sends to another, if there is any.
+    /// Breaks the bulk channel from one node to another. Returns false if it is not connected.
     LOCKSTEP_DECL bool break_bulk(node_id from, node_id to);
 
 private:
@@ -96,12 +97,12 @@ public:
 private:
     friend class message_network;
     struct way {
-        life there;                  ///< the incarnation at the other end; none: not connected
-        std::weak_ptr<int> session;  ///< of the transport there
-        time_point introduced{};     ///< when both ends have heard who is at the other one
+        life there;                  ///< the incarnation at the other end; null if not connected
+        std::weak_ptr<int> session;  ///< the session of the peer's transport
+        time_point introduced{};     ///< when both ends have received each other's hello
         std::size_t under_way = 0;
-        bool wanted = false;   ///< bulk only: something was to be sent
-        bool refused = false;  ///< bulk only: drained is owed
+        bool wanted = false;   ///< bulk only: send() has been called
+        bool refused = false;  ///< bulk only: a send was refused, so a `drained` callback is due
         time_point busy_until{};
         time_point last_arrival{};
         bool is_gone() const { return !there->alive || session.expired(); }
@@ -129,14 +130,14 @@ private:
     LOCKSTEP_DECL void carry(node_id to, channel on, shared_bytes frame, std::uint64_t sent);
     LOCKSTEP_DECL void left(node_id to, channel on, std::size_t bytes);
     LOCKSTEP_DECL void tell_drained(node_id to, way& bulk);
-    /// Whether the hello of a peer on that disk is the last that was told of it.
+    /// Whether the last hello reported for peer `who` carried this disk id.
     bool knows(node_id who, disk_id disk) const {
         const auto told = introduced_.find(who);
         return told != introduced_.end() && told->second == disk;
     }
     LOCKSTEP_DECL void receive(node_id from, channel on, const shared_bytes& frame, std::uint64_t sent);
-    /// Runs on this node's loop, unless the transport was stopped. In the order in which it happened: who hears that a way
-    /// broke after it heard of the next one takes the peer for gone.
+    /// Runs `f` on this node's event loop, unless the transport has stopped. Callbacks keep their order: a disconnect
+    /// reported after the following reconnect would make the node consider its peer gone.
     template <class F>
     void call(F f) {
         told_at_ = std::max(told_at_, network_.world_.now() + network_.links_.delay());
@@ -151,12 +152,12 @@ private:
     hello self_;
     std::string address_;
     std::map<node_id, peer> peers_;
-    std::map<node_id, disk_id> introduced_;  ///< the disk that each was last told to be on
+    std::map<node_id, disk_id> introduced_;  ///< the disk id in each peer's last reported hello
     std::shared_ptr<transport_callbacks> callbacks_;
-    std::shared_ptr<int> session_;  ///< of start() to stop()
+    std::shared_ptr<int> session_;  ///< exists from start() to stop()
     transport_counters counters_;
-    std::set<std::string> problems_;  ///< that were told
-    time_point told_at_{};            ///< all that was to be told by now is told by then
+    std::set<std::string> problems_;  ///< problems already reported
+    time_point told_at_{};            ///< due time of the last scheduled callback
 };
 
 static_assert(transport<sim_transport>);

@@ -1,5 +1,5 @@
-// Somebody who asks a node for a barrier now and then, as a script does before it goes on at another node. When the faults of a run are
-// over he asks until one passes.
+// Requests barriers from a node at random times, like a script that then continues on another node. After the faults
+// end, it keeps requesting until a barrier passes.
 #pragma once
 
 #include <sim/world.hpp>
@@ -14,10 +14,10 @@ namespace lockstep::sim {
 /// Lifetime: outlives the events of the world.
 class barrier_asker {
 public:
-    /// Asks the node, which says once whether the barrier passed in time; never, where its process ends before.
+    /// Requests a barrier. The callback reports once whether it passed in time, unless the node's process ends first.
     using ask_function = std::function<void(duration timeout, std::function<void(bool passed)>)>;
 
-    /// `pause_max`: between two; 0: he never asks.
+    /// `pause_max` is the longest pause between requests. Zero disables them.
     barrier_asker(world& w, node_id node, duration pause_max, ask_function ask)
         : world_(w), node_(node), pause_max_(pause_max), ask_(std::move(ask)), random_(w.fork("barriers", node.value)) {
     }
@@ -32,7 +32,7 @@ public:
     void stop() {
         if (std::exchange(goes_on_, false)) ask_last();
     }
-    /// The last one has passed.
+    /// Whether the final barrier has passed, or the asker never started.
     bool idle() const noexcept { return !goes_on_ && !waits_; }
     std::uint64_t passed() const noexcept { return passed_; }
     std::uint64_t asked() const noexcept { return asked_; }
@@ -41,7 +41,7 @@ private:
     void come_again() {
         world_.after(draw(random_, duration(1000), pause_max_), trace_kind::user, nullptr, node_.value, [this] {
             if (!goes_on_) return;
-            ask(draw(random_, duration(1000), timeout_max));  // some know beforehand that it is too short
+            ask(draw(random_, duration(1000), timeout_max));  // some timeouts are deliberately too short
             come_again();
         });
     }
@@ -68,7 +68,7 @@ private:
     ask_function ask_;
     random_generator random_;
     std::uint64_t asked_ = 0;
-    std::uint64_t last_ = 0;  ///< the first of those that have to pass
+    std::uint64_t last_ = 0;  ///< number of the latest request made after stop()
     std::uint64_t passed_ = 0;
     bool goes_on_ = false;
     bool waits_ = false;

@@ -1,5 +1,5 @@
-// What users wrote, for the checkers: each content that was closed, and whether somebody who had it before him replaced,
-// changed or deleted it since. A content that nobody gave up must be somewhere at the end.
+// Records for the checkers each content that a user wrote and closed. A content is "given up" when a user who could see
+// it replaces, changes or deletes it. Every other content must still exist at the end of the run.
 #pragma once
 
 #include <sim/world.hpp>
@@ -18,15 +18,15 @@ class edit_history {
 public:
     struct closed_content {
         node_id node;
-        std::string path;  ///< where it was closed first
+        std::string path;  ///< the path at which this content was first closed
         time_point at{};
         std::uint64_t bytes = 0;
         bool synced = false;      ///< the user synced the file and the directories above it
-        bool given_up = false;    ///< a user had it and replaced, changed or deleted it
-        bool maybe_lost = false;  ///< the power went before anybody is known to have synced it
-        bool committed = false;   ///< it is in the log: no loss of power excuses its loss, unless
-        bool move_lost = false;   ///< the power took a move of it
-        time_point moved_at{};    ///< by a user, the last time
+        bool given_up = false;    ///< a user replaced, changed or deleted the content
+        bool maybe_lost = false;  ///< a fault may have destroyed the local copy, such as a power failure before a sync
+        bool committed = false;   ///< the content is in the log, so `maybe_lost` does not excuse its loss
+        bool move_lost = false;   ///< a power failure undid a move of the file; excuses the loss even if committed
+        time_point moved_at{};    ///< when a user last moved the file
     };
 
     static std::uint64_t key(const content_hash& hash) noexcept {
@@ -34,7 +34,7 @@ public:
     }
     static std::uint64_t key(byte_view content) { return key(sha256(content)); }
 
-    /// A user closed a file that he wrote. Contents are told apart by their bytes: the empty one is not kept.
+    /// Records that a user closed a written file. Contents are identified by their bytes; empty files are ignored.
     void closed(node_id node, const std::string& path, byte_view content, time_point at, bool synced) {
         if (content.empty()) return;
         const std::uint64_t k = key(content);
@@ -43,27 +43,27 @@ public:
         if (first) c = {node, path, at, content.size(), synced, given_up_.contains(k), false};
         else c.synced = c.synced || synced;
     }
-    /// A user did away with a file of this content, in full knowledge. Maybe before its author, slow to close, did.
+    /// Records that a user deliberately discarded this content. This may happen before a slow writer has closed it.
     void given_up(byte_view content) {
         const std::uint64_t k = key(content);
         given_up_.insert(k);
         const auto found = contents_.find(k);
         if (found != contents_.end()) found->second.given_up = true;
     }
-    /// A file has this content now, by a user's hand or by what a loss of power left of it. Also where it is closed only later.
+    /// Records that a file, open or closed, held this content after a user's write or a power failure.
     void stood(byte_view content) { stood_.insert(key(content)); }
     bool has_stood(const content_hash& hash) const { return stood_.contains(key(hash)); }
     /// A user gave a directory this mode.
     void gave_mode(std::uint32_t mode) { modes_.insert(mode & 0777); }
     bool is_users_mode(std::uint32_t mode) const { return modes_.contains(mode & 0777); }
-    /// A user took the last name of a file away: what is still written to it is for nobody.
+    /// Records that a user removed a file's last link. Later writes to that file need not be preserved.
     void unlinked(node_id node, std::uint64_t serial) { unlinked_.insert({node, serial}); }
     bool is_unlinked(node_id node, std::uint64_t serial) const { return unlinked_.contains({node, serial}); }
     void synced(byte_view content) {
         const auto found = contents_.find(key(content));
         if (found != contents_.end()) found->second.synced = true;
     }
-    /// It is to be gone from where its node had put it aside, with all that the node keeps. It is lost, maybe, but for the log.
+    /// Allows this content to be lost unless it is committed, for example because its staging directory is being wiped.
     void may_be_lost(byte_view content) {
         const auto found = contents_.find(key(content));
         if (found != contents_.end()) found->second.maybe_lost = true;
@@ -72,15 +72,15 @@ public:
         const auto found = contents_.find(key(hash));
         if (found != contents_.end()) found->second.committed = true;
     }
-    /// A user moved it, and it is not durable where it is now. Before his node sees it there, the cluster may hear that it left, or
-    /// what he put in its old place as an edit of it.
+    /// Records a move that is not durable yet. Before the node sees the new path, the cluster may commit a removal, or
+    /// treat a new file at the old path as an edit.
     void moved(node_id node, byte_view content, const std::string& from, time_point at) {
         const std::uint64_t k = key(content);
         moves_[node][k].insert(from);
         if (const auto found = contents_.find(k); found != contents_.end()) found->second.moved_at = at;
     }
-    /// `standing`: what each file of his holds after the loss, by path. What stands nowhere, or where it was moved away from, the
-    /// power took.
+    /// Records a power failure on `node`. `standing` maps each surviving path to its content key. A move counts as lost
+    /// if the content is missing, or exists only at paths that it was moved from.
     void power_lost(node_id node, const std::map<std::string, std::uint64_t>& standing) {
         for (auto& [k, c] : contents_)
             if (c.node == node && !c.synced) c.maybe_lost = true;
@@ -100,11 +100,11 @@ public:
 
 private:
     std::map<std::uint64_t, closed_content> contents_;
-    std::map<node_id, std::map<std::uint64_t, std::set<std::string>>>
-        moves_;  ///< from where, by content, since the power went last
+    /// Source paths of the moves since the last power failure, by node and content key.
+    std::map<node_id, std::map<std::uint64_t, std::set<std::string>>> moves_;
     std::set<std::uint64_t> given_up_;
     std::set<std::uint64_t> stood_;
-    std::set<std::uint32_t> modes_{0755};  ///< what directories are made with
+    std::set<std::uint32_t> modes_{0755};  ///< users create directories with mode 0755
     std::set<std::pair<node_id, std::uint64_t>> unlinked_;
 };
 

@@ -1,4 +1,4 @@
-// What a user is told to do, where a scenario says it in words instead of leaving it to the seed.
+// An edit that a scenario specifies explicitly instead of leaving it to the seed.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -10,43 +10,43 @@
 namespace lockstep::sim {
 
 enum class edit_verb : std::uint8_t {
-    any,        ///< nothing is said: the seed says what
-    write,      ///< anew, in place
-    overwrite,  ///< likewise, and what is behind stays
-    save,       ///< beside it, and renamed over it
+    any,        ///< unspecified: the seed chooses the edit
+    write,      ///< truncate the file and write in place
+    overwrite,  ///< write in place without truncating
+    save,       ///< write a temporary file and rename it over the path
     append,
     truncate,
-    rewrite,  ///< three times in a moment, each time to the same size
-    patch,    ///< to the same size, and its mtime is put back, as by tools for what is written into pictures
+    rewrite,  ///< overwrite three times in quick succession, keeping the size
+    patch,    ///< overwrite, keeping the size and restoring the mtime, as image tagging tools do
     remove,
     remove_tree,
     mkdir,
-    move,     ///< to `to`, over what stands there
-    symlink,  ///< to `to`
-    link,     ///< a hard one, `to`
-    chmod,    ///< `number`, written as an octal one
+    move,     ///< rename to `to`, replacing any existing entry
+    symlink,  ///< create a symlink with target `to`
+    link,     ///< create a hard link named `to`
+    chmod,    ///< set the mode to `number`, which scenarios write in octal
     touch,
 };
 
 struct edit_order {
     edit_verb verb = edit_verb::any;
-    std::string path;  ///< below the root
+    std::string path;  ///< relative to the root
     std::string to;
     std::uint64_t number = 0;  ///< bytes, or a mode
-    bool synced = false;       ///< with the directories above it
-    duration held{};           ///< from opening the file to the first write, and from one write to the next
+    bool synced = false;       ///< sync the file and its ancestor directories
+    duration held{};           ///< pause between the open and the first write, and between writes
     friend bool operator==(const edit_order&, const edit_order&) = default;
 };
 
 enum class edit_number : std::uint8_t { none, bytes, mode };
 
-/// How a verb is written, and what is said of it behind the path.
+/// The syntax of an edit in a scenario: its keyword, and the arguments after the path.
 struct edit_grammar {
     std::string_view name;
     bool to = false;
     edit_number number = edit_number::none;
     bool may_sync = false;
-    bool opens = false;  ///< something, and may hold it open
+    bool opens = false;  ///< the edit opens the path, so it accepts "held DURATION"
 };
 inline constexpr edit_grammar edit_grammars[] = {
     {""},
@@ -68,7 +68,7 @@ inline constexpr edit_grammar edit_grammars[] = {
 };
 inline constexpr std::uint64_t ordered_bytes_max = 1'000'000;
 
-/// Of something that users edit: below the root, and not what the node keeps there.
+/// Whether users may edit `path`: it must be below the root and outside the node's control directory.
 inline bool is_edited_path(std::string_view path) {
     for (bool first = true;; first = false) {
         const std::string_view name = path.substr(0, path.find('/'));

@@ -1,7 +1,6 @@
-// A program that keeps a file open and writes on and on, as servers write their logs; some write over what stands there now and
-// then, as databases do. When the faults of a run are over it writes no more; some close it then, others keep it open to the end,
-// and what they wrote comes to the others anyway. Nobody else edits that file, so each state of it that anybody ever sees must be one
-// that stood there.
+// A program that keeps a file open and appends to it, like a server writing its log. Some writers also overwrite data,
+// like databases. Writing stops when the faults end. Some writers never close the file; their data must still be
+// replicated. The file has no other writer, so every state seen on any node must be one that the original had.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -13,7 +12,7 @@
 
 namespace lockstep::sim {
 
-/// Names at the top that begin so are of such programs alone.
+/// Top-level names with this prefix are reserved for log writers.
 inline constexpr std::string_view log_prefix = "log-";
 
 /// Lifetime: outlives the events of the world.
@@ -29,7 +28,7 @@ public:
         writes_on_ = true;
         wake();
     }
-    /// What the file holds is the cluster's to keep.
+    /// Stops writing. The cluster must preserve the file's current content.
     void stop() {
         writes_on_ = false;
         if (file_ == 0) return;
@@ -37,15 +36,15 @@ public:
         if (never_closes_) stay();
         else disk_.close(std::exchange(file_, 0));
     }
-    /// The program is gone, and what is left of the file is what the disk kept. It is started again in a while.
+    /// Records the content that survived a power failure. The writer reopens the file later.
     void power_lost() {
         file_ = 0;
         if (const inode_ptr inode = disk_.find(root_ + "/" + name())) note(*inode);
-        if (const inode_ptr inode = written_.lock()) note(*inode);  // the directory may be away
+        if (const inode_ptr inode = written_.lock()) note(*inode);  // the root may be missing
     }
 
     std::string name() const { return std::string(log_prefix) + std::to_string(node_.value); }
-    /// Whether the file ever held this.
+    /// Whether the file ever had this content.
     bool stood(byte_view content) const { return stood_.contains(checksum(content)); }
     std::uint64_t writes() const noexcept { return writes_; }
     bool has_it_open() const noexcept { return file_ != 0; }
@@ -60,14 +59,14 @@ private:
                      [this] { wake(); });
     }
 
-    /// It holds its file open and does nothing. One that another file took the place of is nothing to hold on to.
+    /// Keeps the file open without writing. Closes it once its path no longer refers to it.
     void stay() {
         if (file_ == 0) return;
         if (disk_.find(root_ + "/" + name()) != disk_.inode_of(file_)) return disk_.close(std::exchange(file_, 0));
         world_.after(look_every, trace_kind::user, nullptr, node_.value, [this] { stay(); });
     }
 
-    /// Not now, where the directory is away.
+    /// Opens the file. Does nothing while the root is missing.
     void open() {
         const auto root = disk_.open_directory(sim_disk::user, root_);
         if (!root) return;
@@ -109,7 +108,7 @@ private:
     std::uint64_t root_serial_ = 0;
     std::uint64_t writes_ = 0;
     sim_disk::fd file_ = 0;
-    std::weak_ptr<disk_inode> written_;  ///< a number of it that is free may be taken
+    std::weak_ptr<disk_inode> written_;  ///< weak, so that the inode number can be reused
     bool writes_on_ = false;
     const bool never_closes_ = world_.fork("never closes", node_.value).one_in(3);
     const bool writes_over_ = world_.fork("writes over", node_.value).one_in(3);

@@ -1,5 +1,5 @@
-// Contents of users' files that are in a node's staging directory, and may be lost with it: when somebody wipes what the node keeps, or when
-// the node cannot tell any more what a file there is.
+// Marks users' contents in a node's staging directory as possibly lost. They can be lost when the node's state is
+// wiped, or when the node can no longer identify the staged files.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -12,7 +12,7 @@
 
 namespace lockstep::sim {
 
-/// Called before the state directory at `state` is wiped. Returns false if a program has a file in staging open: then it must not be wiped yet.
+/// Called before the state directory `state` is wiped. Returns false to postpone the wipe if a file in staging is open.
 inline bool may_wipe_state(const sim_disk& disk, const std::string& state, edit_history& history) {
     std::vector<inode_ptr> staged{disk.find(state + "/staging")};
     if (!staged.front()) staged.clear();
@@ -35,8 +35,8 @@ inline void note_kept_for_person(const disk_inode& directory, edit_history& hist
     }
 }
 
-/// Called for a node that lost its journal. While a disk was absent, the node may have taken its mount point for a plain
-/// directory. Edits that it moved there are intact, but the disk covers them.
+/// Called for a node that lost its journal. While a disk was absent, the node may have taken its mount point for a
+/// plain directory. Edits that it moved there are intact, but the disk covers them.
 inline void note_covered_edits(const sim_disk& disk, edit_history& history) {
     disk.for_each_hidden([&](const disk_inode& covered) {
         for_each_file(covered, [&](const disk_inode& file) { history.may_be_lost(file.content); });

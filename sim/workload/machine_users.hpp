@@ -1,5 +1,5 @@
-// Everybody who works on the disk of one machine, and when they act: a user, one who races with the node, one who asks the node for barriers,
-// and on some machines a program that writes a log and one that saves files.
+// The actors on one machine and the hooks that run them: a user, a racing user and a barrier asker. Some machines also
+// have a log writer or a saver.
 #pragma once
 
 #include <sim/checkers/stood_somewhere.hpp>
@@ -47,8 +47,8 @@ public:
     sim_user user;
     racing_user racer;
     barrier_asker asker;
-    std::unique_ptr<log_writer> log;  ///< null: nobody writes one here
-    std::unique_ptr<saver> saves;     ///< likewise
+    std::unique_ptr<log_writer> log;  ///< null if the machine has no log writer
+    std::unique_ptr<saver> saves;     ///< null if the machine has no saver
 };
 
 }  // namespace lockstep::sim

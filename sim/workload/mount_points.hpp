@@ -1,5 +1,5 @@
-// The names of directories below which disks are mounted on some machine. Users everywhere work in them, and leave the directories
-// themselves where they are.
+// Recognises directories that are mount points on some machine. Users on all machines edit inside these directories,
+// but never move or remove them.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,4 @@
-// A user who edits what a node is at work on at this very moment: between the calls that read it, replace it and look at what
-// came out.
+// A user who edits the path that the node is working on, between the node's calls that read, replace and verify it.
 #pragma once
 
 #include <sim/machine/machine.hpp>
@@ -19,14 +18,14 @@ namespace lockstep::sim {
 /// Lifetime: outlives the node's calls.
 class racing_user {
 public:
-    /// Races at one in so many calls, but not again at once: each race makes the node call more. 0: never.
+    /// Starts a race at one in `one_in` calls; 0 disables races. Pauses between races, since each causes more calls.
     racing_user(world& w, machine& m, edit_history& history, const user_options& options, std::uint64_t one_in)
         : world_(w), machine_(m), root_(options.root), one_in_(one_in),
           user_(w, m.disk(), m.id(), history, as_racer(options)), chance_(w.fork("races", m.id().value)) {}
     racing_user(const racing_user&) = delete;
     racing_user& operator=(const racing_user&) = delete;
 
-    /// The node is about to make a call.
+    /// Called before each file-system call of the node.
     void before_call() {
         if (stopped_ || one_in_ == 0) return;
         look();
@@ -38,7 +37,7 @@ public:
             user_.race(path_);
         }
     }
-    /// Nothing is begun any more.
+    /// Starts no further races.
     void stop() { stopped_ = true; }
     void power_lost() { user_.power_lost(); }
     bool idle() const noexcept { return user_.idle(); }
@@ -50,7 +49,7 @@ private:
         return o;
     }
 
-    /// The last name of a user's that the node named: what it does in its own directories is about that one.
+    /// Remembers the last user path that the node accessed. Later calls in its control directory concern that path.
     void look() {
         const auto& [directory, name] = machine_.system()->file_system.at_hand();
         if (name.empty() || name == control_name) return;

@@ -1,5 +1,5 @@
-// A program that saves one file again and again, through restarts of the node: by a rename as editors do, or in place. Nobody else
-// edits that file, so successive saves are never in conflict, and the last one has the name in the end.
+// A program that saves one file repeatedly, by rename or in place, also across node restarts. The file has no other
+// writer, so successive saves must never conflict, and the file must end up with the last save.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -11,7 +11,7 @@
 
 namespace lockstep::sim {
 
-/// Names at the top that begin so are of such programs alone.
+/// Top-level names with this prefix are reserved for savers.
 inline constexpr std::string_view saved_prefix = "save-";
 
 /// Lifetime: outlives the events of the world.
@@ -28,15 +28,15 @@ public:
         wake();
     }
     void stop() noexcept { goes_on_ = false; }
-    /// What the disk kept of the last saves nobody can tell, nor which came last.
+    /// After a power failure, it is unknown which recent saves survived and which of them is the last.
     void power_lost() noexcept { sure_ = false; }
 
     node_id node() const noexcept { return node_; }
     std::string name() const { return std::string(saved_prefix) + std::to_string(node_.value); }
     std::uint64_t saves() const noexcept { return saves_; }
-    /// What it saved last.
+    /// The content of the last save.
     const std::string& last() const noexcept { return last_; }
-    /// False where a loss of power, or a full disk, may have changed that.
+    /// False if a power failure or a full disk may have destroyed the last save.
     bool is_sure() const noexcept { return sure_; }
 
 private:
@@ -48,7 +48,7 @@ private:
                      [this] { wake(); });
     }
 
-    /// Not now, where the directory is away.
+    /// Saves the file. Does nothing while the root is missing.
     void save() {
         const auto root = disk_.open_directory(sim_disk::user, root_);
         if (!root) return;
@@ -68,7 +68,7 @@ private:
         const bool written = disk_.resize(*file, 0) && disk_.write_at(*file, 0, as_bytes(text));
         history_.stood(disk_.inode_of(*file)->content);
         disk_.close(*file);
-        if (!written) {  // the disk is full: what it saved before may be gone
+        if (!written) {  // the disk is full; the previous save may be lost
             sure_ = sure_ && renames;
             if (!renames) history_.given_up(as_bytes(last_));
             return;

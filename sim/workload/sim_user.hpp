@@ -1,5 +1,5 @@
-// A user at one simulated machine: programs that edit the directory as editors, shells and scripts do, in separate
-// calls between which the node may do its work. One program at a time.
+// A user on a simulated machine, who edits the directory as editors, shells and scripts do. The user makes one edit at
+// a time. Each edit consists of separate calls, between which the node may run.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -15,39 +15,38 @@
 namespace lockstep::sim {
 
 struct user_options {
-    std::string root = "/data";                           ///< edited below here, except its ".lockstep"
-    std::string author;                                   ///< told apart from another user at the same machine by this
+    std::string root = "/data";                           ///< the directory to edit, except for its ".lockstep"
+    std::string author;                                   ///< distinguishes users on the same machine
     duration pause_max = std::chrono::milliseconds(400);  ///< between the beginnings of edits
     duration step_max = std::chrono::milliseconds(3);     ///< between the calls of one edit
     std::uint64_t bytes_max = 6000;
-    std::uint64_t names = 6;  ///< few, so that users meet
+    std::uint64_t names = 6;  ///< number of distinct names; small, so that edits collide
     std::uint64_t depth_max = 3;
-    std::uint64_t synced_one_in = 3;  ///< edits whose author syncs them
-    std::uint64_t slow_one_in = 4;    ///< edits that hold their file open for long, before they write and between
+    std::uint64_t synced_one_in = 3;  ///< odds that an edit is synced
+    std::uint64_t slow_one_in = 4;    ///< odds that an edit pauses with its file open, before and between writes
     duration hold_max = std::chrono::milliseconds(600);
     bool hard_links = false;
-    std::uint64_t logs = 0;          ///< machines, from the first on, with a log_writer beside the user
-    std::uint64_t trees_one_in = 0;  ///< new directories that are filled at once, with others in them; 0: none
-    std::uint64_t rewrites_one_in =
-        0;  ///< appends instead of which a file is written anew, to the same size, in a moment; 0: none
-    duration rewrite_pause_max{};     ///< between two of those times: within the grain of coarse stamps
-    bool closes_directories = false;  ///< some get modes that keep their owner from writing
-    bool capitals = false;            ///< some names differ from others in case only
+    std::uint64_t logs = 0;             ///< the first N machines also run a log_writer
+    std::uint64_t trees_one_in = 0;     ///< odds that a new directory is filled with a subtree at once; 0: never
+    std::uint64_t rewrites_one_in = 0;  ///< odds that rewrite() replaces an append; 0: never
+    duration rewrite_pause_max{};       ///< between the writes of rewrite(); within the resolution of coarse timestamps
+    bool closes_directories = false;    ///< remove the owner's write permission from some directories
+    bool capitals = false;              ///< some names differ from others in case only
 };
 
-/// The n-th edit of a user, and when it begins. What it does, unless that is said, its own generator says: leaving others out changes
-/// nothing of it.
+/// A user's n-th edit and its start time. Unless `what` specifies the action, the edit draws it from its own generator.
+/// Removing other edits therefore does not change its random numbers.
 struct planned_edit {
     duration at{};
     node_id node;
     std::uint64_t number = 0;
-    std::uint64_t call =
-        0;  ///< made at once, from its first call to its last, before the n-th call of the node from then on; 0: at its time
+    /// If nonzero, the whole edit runs just before the node's n-th file-system call after `at`.
+    std::uint64_t call = 0;
     edit_order what = {};
     friend bool operator==(const planned_edit&, const planned_edit&) = default;
 };
 
-/// One user's edits, by time, all of them before `end`.
+/// Draws one user's edits, sorted by time, all before `end`.
 LOCKSTEP_DECL std::vector<planned_edit> draw_edits(const world& w, node_id node, const user_options& options,
                                                    duration end);
 
@@ -57,34 +56,34 @@ public:
     sim_user(const sim_user&) = delete;
     sim_user& operator=(const sim_user&) = delete;
 
-    /// The run begins now. One edit after the other: what is due while another one is under way waits for that.
+    /// Schedules this user's edits relative to the current time. An edit that is due waits for the one in progress.
     LOCKSTEP_DECL void start(const std::vector<planned_edit>& edits);
-    /// Nothing is begun any more; an edit under way goes on to its end.
+    /// Drops the edits that are waiting to start. An edit in progress runs to completion.
     void stop() { due_.clear(), at_calls_due_.clear(); }
-    /// The node is about to make a call.
+    /// Called before each file-system call of the node.
     LOCKSTEP_DECL void before_call();
-    /// Makes one call now, if an edit is under way and not holding on: from inside a call of the node.
+    /// Runs the next call of the current edit, though only rarely if it is pausing. Called from within a node's call.
     LOCKSTEP_DECL void act();
-    /// Begins an edit of that path, if none is under way, and makes its first call now: from inside a call of the node.
+    /// If the user is idle, starts an edit of `path` and runs its first call. Called from within a node's call.
     LOCKSTEP_DECL void race(const std::string& path);
-    /// The machine lost its power: the program is gone, with its descriptors.
+    /// Called after a power failure. Abandons the current edit and its descriptor.
     LOCKSTEP_DECL void power_lost();
     bool idle() const noexcept { return steps_.empty() && due_.empty(); }
     std::uint64_t edits() const noexcept { return edits_; }
 
-    // Edits by name, for tests: the steps are queued and made by the world's events or act().
+    // Specific edits, public for tests. Each queues its steps, which world events or act() then run.
     LOCKSTEP_DECL void write_file(const std::string& path, shared_bytes content, bool truncate, bool synced);
     LOCKSTEP_DECL void save_by_rename(const std::string& path, shared_bytes content, bool synced);
     LOCKSTEP_DECL void append(const std::string& path, shared_bytes content);
     LOCKSTEP_DECL void truncate(const std::string& path, std::uint64_t size);
-    /// Again and again in a moment, and to the same size: neither that nor stamps tell one from the next.
+    /// Overwrites a file several times in quick succession, so that neither size nor timestamps reveal the changes.
     LOCKSTEP_DECL void rewrite(const std::string& path);
     LOCKSTEP_DECL void patch(const std::string& path);
     LOCKSTEP_DECL void queue_same_size(const std::string& path, std::string line, bool keeps_mtime);
     LOCKSTEP_DECL void remove(const std::string& path);
     LOCKSTEP_DECL void remove_tree(const std::string& path);
     LOCKSTEP_DECL void make_directory(const std::string& path);
-    /// As `cp -r` does it, in one go: no node can watch a directory before something is in it.
+    /// Creates a tree like `cp -r`, but in one step, so that no node can watch a directory before it is filled.
     LOCKSTEP_DECL void make_tree(const std::string& path);
     LOCKSTEP_DECL void rename(const std::string& path, const std::string& to);
     LOCKSTEP_DECL void make_symlink(const std::string& path, const std::string& target);
@@ -94,11 +93,11 @@ public:
     LOCKSTEP_DECL void touch(const std::string& path);
 
 private:
-    /// One call; false: it failed and the rest of the edit is given up.
+    /// One call of an edit. Returns false on failure, which abandons the rest of the edit.
     using step = std::function<bool()>;
     using fd = sim_disk::fd;
     static constexpr std::uint64_t append_at = ~std::uint64_t{0};
-    static constexpr int rewrites = 3;  ///< of one edit
+    static constexpr int rewrites = 3;  ///< writes per rewrite()
 
     LOCKSTEP_DECL void wake();
     LOCKSTEP_DECL void run_step();
@@ -123,9 +122,9 @@ private:
     LOCKSTEP_DECL inode_ptr standing_in(fd dir, const std::string& name) const;
     LOCKSTEP_DECL bool misses_nothing(fd dir, const std::string& name) const;
     LOCKSTEP_DECL void sync_above(const std::string& path);
-    /// It, or all files below it.
+    /// Records in the history the move of a file, or of all files below a directory.
     LOCKSTEP_DECL void tell_moved(const inode_ptr& what, const std::string& from);
-    /// Calls f(descriptor of the directory, last name); false where the directory is not there.
+    /// Calls f(descriptor of the parent directory, last path component). Returns false if the parent is missing.
     template <class F>
     bool in_directory(const std::string& path, F f);
     void queue(step s) { steps_.push_back(std::move(s)); }
@@ -137,19 +136,19 @@ private:
     node_id node_;
     edit_history& history_;
     user_options options_;
-    random_generator random_;  ///< of the edit under way
+    random_generator random_;  ///< generator of the current edit
     random_generator at_calls_;
     std::deque<planned_edit> due_;
-    std::vector<planned_edit> at_calls_due_;  ///< `call`: of how many to come
+    std::vector<planned_edit> at_calls_due_;  ///< each `call` counts down the node's remaining calls
     bool awake_ = false;
     std::uint64_t edits_ = 0;
-    std::uint64_t told_ = 0;  ///< in a trace: the last thing of the edit under way; 0: none
-    std::uint64_t root_ = 0;  ///< its serial: another directory that stands there is not edited
-    bool slow_ = false;       ///< the edit that is being queued: it holds what it opens, for how long, the seed says
-    duration hold_{};         ///< likewise: a scenario does
+    std::uint64_t told_ = 0;  ///< id of the current edit's last trace record; 0 if none
+    std::uint64_t root_ = 0;  ///< serial of the root; another directory at its path is not edited
+    bool slow_ = false;       ///< the current edit holds its file open for a random time
+    duration hold_{};         ///< the hold time that a scenario specifies for the current edit
     time_point held_until_{};
     std::deque<step> steps_;
-    fd file_ = 0;  ///< what the edit under way has open
+    fd file_ = 0;  ///< the current edit's open descriptor; 0 if none
 };
 
 }  // namespace lockstep::sim

@@ -23,7 +23,7 @@ inline void undo(byte_buffer& image, const disk_inode::change& c) {
     if (!c.old_bytes.empty()) put(image, c.at, c.old_bytes);
 }
 
-/// Each sector on its own; what is not written of an extension reads as zeros.
+/// Applies a random subset of the write's sectors. Gaps beyond the old end of the file read as zeros.
 inline void redo_torn(byte_buffer& image, const disk_inode::change& c, random_generator& random) {
     if (c.resize) return;
     std::uint64_t at = c.at;
@@ -37,7 +37,7 @@ inline void redo_torn(byte_buffer& image, const disk_inode::change& c, random_ge
     }
 }
 
-/// Lost, kept or torn, by a mood for the whole file: all lost and all kept are as likely as a mixture.
+/// Loses, keeps or tears each change. Three outcomes are equally likely for a file: all lost, all kept, or a mixture.
 inline void redo_some(byte_buffer& image, const std::deque<disk_inode::change>& changes, random_generator& random,
                       unsynced_counts& counts) {
     const std::uint64_t mood = random.below(3);
@@ -47,11 +47,11 @@ inline void redo_some(byte_buffer& image, const std::deque<disk_inode::change>& 
         if (fate == 1) redo(image, c);
         else if (fate == 2) redo_torn(image, c, random);
         else if (!c.resize && c.at + c.bytes.size() > image.size() && random.one_in(4))
-            image.resize(static_cast<std::size_t>(c.at) + c.bytes.size());  // only the size came to the disk
+            image.resize(static_cast<std::size_t>(c.at) + c.bytes.size());  // only the size reached the disk
     }
 }
 
-/// In order, up to one that is torn.
+/// Applies the changes in order up to a random one, which is torn. The rest are lost.
 inline void redo_up_to_one(byte_buffer& image, const std::deque<disk_inode::change>& changes, random_generator& random,
                            unsynced_counts& counts) {
     const std::uint64_t torn = random.below(changes.size());
@@ -143,7 +143,7 @@ LOCKSTEP_DECL void disk_inode::lose_power(random_generator& random, unsynced_cou
     unsynced.clear();
     durable.reset();
     if (random.one_in(2)) mode = durable_mode;
-    // That of a directory is written with its names: see sim_disk::lose_names().
+    // A directory's mtime is persisted with its entries: see sim_disk::lose_names().
     if (random.one_in(2) && !is_directory()) mtime_ns = durable_mtime_ns;
     durable_mode = mode;
     durable_mtime_ns = mtime_ns;

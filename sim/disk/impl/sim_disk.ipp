@@ -1,4 +1,4 @@
-// Of the simulated disk: permissions, contents, attributes, and the events that its kernel sends.
+// sim_disk: permissions, contents, attributes and kernel events.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -15,9 +15,9 @@ LOCKSTEP_DECL sim_disk::sim_disk(world& w, std::uint64_t number, disk_options op
     root_ = make_root(own);
 }
 
-// --- permissions --------------------------------------------------------------------------------------------------------
+// --- permissions -----------------------------------------------------------------------------------------------------
 
-/// What stands at the end of a way, or something on it.
+/// Whether access is denied to `at` or to any component of `path` below it.
 LOCKSTEP_DECL bool sim_disk::is_denied(inode_ptr at, std::string_view path) const {
     if (denied_.empty()) return false;
     while (at && !denied_.contains(at->serial) && !path.empty()) {
@@ -30,7 +30,7 @@ LOCKSTEP_DECL bool sim_disk::is_denied(inode_ptr at, std::string_view path) cons
     return at && denied_.contains(at->serial);
 }
 
-// --- contents and attributes ------------------------------------------------------------------------------------------
+// --- contents and attributes -----------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL file_status sim_disk::status_of(const disk_inode& inode) const {
     file_status s;
@@ -156,9 +156,9 @@ LOCKSTEP_DECL result<bool> sim_disk::has_writers(fd f) const {
     const auto found = descriptors_.find(f);
     if (found == descriptors_.end()) return {boost::system::in_place_error, make_error_code(errc::invalid_argument)};
     const descriptor& d = found->second;
-    // As a lease would: a descriptor open for writing cannot ask.
+    // Like a read lease, this check is refused on a descriptor that is open for writing.
     if (d.writable) return {boost::system::in_place_error, make_error_code(errc::unsupported)};
-    // Nor is one given for a file of another user.
+    // The kernel also refuses leases on files owned by another user.
     const std::uint64_t refused_one_in = d.inode->pool->options.leases_refused_one_in;
     if (refused_one_in != 0 && d.inode->serial % refused_one_in == 0)
         return {boost::system::in_place_error, make_error_code(errc::unsupported)};
@@ -173,8 +173,8 @@ LOCKSTEP_DECL void sim_disk::tell(const inode_ptr& directory, event_kind kind, b
     for (disk_observer* o : observers_) o->changed(*directory, kind, is_directory, cookie, name);
 }
 
-/// Of something done through a descriptor: told where it was opened; of a directory to its parent and to itself, of a mounted root
-/// to that one alone.
+/// Reports a change made through a descriptor. A file's event goes to the file and to the directory it was opened in. A
+/// directory's event goes to the directory and, unless it is a file system root, to its parent.
 LOCKSTEP_DECL void sim_disk::tell_of(const descriptor& d, event_kind kind) {
     if (!d.inode->is_directory()) {
         tell(d.directory, kind, false, 0, d.name);

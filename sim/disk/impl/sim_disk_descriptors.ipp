@@ -1,4 +1,4 @@
-// Of the simulated disk: how a path leads to a file or directory, and the descriptors that are open.
+// sim_disk: path resolution and open descriptors.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -163,7 +163,7 @@ LOCKSTEP_DECL result<sim_disk::fd> sim_disk::open_file(std::uint64_t owner, fd d
         inode = make_inode(directory->pool, file_type::regular, mode);
         commit({{{directory, std::string(name), nullptr, inode}}, false});
         tell(directory, event_kind::created, false, 0, name);
-        tell(directory, event_kind::attributes, false, 0, name);  // exactly the mode given: a chmod follows
+        tell(directory, event_kind::attributes, false, 0, name);  // from the chmod that sets the exact mode
     }
     return add_descriptor({inode, owner, om != open_mode::read, false, directory, stored_name(*directory, name)});
 }

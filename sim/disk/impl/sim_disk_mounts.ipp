@@ -17,7 +17,7 @@ LOCKSTEP_DECL inode_ptr sim_disk::make_root(const std::shared_ptr<volume>& in) {
 LOCKSTEP_DECL sim_disk::mount_id sim_disk::make_volume(disk_options options) {
     const auto made = std::make_shared<volume>();
     made->options = options;
-    // No other one has it: they change places at each boot.
+    // Pick a device number above all others. They are not in order, because each boot rotates them.
     made->device = root_->pool->device;
     for (const inode_ptr& root : volumes_) made->device = std::max(made->device, root->pool->device);
     ++made->device;
@@ -39,7 +39,7 @@ LOCKSTEP_DECL void sim_disk::uncover(const inode_ptr& root) {
     root->name.clear();
 }
 
-/// Whether one stands below the other, also across mounts.
+/// Whether `inner` is a descendant of `outer`, also across mounts.
 LOCKSTEP_DECL bool sim_disk::is_below(const disk_inode& inner, const disk_inode& outer) const {
     for (inode_ptr at = inner.parent.lock(); at; at = at->parent.lock())
         if (at.get() == &outer) return true;
@@ -78,7 +78,7 @@ LOCKSTEP_DECL result<> sim_disk::mount(mount_id id, std::string_view path) {
 LOCKSTEP_DECL result<> sim_disk::unmount(mount_id id, unmount_mode how) {
     const inode_ptr root = volumes_[id];
     if (!root->covered) return make_error_code(errc::invalid_argument);
-    // The last one first: nothing is mounted over what is taken away.
+    // Unmount in reverse mount order, so that no volume is removed while another is mounted on it.
     std::vector<mount_id> inside;
     for (auto other = mounted_.rbegin(); other != mounted_.rend(); ++other)
         if (is_below(*volumes_[*other], *root) || volumes_[*other]->covered == root) inside.push_back(*other);
@@ -93,7 +93,7 @@ LOCKSTEP_DECL result<> sim_disk::unmount(mount_id id, unmount_mode how) {
     return {};
 }
 
-/// It is mounted nowhere any more.
+/// Syncs an unmounted volume, and closes it unless descriptors are still open on it.
 LOCKSTEP_DECL void sim_disk::end_volume(const inode_ptr& root) {
     sync_volume(root);
     root->pool->detached = true;
@@ -110,7 +110,7 @@ LOCKSTEP_DECL void sim_disk::write_back(const inode_ptr& inode) {
     for (const auto& [name, below] : inode->entries) write_back(below);
 }
 
-/// Nothing uses it any more: whoever watches in it hears that, directory by directory.
+/// Closes an unused volume, and sends unmount events to the watchers of each of its directories.
 LOCKSTEP_DECL void sim_disk::close_volume(const std::shared_ptr<volume>& v) {
     v->detached = false;
     const auto root = std::ranges::find_if(volumes_, [&](const inode_ptr& r) { return r->pool == v; });
@@ -125,7 +125,7 @@ LOCKSTEP_DECL void sim_disk::close_volume(const std::shared_ptr<volume>& v) {
     }
 }
 
-/// The power goes: names and contents are lost on each file system by itself.
+/// Detaches and returns all mounts at a power failure, so that each file system loses its unsynced data separately.
 LOCKSTEP_DECL std::vector<std::pair<sim_disk::mount_id, inode_ptr>> sim_disk::take_mounts() {
     std::vector<std::pair<mount_id, inode_ptr>> taken;
     for (const mount_id id : mounted_) taken.emplace_back(id, volumes_[id]->covered);
@@ -135,7 +135,8 @@ LOCKSTEP_DECL std::vector<std::pair<sim_disk::mount_id, inode_ptr>> sim_disk::ta
     return taken;
 }
 
-/// At the boot, before anything is started. Not where the power took the directory: that one is mounted by hand.
+/// Restores the mounts at boot, before any program starts. Skips a volume whose mount point was lost in the power
+/// failure; that volume must be mounted explicitly.
 LOCKSTEP_DECL void sim_disk::mount_again(const std::vector<std::pair<mount_id, inode_ptr>>& mounts) {
     for (const auto& [id, over] : mounts) {
         if (!is_reachable(over) || !over->parent.lock()) continue;
@@ -144,7 +145,7 @@ LOCKSTEP_DECL void sim_disk::mount_again(const std::vector<std::pair<mount_id, i
     }
 }
 
-/// Of all but the machine's own. They have each other's device numbers after the boot.
+/// Applies a power failure to all volumes except the root file system, then rotates all device numbers.
 LOCKSTEP_DECL void sim_disk::lose_volumes() {
     for (inode_ptr& root : volumes_) {
         const std::shared_ptr<volume> in = root->pool;

@@ -1,4 +1,4 @@
-// Of the simulated disk: calls that create, remove and rename. Each change of names is kept until it is durable.
+// sim_disk: calls that create, remove and rename. Each directory change is tracked until it is durable.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>
@@ -44,7 +44,7 @@ LOCKSTEP_DECL bool sim_disk::is_held(const inode_ptr& directory) const {
     });
 }
 
-/// Called where a directory may have lost its last name, or the last descriptor that kept it.
+/// Sends a removed directory's deletion events once no descriptor holds it. Called after a removal or a close.
 LOCKSTEP_DECL void sim_disk::forget(inode_ptr inode) {
     for (; inode && inode->is_directory() && inode->links == 0; inode = inode->parent.lock()) {
         if (inode->told_gone) continue;
@@ -105,7 +105,7 @@ LOCKSTEP_DECL result<> sim_disk::make_symlink(fd dir, std::string_view name, std
     if (!may(*directory, may_write)) return make_error_code(errc::permission_denied);
     inode_ptr link = make_inode(directory->pool, file_type::symlink, 0777);
     link->write(0, as_bytes(target));
-    link->sync(true);  // it is one with its name
+    link->sync(true);  // a symlink's target is durable as soon as its name is
     commit({{{directory, std::string(name), nullptr, link}}, false});
     tell(directory, event_kind::created, false, 0, name);
     return {};
@@ -138,7 +138,7 @@ LOCKSTEP_DECL bool sim_disk::is_within(inode_ptr inner, const inode_ptr& outer) 
     return false;
 }
 
-/// In the order in which Linux looks (do_renameat2, vfs_rename).
+/// Checks for errors in the same order as Linux (do_renameat2, vfs_rename).
 LOCKSTEP_DECL result<> sim_disk::check_rename(const inode_ptr& from, const inode_ptr& source, const inode_ptr& to,
                                               const inode_ptr& target, rename_mode how) const {
     const bool exchange = how == rename_mode::exchange;
@@ -150,7 +150,7 @@ LOCKSTEP_DECL result<> sim_disk::check_rename(const inode_ptr& from, const inode
     if (to->links == 0) return make_error_code(errc::not_found);
     if (target == source) return {};
     if (!may(*from, may_write) || !may(*to, may_write)) return make_error_code(errc::permission_denied);
-    // One that gets another parent is written to, as its ".." changes.
+    // A directory that moves to another parent must be writable, because its ".." entry changes.
     const auto is_closed = [&](const inode_ptr& moved) {
         return moved && moved->is_directory() && from != to && !may(*moved, may_write);
     };
@@ -205,7 +205,8 @@ LOCKSTEP_DECL void sim_disk::tell_renamed(const inode_ptr& from, std::string_vie
     const std::uint32_t cookie = ++last_cookie_;
     tell(from, event_kind::moved_from, moved->is_directory(), cookie, name);
     tell(to, event_kind::moved_to, moved->is_directory(), cookie, new_name);
-    if (replaced && replaced->is_directory()) tell(replaced, event_kind::attributes, true, 0, {});  // its links changed
+    // The replaced directory's link count changed.
+    if (replaced && replaced->is_directory()) tell(replaced, event_kind::attributes, true, 0, {});
     if (moved->is_directory()) tell(moved, event_kind::self_moved, true, 0, {});
 }
 

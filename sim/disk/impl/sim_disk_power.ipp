@@ -21,9 +21,9 @@ LOCKSTEP_DECL result<> sim_disk::sync_failing(fd f) {
     return make_error_code(errc::io_error);
 }
 
-/// What becomes durable with a directory: its own changes, and whatever those cannot be without. A change needs all
-/// earlier ones of each directory that it touches; a removed directory needs to have been emptied; a directory that was
-/// moved could stand anywhere, so its journal entry carries everything before it.
+/// Makes a directory's changes durable, together with the changes that they depend on. A change depends on all earlier
+/// changes in each directory that it touches. Removing a directory depends on emptying it. Moving a directory can
+/// affect any part of the tree, so it depends on all earlier changes.
 LOCKSTEP_DECL result<> sim_disk::sync_directory(fd dir) {
     auto directory = directory_of(dir);
     if (!directory) return directory.error();
@@ -56,8 +56,8 @@ LOCKSTEP_DECL bool sim_disk::is_durable_name(const disk_inode& directory, std::s
     });
 }
 
-/// Whether a change can come to the disk in the state in which its forerunners left it: no file system loses what was
-/// moved into a directory that is not there, nor what is still in one that was removed, nor ties a tree into a ring.
+/// Whether `change` can survive a power failure, given the earlier changes that survived. No file system recovers with
+/// an entry moved into a missing directory, a removed directory that still has entries, or a cycle.
 LOCKSTEP_DECL bool sim_disk::may_follow(const name_change& change) const {
     for (const auto& e : change.edits) {
         if (change.moves && !is_reachable(e.directory)) return false;
@@ -85,7 +85,7 @@ LOCKSTEP_DECL void sim_disk::lose_names() {
             for (const auto& e : change.edits) e.directory->mark = cut;
         }
     }
-    // The time of the last name that was kept: none that anybody saw since.
+    // A directory that lost changes gets an older mtime, different from any observed since its last sync.
     for (const auto& change : unsynced_names_)
         for (const auto& e : change.edits)
             if (e.directory->mark == cut) e.directory->mtime_ns = e.directory->durable_mtime_ns - 1;
@@ -97,7 +97,7 @@ LOCKSTEP_DECL void sim_disk::lose_names() {
     unsynced_names_.clear();
 }
 
-/// A directory that stands nowhere any more is gone with the names in it: none of them counts for what has another one.
+/// Recursively drops the entries of an unlinked directory, so that they no longer count as hard links.
 LOCKSTEP_DECL void sim_disk::drop_names(const inode_ptr& directory) {
     while (directory->links == 0 && !directory->entries.empty()) {
         const auto [name, inode] = *directory->entries.begin();

@@ -45,8 +45,8 @@ LOCKSTEP_DECL void sim_streams::connect(const std::string& address,
         });
 }
 
-/// At the time at which the first packet comes to the other machine. Nothing answers through a cut link: it is tried
-/// again until the caller's kernel gives up.
+/// Runs when the first packet reaches the other machine. If the link is cut or that machine is powered off, retries
+/// until the connect times out at `give_up`.
 LOCKSTEP_DECL void sim_network::shake_hands(const connection_ptr& c, const std::string& address, time_point give_up,
                                             std::function<void(error_code)> answer) {
     const life caller = c->ends[0].who;
@@ -70,7 +70,7 @@ LOCKSTEP_DECL void sim_network::shake_hands(const connection_ptr& c, const std::
     c->ends[0].open = c->ends[1].open = true;
     std::erase_if(connections_, [](const auto& item) { return is_over(*item.second); });
     connections_.emplace(c->number, c);
-    // A listener that stopped meanwhile resets what its backlog held.
+    // If the listener has stopped meanwhile, the connection in its backlog is closed.
     call(c->ends[1].who, c->number, [this, c, address, accepted = std::weak_ptr(found->second.accepted)] {
         auto mine = std::make_shared<sim_stream>(*this, c, 1);
         if (const auto f = accepted.lock()) (*f)(std::move(mine));
@@ -78,7 +78,7 @@ LOCKSTEP_DECL void sim_network::shake_hands(const connection_ptr& c, const std::
     world_.after(back, trace_kind::network, caller, c->number, [answer] { answer({}); });
 }
 
-// --- a stream -------------------------------------------------------------------------------------------------------------
+// --- a stream --------------------------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL void sim_stream::read(std::span<std::byte> into, unique_function<void(result<std::size_t>)> done) {
     if (!self().who->alive || !self().open) return;
@@ -109,7 +109,7 @@ LOCKSTEP_DECL void sim_network::close_end(const connection_ptr& c, std::size_t e
     detail::endpoint& self = c->ends[end];
     if (!self.open) return;
     self.open = false;
-    // What is pending is dropped: the caller asked for it.
+    // Closing drops the callbacks of pending operations.
     self.read_done.reset();
     self.written.reset();
     if (self.broken || !self.who->alive) return;
@@ -124,13 +124,13 @@ LOCKSTEP_DECL void sim_network::close_end(const connection_ptr& c, std::size_t e
     move(c, end);
 }
 
-// --- moving bytes ---------------------------------------------------------------------------------------------------------
+// --- moving bytes ----------------------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL void sim_network::move(const connection_ptr& c, std::size_t from) {
     detail::pipe& out = c->ends[from].out;
     if (out.moving || (out.sending.empty() && (!out.end_written || out.end_received))) return;
     const node_id here = c->ends[from].who->node, there = c->ends[1 - from].who->node;
-    // Where the width is bounded, what is written meanwhile has to wait for its own turn.
+    // On a link with limited bandwidth, bytes written later must wait for the next delivery.
     const bool bounded = links_.has_width(here, there);
     out.moving_bytes = bounded ? out.sending_bytes : options_.buffer_max;
     deliver_later(c, from, links_.travel_surely(here, there, bounded ? out.sending_bytes : 0));
@@ -153,7 +153,7 @@ LOCKSTEP_DECL void sim_network::deliver(const connection_ptr& c, std::size_t fro
     const bool stuck = !links_.open(sender.who->node, receiver.who->node) || out.received_bytes >= options_.buffer_max;
     if (stuck) return deliver_later(c, from, links::retry);
     if (receiver.broken || !receiver.open || !receiver.who->alive) {
-        // Nobody is there: the other kernel answers with a reset, or, where it is down, nothing does.
+        // The receiving end is gone. Its kernel answers with a reset, unless the machine is powered off.
         if (out.sending.empty() && receiver.who->alive) return;
         if (links_.is_down(receiver.who->node)) return deliver_later(c, from, links::retry);
         return break_end(c, from, make_error_code(errc::connection_lost));
@@ -165,7 +165,7 @@ LOCKSTEP_DECL void sim_network::deliver(const connection_ptr& c, std::size_t fro
     world_.trace(trace_kind::network, receiver.who->node, transfer(out, bytes));
     if (cut) {
         ++counts_.cut_in_frame;
-        // Late enough for a receiver that runs to have read what arrived.
+        // Delay the reset, so that a running receiver can first read the bytes that arrived.
         world_.after(std::chrono::milliseconds(1), trace_kind::fault, nullptr, c->number, [this, c] { reset(c); });
         return finish_read(c, 1 - from);
     }
@@ -175,7 +175,7 @@ LOCKSTEP_DECL void sim_network::deliver(const connection_ptr& c, std::size_t fro
     move(c, from);
 }
 
-/// From what was written to what arrived. Returns a digest of that.
+/// Moves `bytes` bytes from the send buffer to the receive buffer, and returns their digest.
 LOCKSTEP_DECL std::uint64_t sim_network::transfer(detail::pipe& out, std::size_t bytes) {
     const bool corrupts = bytes != 0 && faults_.one_in(options_.corrupted_one_in);
     std::uint64_t digest = 0;
@@ -194,7 +194,7 @@ LOCKSTEP_DECL std::uint64_t sim_network::transfer(detail::pipe& out, std::size_t
     return digest;
 }
 
-/// Others hold the same bytes: this one gets a copy of its own.
+/// Flips a random bit. Works on a copy, because the buffer is shared.
 LOCKSTEP_DECL void sim_network::corrupt(shared_bytes& bytes) {
     byte_buffer copy(bytes.size());
     std::memcpy(copy.data(), bytes.data(), bytes.size());
@@ -246,7 +246,7 @@ LOCKSTEP_DECL void sim_network::finish_write(const connection_ptr& c, std::size_
     });
 }
 
-/// What was under way to this end and from it is gone, and what it had not read yet too.
+/// Breaks one end of a connection, discarding its undelivered output and its unread input.
 LOCKSTEP_DECL void sim_network::break_end(const connection_ptr& c, std::size_t end, error_code why) {
     detail::endpoint& self = c->ends[end];
     if (self.broken) return;
@@ -260,9 +260,9 @@ LOCKSTEP_DECL void sim_network::break_end(const connection_ptr& c, std::size_t e
     finish_write(c, end);
 }
 
-// --- faults ---------------------------------------------------------------------------------------------------------------
+// --- faults ----------------------------------------------------------------------------------------------------------
 
-/// An established connection that involves the node, or any; null where there is none.
+/// Picks an established connection of `node`, or of any node for no_node. Returns null if there is none.
 LOCKSTEP_DECL sim_network::connection_ptr sim_network::one_of(node_id node, random_generator& random) const {
     std::vector<connection_ptr> candidates;
     for (const auto& [number, c] : connections_) {

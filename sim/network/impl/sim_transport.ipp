@@ -26,7 +26,8 @@ LOCKSTEP_DECL void sim_transport::stop() {
     peers_.clear();
 }
 
-/// Looks after all ways: those to dead peers or through cut links break, missing ones are made. Where all is well, not as often.
+/// Periodically drops connections to dead or unreachable peers, and opens missing ones. Runs less often while all
+/// connections are healthy.
 LOCKSTEP_DECL void sim_transport::dial() {
     bool well = true;
     for (auto& [to, p] : peers_) {
@@ -42,7 +43,7 @@ LOCKSTEP_DECL void sim_transport::dial() {
                           });
 }
 
-/// Bulk breaks by itself, and comes back only to a peer that control has reached.
+/// The bulk channel breaks independently. It reconnects only while the control channel is connected.
 LOCKSTEP_DECL void sim_transport::dial_bulk(node_id to, peer& p, bool open) {
     if (p.bulk.there) {
         if (p.bulk.is_gone() || (!open && network_.random_.one_in(16))) p.bulk.there.reset();
@@ -102,7 +103,7 @@ LOCKSTEP_DECL void sim_transport::connect(node_id to, peer& p) {
     p.control.introduced = std::max(told_at_, other.told_at_);
 }
 
-/// Once.
+/// Reports each distinct problem once.
 LOCKSTEP_DECL void sim_transport::tell_problem(const std::string& text) {
     if (!callbacks_->problem || !problems_.insert(text).second) return;
     call([callbacks = callbacks_, text] { callbacks->problem(text); });
@@ -163,7 +164,8 @@ LOCKSTEP_DECL bool sim_transport::send(node_id to, channel on, shared_bytes fram
     return true;
 }
 
-/// Bulk has a width, so that it queues; nothing of it is in the way of control. Nothing where the link lost the frame.
+/// Returns a frame's delay, or nullopt if the link loses it. Bulk frames also queue for the bulk channel's limited
+/// bandwidth; that queue does not delay control frames.
 LOCKSTEP_DECL std::optional<duration> sim_transport::travel_time(node_id to, channel on, std::size_t bytes) {
     const std::optional<duration> delay = network_.links_.travel(who_->node, to, bytes);
     if (!delay || on == channel::control) return delay;
@@ -173,7 +175,8 @@ LOCKSTEP_DECL std::optional<duration> sim_transport::travel_time(node_id to, cha
     return w.busy_until - network_.world_.now() + *delay;
 }
 
-/// Of frames that overtake others.
+/// Returns a frame's final delay. A frame that would overtake another is held back if `in_order`, and otherwise
+/// counted.
 LOCKSTEP_DECL duration sim_transport::arrange(way& w, duration delay) {
     const time_point now = network_.world_.now();
     if (now + delay < w.last_arrival) {
@@ -190,13 +193,14 @@ LOCKSTEP_DECL void sim_transport::carry(node_id to, channel on, shared_bytes fra
     const std::optional<duration> travel = travel_time(to, on, frame.size());
     if (!travel) return trace_lost(network_.world_, sent, to, "lost by the link");
     w.under_way += frame.size();
-    const duration delay = arrange(w, std::max(*travel, w.introduced - network_.world_.now()));  // behind its hello
+    // Never deliver a frame before the sender's hello.
+    const duration delay = arrange(w, std::max(*travel, w.introduced - network_.world_.now()));
     const std::uint64_t digest = checksum(frame.view(), to.value);
     network_.world_.after(delay, trace_kind::message, who_, digest,
                           [this, to, on, size = frame.size(), session = std::weak_ptr(session_)] {
                               if (session.lock()) left(to, on, size);
                           });
-    // A frame that left is on its way whatever becomes of the sender.
+    // A frame in flight is delivered even if its sender crashes.
     network_.world_.after(delay, trace_kind::message, w.there, digest,
                           [&network = network_, from = who_->node, disk = self_.disk, to, on, session = w.session,
                            address = p.address, sent, frame = std::move(frame)] {

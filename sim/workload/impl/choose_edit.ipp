@@ -1,4 +1,4 @@
-// What a user does next: as the seed says, or a scenario.
+// Chooses a user's next edit, at random or as the scenario specifies.
 #pragma once
 
 #include <sim/workload/log_writer.hpp>
@@ -20,7 +20,7 @@ LOCKSTEP_DECL void sim_user::collect(const inode_ptr& directory, const std::stri
     }
 }
 
-/// Something that is there; empty where nothing is.
+/// Returns the path of a random existing file or directory, or an empty string if there is none.
 LOCKSTEP_DECL std::string sim_user::some_path(bool directories) {
     std::vector<std::string> paths;
     if (const inode_ptr root = disk_.find(options_.root); root && root->is_directory())
@@ -41,7 +41,7 @@ LOCKSTEP_DECL std::string sim_user::signature() const {
     return who + "node " + std::to_string(node_.value) + " edit " + std::to_string(edits_);
 }
 
-/// Never the same twice in a run: the author and the number of his edit stand in it.
+/// Returns a content that is unique in the run, because it includes the author and the edit number.
 LOCKSTEP_DECL shared_bytes sim_user::new_content() {
     std::string text = signature() + "\n";
     const std::uint64_t size = random_.one_in(8) ? 0 : random_.below(random_.one_in(4) ? options_.bytes_max : 200);
@@ -56,9 +56,9 @@ LOCKSTEP_DECL void sim_user::choose() {
     slow_ = random_.one_in(options_.slow_one_in);
     const std::string file = some_path(false);
     std::string directory = some_path(true);
-    if (is_mount_point(directory)) directory.clear();  // it stays where it is
+    if (is_mount_point(directory)) directory.clear();  // users do not move or remove mount points
     const std::uint64_t what = random_.below(100);
-    // What is drawn is drawn before a call: compilers differ in the order of arguments.
+    // Draw random values before each call, because compilers evaluate arguments in different orders.
     if (what < 25 || file.empty()) {
         const shared_bytes content = new_content();
         return write_file(new_path(), content, true, synced);
@@ -87,7 +87,7 @@ LOCKSTEP_DECL void sim_user::choose() {
     if (what < 96 && !directory.empty() && (options_.closes_directories || random_.one_in(2))) {
         const std::string to = random_.one_in(2) ? new_path() : directory;
         if (to != directory) rename(directory, to);
-        // With its owner's right to write, such a mode is one that no user gives.
+        // Adding the owner's write bit to any of these gives a mode that users never set, so checkers can detect it.
         constexpr std::uint32_t closed[] = {0550, 0510, 0540, 0501};
         if (options_.closes_directories && !random_.one_in(4))
             return set_directory_mode(to, closed[random_.below(std::size(closed))]);
@@ -98,7 +98,7 @@ LOCKSTEP_DECL void sim_user::choose() {
     make_hard_link(file, new_path());
 }
 
-/// What a scenario says. The number of the edit stands first in what it writes: contents of some ten bytes differ.
+/// Queues an explicit edit from a scenario. Contents start with the edit number, so even ten-byte contents differ.
 LOCKSTEP_DECL void sim_user::obey(const planned_edit& edit) {
     ++edits_;
     slow_ = false;
@@ -132,7 +132,7 @@ LOCKSTEP_DECL void sim_user::obey(const planned_edit& edit) {
     }
 }
 
-/// Whatever stands there: what cannot be done with it fails, and is given up.
+/// Queues a random edit of `path`, regardless of its file type. An edit that does not apply fails and is abandoned.
 LOCKSTEP_DECL void sim_user::choose_race(const std::string& path) {
     ++edits_;
     slow_ = false;

@@ -20,7 +20,7 @@ LOCKSTEP_DECL sim_user::sim_user(world& w, sim_disk& disk, node_id node, edit_hi
     if (const inode_ptr root = disk.find(options_.root)) root_ = root->serial;
 }
 
-// --- the clockwork ------------------------------------------------------------------------------------------------------
+// --- scheduling ------------------------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL void sim_user::start(const std::vector<planned_edit>& edits) {
     for (const planned_edit& e : edits) {
@@ -33,7 +33,7 @@ LOCKSTEP_DECL void sim_user::start(const std::vector<planned_edit>& edits) {
     }
 }
 
-/// Makes one call of the edit under way, or begins the next one, and comes again as long as there is something to do.
+/// Runs one call of the current edit, or starts the next edit. Reschedules itself while work remains.
 LOCKSTEP_DECL void sim_user::wake() {
     if (steps_.empty() && !due_.empty()) {
         const planned_edit next = std::move(due_.front());
@@ -89,7 +89,7 @@ LOCKSTEP_DECL void sim_user::race(const std::string& path) {
 
 LOCKSTEP_DECL void sim_user::run_step() {
     if (steps_.empty()) return;
-    // Whatever event it runs in: it goes on from what was done of this edit.
+    // In the trace, a step is caused by its edit, not by the event in which it happens to run.
     const cause_scope own(world_, told_);
     const step s = std::move(steps_.front());
     steps_.pop_front();
@@ -104,7 +104,7 @@ LOCKSTEP_DECL void sim_user::run_step() {
     close_file();
 }
 
-/// In a trace: the edit under way is made of this.
+/// Records an action of the current edit in the trace.
 LOCKSTEP_DECL void sim_user::tell(std::string what) {
     trace_recorder* r = world_.recorder();
     if (!r) return;
@@ -150,9 +150,9 @@ bool sim_user::in_directory(const std::string& path, F f) {
     return ok;
 }
 
-// --- parts of edits -----------------------------------------------------------------------------------------------------
+// --- parts of edits --------------------------------------------------------------------------------------------------
 
-/// Whoever changes a file, or does away with it, had seen what it holds, or what the power took of it.
+/// A user who changes or deletes a file gives up its content, and also its content from before a power failure.
 LOCKSTEP_DECL void sim_user::give_up(const disk_inode& inode, byte_view held) {
     history_.given_up(held);
     if (inode.before_loss) history_.given_up(*inode.before_loss);
@@ -164,14 +164,14 @@ LOCKSTEP_DECL void sim_user::give_up(const std::string& path) {
         return true;
     });
 }
-/// Nobody works where a disk with his files is to be, or does away with its place.
+/// Returns false at or below a directory affected by a mount fault. Users neither edit in it nor remove it.
 LOCKSTEP_DECL bool sim_user::misses_nothing(fd dir, const std::string& name) const {
     if (const inode_ptr there = standing_in(dir, name); there && there->out_of_use) return false;
     for (inode_ptr at = disk_.inode_of(dir); at; at = at->parent.lock())
         if (at->out_of_use) return false;
     return true;
 }
-/// The way to a directory may lead through symbolic links: a path alone does not tell what stands at its end.
+/// Looks up `name` through a descriptor, because the directory's path may contain symlinks.
 LOCKSTEP_DECL inode_ptr sim_user::standing_in(fd dir, const std::string& name) const {
     return disk_.inode_at(dir, name);
 }
@@ -203,7 +203,7 @@ LOCKSTEP_DECL void sim_user::queue_open(const std::string& path, open_mode om, b
     queue_hold();
 }
 
-/// Whoever is slow leaves his file open for a while: what the node does to it meanwhile, it does under his hands.
+/// Makes a slow edit pause with its file open, so that the node may act on a file that is still in use.
 LOCKSTEP_DECL void sim_user::queue_hold() {
     if (!slow_ && hold_ == duration::zero()) return;
     queue([this] {
@@ -219,7 +219,7 @@ LOCKSTEP_DECL void sim_user::queue_writes(const shared_bytes& content, std::uint
         const std::size_t from = content.size() * i / pieces;
         const std::size_t to = content.size() * (i + 1) / pieces;
         queue([=, this] {
-            // In place he writes over what he read when he opened it, and what others appended since.
+            // An in-place write gives up the previous content, including data that others appended since the open.
             const inode_ptr inode = disk_.inode_of(file_);
             const shared_bytes before = shared_bytes::copy_of(inode->content);
             const std::uint64_t base = at == append_at ? before.size() : at + from;
@@ -244,7 +244,7 @@ LOCKSTEP_DECL void sim_user::queue_close(const std::string& path, bool synced) {
         if (inode->links == 0 && history_.is_unlinked(node_, inode->serial)) return true;
         history_.closed(node_, path, content.view(), world_.now(), false);
         if (!synced) return true;
-        // Synced means that the name is durable too, whatever became of the file under it meanwhile.
+        // A content counts as synced only if its name is durable too and still refers to this file.
         sync_above(path);
         if (disk_.find(options_.root + "/" + path) == inode && inode->unsynced.empty()) history_.synced(content.view());
         return true;

@@ -69,7 +69,7 @@ LOCKSTEP_DECL void sim_user::patch(const std::string& path) {
     queue_same_size(path, signature() + "\n", true);
 }
 
-/// In one go. A file that is shorter than the line gets longer.
+/// Overwrites the file with copies of `line` in one step. Keeps its size, unless it is shorter than `line`.
 LOCKSTEP_DECL void sim_user::queue_same_size(const std::string& path, std::string line, bool keeps_mtime) {
     queue([=, this] {
         return in_directory(path, [&](fd dir, const std::string& name) {
@@ -104,7 +104,7 @@ LOCKSTEP_DECL void sim_user::remove(const std::string& path) {
     });
 }
 
-/// rm -r: what is there when it looks, the innermost first.
+/// Like rm -r: lists the tree once, then removes the listed entries, innermost first.
 LOCKSTEP_DECL void sim_user::remove_tree(const std::string& path) {
     tell("remove " + path + " and all below it");
     queue([=, this] {
@@ -178,7 +178,7 @@ LOCKSTEP_DECL void sim_user::rename(const std::string& path, const std::string& 
                     if (mine->content != over->content || over->before_loss) give_up(*over, over->content);
                     history_.unlinked(node_, over->serial);
                 }
-                // Its other names may not be durable.
+                // The replaced file's other hard links may not be durable.
                 if (done && over && over->type == file_type::regular && over->links > 0)
                     history_.moved(node_, over->content, to, world_.now());
                 if (done) tell_moved(standing_in(dir, new_name), path);
@@ -224,7 +224,7 @@ LOCKSTEP_DECL void sim_user::set_mode(const std::string& path, std::uint32_t mod
     });
 }
 
-/// On the directory itself, wherever it is by then: as a program that has it open.
+/// Changes the mode through an open descriptor, so the change applies even if the directory has moved meanwhile.
 LOCKSTEP_DECL void sim_user::set_directory_mode(const std::string& path, std::uint32_t mode) {
     tell("change the mode of directory " + path);
     queue([=, this] {
