@@ -58,14 +58,14 @@ public:
 
 private:
     void start(lockstep::recovered_log log) {
-        lockstep::transport_callbacks callbacks;
-        callbacks.frame = [this](lockstep::node_id from, lockstep::channel, const lockstep::shared_bytes& frame) {
+        lockstep::transport_callbacks from_peers;
+        from_peers.frame = [this](lockstep::node_id from, lockstep::channel, const lockstep::shared_bytes& frame) {
             auto envelope = lockstep::decode_envelope(frame);
             if (!envelope) return;
             auto* m = std::get_if<raft::message>(&envelope->body);
             if (m != nullptr && m->from == from) replica_->step(std::move(*m));
         };
-        callbacks.disconnected = [this](lockstep::node_id peer) {
+        from_peers.disconnected = [this](lockstep::node_id peer) {
             replica_->step(raft::input::peer_unreachable{peer});
         };
         const lockstep::hello self{arguments_.id, lockstep::disk_id::from(1, arguments_.id.value),
@@ -86,7 +86,7 @@ private:
         callbacks.event = [this](const raft::event& e) { heard(e); };
         callbacks.fatal = [](const lockstep::storage_error& error) { say("failed " + error.detail); };
         replica_ = std::make_unique<replica_type>(rt_, log_, raft::options{}, initial, std::move(callbacks));
-        const auto listening = transport_.start(self, arguments_.listen, arguments_.peers, std::move(callbacks));
+        const auto listening = transport_.start(self, arguments_.listen, arguments_.peers, std::move(from_peers));
         say(listening ? "ready" : "failed " + arguments_.listen + ": " + listening.error().message());
     }
 
