@@ -1,6 +1,6 @@
-// The entries whose committed state is not yet on this node's disk, and since which log index. Some are ready to be
-// planned; the others wait for a decision or a scan. The oldest are planned first, so that entries that change
-// constantly cannot delay the rest.
+// The files and directories whose committed state is not yet on this node's disk, each with the log index of its first
+// missing change. An entry is "ready" if its disk steps can be planned; the others wait for a command or a scan. The
+// oldest are planned first, so that entries that change constantly cannot delay the rest.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -15,8 +15,8 @@ namespace lockstep::sync {
 
 class backlog {
 public:
-    /// The change at `index` is not on the disk yet: the entry must be planned. An entry that was already behind keeps
-    /// its earlier index.
+    /// Notes that the change at `index` is not on the disk yet, and makes the entry ready for take(). An entry that is
+    /// already in the backlog keeps its earlier index.
     void add(entry_id id, log_index index) {
         const auto [at, fresh] = since_.try_emplace(id, index);
         if (fresh) by_index_.emplace(index, id);
@@ -24,14 +24,14 @@ public:
         ready_.emplace(at->second, id);
     }
 
-    /// Keeps the entry from being planned until the next ready_all().
+    /// Hides the entry from take() until the next ready_all() or add().
     void defer(entry_id id) {
         const auto at = since_.find(id);
         if (at == since_.end()) return;
         ready_.erase({at->second, id});
         deferred_.insert(id);
     }
-    /// Keeps the entry from being planned until the next add().
+    /// Hides the entry from take() until the next add().
     void suspend(entry_id id) {
         const auto at = since_.find(id);
         if (at != since_.end()) ready_.erase({at->second, id});
@@ -87,7 +87,7 @@ public:
         return at == since_.end() ? std::nullopt : std::optional(at->second);
     }
 
-    /// Whether `f` holds for any entry that has been behind since `index` or earlier.
+    /// Whether f(id) is true for any entry whose first unwritten change is at `index` or earlier.
     template <class F>
     bool any_up_to(log_index index, F f) const {
         for (auto at = by_index_.begin(); at != by_index_.end() && at->first <= index; ++at)
@@ -95,7 +95,7 @@ public:
         return false;
     }
 
-    /// Calls f(id) for each entry that is behind since this index or a later one.
+    /// Calls f(id) for each entry whose first unwritten change is at `index` or later.
     template <class F>
     void for_each_from(log_index index, F f) const {
         for (auto at = by_index_.lower_bound({index, {}}); at != by_index_.end(); ++at) f(at->second);

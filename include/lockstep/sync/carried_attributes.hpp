@@ -1,6 +1,6 @@
-// Preserves the local attributes of an entry (local_attributes.hpp) when a move removes the entry and writes it again.
-// In between, an empty file or directory in `.lockstep/carried` holds the attributes. As with mv, the move continues if
-// they cannot be preserved. Blocking.
+// Preserves unreplicated attributes such as owner and ACL (local_attributes.hpp) in a move between volumes, which
+// removes the file and writes it again. In between, an empty placeholder in `.lockstep/carried` has the attributes. As
+// with mv, the move continues if they cannot be preserved. Blocking.
 #pragma once
 
 #include <lockstep/sync/local_attributes.hpp>
@@ -13,7 +13,7 @@
 
 namespace lockstep::sync {
 
-/// Each object serves one batch of the materialiser.
+/// Use one object for each batch of disk steps.
 template <file_system FileSystem>
 class carried_attributes {
 public:
@@ -21,7 +21,7 @@ public:
 
     explicit carried_attributes(FileSystem& fs) : fs_(fs) {}
 
-    /// Call before the step removes its entry.
+    /// Saves the attributes of the file or directory that `removal` is about to remove.
     void save(directory& root, const disk_action& removal) {
         if constexpr (keeps_attributes<FileSystem>) {
             const split_path at(removal.path);
@@ -48,7 +48,7 @@ public:
         return false;
     }
 
-    /// Call once the entry is at its new place.
+    /// Deletes the saved attributes. Call once the file or directory is at its new path.
     void arrived(entry_id entry) {
         if (place_) remove(parked_name(entry));
     }
@@ -78,7 +78,9 @@ private:
         if (old.type == file_type::symlink) return fs_.make_symlink(*place_, name, name);
         auto file = fs_.open_file(*place_, name, open_mode::create_new, 0600);
         if (!file) return file.error();
-        return fs_.set_mtime(*file, old.mtime_ns);  // then copy_attributes() keeps a time that the log cannot hold
+        // An mtime may be outside the range of `mtime_ns`. copy_attributes() copies the exact time in that case, but
+        // only if both files have the same `mtime_ns`.
+        return fs_.set_mtime(*file, old.mtime_ns);
     }
 
     void remove(const std::string& name) {

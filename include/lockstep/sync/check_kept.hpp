@@ -1,5 +1,6 @@
-// Checks many kept files in one job. Compares their status, and reads the content only if the stamps are not
-// conclusive. Deletes files that no program can have open any more. Blocking: runs on a lane.
+// Checks "kept" files for writes: replaced files that stay in staging because a program may have them open. Compares
+// stat results, and reads a file only if its timestamps are not conclusive. Deletes unchanged files that count as
+// closed. Blocking: runs on a lane.
 #pragma once
 
 #include <lockstep/sync/keep.hpp>
@@ -18,7 +19,7 @@ namespace lockstep::sync {
 struct kept_checks {
     error_code root_error;
     std::vector<kept_check> checks;                ///< one for each request
-    std::optional<std::uint64_t> available_bytes;  ///< free space on the root's disk
+    std::optional<std::uint64_t> available_bytes;  ///< free space on the root's volume
 };
 
 /// `Journal` has the same requirements as in materialiser.hpp.
@@ -74,10 +75,12 @@ private:
         out.age_ns = fs_.clock_ns() - now->ctime_ns;
         out.bytes = disk_bytes(fs_, staging, out.item.staged, *now);
         const bool same = same_state(*now, known.disk);
-        // A file that was written after `kept_for` is still open. After a reboot, no program has it open.
+        // The caller assumes that a file is closed once it has not changed for `kept_for`. A new change disproves that,
+        // except after a reboot (`doubted`), which has closed all files.
         out.closed = request.closed && (same || known.doubted);
         if (same && known.stamps_trusted && !out.closed) return out;
-        // The stamps are too fresh to be trusted. Once they are older, a later check reads the file once.
+        // The timestamps are too recent to reveal a further write, so a read now would have to be repeated. Leave the
+        // read to a later check.
         if (same && !request.thorough && !out.closed && !stamps_reveal_writes(*now, fs_.clock_ns(), kept_grain_ns))
             return out;
         if (read_ > read_bytes_max) {
@@ -91,14 +94,14 @@ private:
 
     void read(directory& staging, kept_check& out, const file_status& now) {
         local_record untrusted = out.item.expected;
-        untrusted.stamps_trusted = false;  // so that the content is read: writes through a mapping leave no stamps
+        untrusted.stamps_trusted = false;  // force a read: writes through mmap may not change the timestamps
         const auto state = check_displaced(fs_, staging, out.item.staged, untrusted, out.closed);
         if (state == displaced_state::expected && fs_.remove_file(staging, out.item.staged)) {
             records_.push_back(encode_record(intent_done_record{out.item.staged}));
             out.what = kept_check::state::gone;
         } else if (state == displaced_state::maybe_open) {
             out.item.expected.stamps_trusted = stamps_reveal_writes(now, fs_.clock_ns(), kept_grain_ns);
-            out.item.expected.disk = now;  // the status from before the read
+            out.item.expected.disk = now;  // taken before the read, so the next check sees a write during the read
             records_.push_back(encode_record(displaced_intent(out.item)));
         } else {
             out.what = kept_check::state::changed;

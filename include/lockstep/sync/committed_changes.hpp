@@ -1,4 +1,4 @@
-// How the records of a disk differ from the committed tree.
+// How the local tree differs from the committed tree.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
@@ -10,25 +10,25 @@
 
 namespace lockstep::sync {
 
-/// An entry whose committed place differs from its recorded one.
+/// An entry whose name or parent differs between the committed tree and the local tree.
 struct committed_move {
     entry_id entry;
     folder::placement where;
     folder::version placement_version;
     std::string path;
-    bool maybe_done = false;  ///< an earlier run of this node had the command in its log
+    bool maybe_done = false;  ///< the move was in this node's log before the restart, so it may be done on the disk
 };
 
-/// How recorded entries differ from the committed tree. The lists are unordered.
+/// The entries of the local tree that the cluster has moved, removed or written. The lists are unordered.
 struct committed_changes {
     std::vector<committed_move> moved;
     std::vector<entry_id> removed;
     std::vector<entry_id> written;  ///< files and links whose committed content differs
-    std::set<entry_id> own_edits;   ///< among these, the ones with an edit of this node that is not recorded
+    std::set<entry_id> own_edits;   ///< files with a committed write by this node that the local tree lacks
     folder::tree now;
 };
 
-/// Complexity: linear in the records.
+/// Complexity: linear in the size of `recorded`.
 inline committed_changes changed_since(const local_tree& recorded, const folder::tree& committed) {
     committed_changes changes{{}, {}, {}, {}, committed};
     recorded.for_each([&](const local_record& r) {

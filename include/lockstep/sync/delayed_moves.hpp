@@ -22,9 +22,9 @@ public:
     struct move {
         folder::placement from;  ///< the directory's committed place
         std::uint64_t generation = 0;
-        bool incomplete = false;  ///< edits from before the move are still to be found in the directory
+        bool incomplete = false;  ///< edits made in the directory before the move are not all scanned yet
         std::optional<time_point> since{};
-        time_point due = never;  ///< when the wait for its content ends
+        time_point due = never;  ///< when the move stops waiting for scans or for a second rename
     };
     struct step {
         entry_id directory;
@@ -80,7 +80,7 @@ public:
         moves_.erase(at);
         return true;
     }
-    /// Call when the cluster has moved the directory to a temporary name. The move to its new place is still delayed.
+    /// Call when proposing to move the directory to the temporary name `where`. Its final move stays delayed.
     void passed_to(entry_id directory, folder::placement where) {
         move& m = moves_.at(directory);
         forget_place(directory, m.from);
@@ -88,9 +88,9 @@ public:
         m.from = std::move(where);
     }
 
-    /// The steps to propose now, in this order. `is_complete(entry_id, move&)` returns whether the content of a
-    /// directory is proposed. A move may need another one, which frees its new place or moves a directory above that.
-    /// Such moves form a group, and wait until all of the group are complete.
+    /// The moves to propose now, in order. `is_complete(entry_id, move&)` returns whether the edits inside a directory
+    /// are proposed. Move A depends on move B if B frees A's destination, or moves an ancestor of that destination.
+    /// Dependent moves form a group, which waits until all its directories are complete.
     template <class F>
     std::vector<step> ready(const local_tree& local, F is_complete) {
         std::map<entry_id, entry_id> leaders;  // union-find of the groups; each leader maps to itself
@@ -105,7 +105,7 @@ public:
         for (auto& [id, m] : moves_)
             if (!is_complete(id, m)) waiting.insert(leader(id));
         std::vector<step> steps;
-        std::map<entry_id, bool> placed;  // false until the moves that it needs have their steps
+        std::map<entry_id, bool> placed;  // by directory: false while its dependencies are visited, then true
         for (const auto& [id, m] : moves_)
             if (!waiting.contains(leader(id))) add_steps(id, local, placed, steps);
         return steps;

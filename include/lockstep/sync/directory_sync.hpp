@@ -1,4 +1,4 @@
-// Makes the names in a replicated directory durable, before a record in the journal describes them. Blocking.
+// Fsyncs a directory, so that the names in it are durable before the journal refers to them. Blocking.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
@@ -7,8 +7,9 @@
 
 namespace lockstep::sync {
 
-/// Syncs the directory at `path` below `root`. Succeeds without a sync if a user has moved, removed or locked the
-/// directory, since the next scan finds that. After an error, the names may not be durable and must not be recorded.
+/// Fsyncs the directory at `path` below `root`. Succeeds without an fsync if a user has moved or removed the directory,
+/// or made it unreadable: the next scan finds that change. After an error, the names in the directory may not be
+/// durable, and must not be written to the journal.
 template <file_system FileSystem>
 result<> sync_directory_at(FileSystem& fs, typename FileSystem::directory& root, std::string_view path) {
     auto opened = fs.open_directory_at(root, path);

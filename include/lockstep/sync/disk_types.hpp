@@ -1,4 +1,5 @@
-// Steps for the materialiser, and their results. Values that pass between the event loop and a lane.
+// Steps for the materialiser, which writes committed changes to the disk, and their results. These values pass between
+// the event loop and a lane.
 #pragma once
 
 #include <lockstep/sync/local_tree.hpp>
@@ -12,7 +13,7 @@
 
 namespace lockstep::sync {
 
-/// One step on the disk. `record` is the entry's record after the step; the materialiser fills in its `disk`.
+/// One step on the disk. `record` is the local record after the step; the materialiser fills in `record.disk`.
 struct disk_action {
     enum class kind : std::uint8_t {
         make_directory,
@@ -22,8 +23,8 @@ struct disk_action {
         set_attributes,
         remove_file,  ///< also removes a symlink
         remove_directory,
-        confirm,  ///< a user's edit at `path` was committed: make it durable, then record it
-        forget,   ///< a user's removal was committed: record it
+        confirm,  ///< a user's edit at `path` was committed: fsync it, then write it to the journal
+        forget,   ///< a user's removal was committed: write it to the journal
     };
     kind what = kind::write;
     entry_id entry;
@@ -32,21 +33,21 @@ struct disk_action {
     std::optional<local_record> expected;  ///< what the local tree says is at `path`
     local_record record;
     shared_bytes content;
-    std::string built;          ///< for a large file: the name in staging of the finished file, whose content is synced
-    bool sync_content = false;  ///< for move and park: a user wrote the file, and its content may not be durable yet
+    std::string built;           ///< for a large file: its name in staging, where it is complete and fsynced
+    bool sync_content = false;   ///< for move and park: a user wrote the file, and its content may not be durable yet
     bool moves_by_copy = false;  ///< for removals: the entry will be written again at another place
 };
 
-/// A file or directory that the materialiser took out of the directory, and that may not be the expected one. It counts
-/// as a user's edit until a check shows otherwise. It stays in staging, with a durable record, until nobody can write
-/// to it and its content is safe.
+/// An old file or directory that this node moved to staging in order to replace or remove it. A user may have edited it
+/// at the last moment, so it counts as edited until a check shows otherwise. It stays in staging, with an intent in the
+/// journal, until no program can write to it and any edit is committed.
 struct displaced_item {
     std::string staged;
-    std::string path;       ///< its former path in the directory
-    local_record expected;  ///< its last known record: the base of the edit
-    bool kept = false;      ///< unchanged, but a program may have it open: `expected.disk` is its status in staging
-    std::string volume{};   ///< the mounted disk whose staging directory holds it (volumes.hpp)
-    std::uint64_t volume_number = 0;  ///< the number of that disk (volume_identity.hpp); 0: unknown
+    std::string path;       ///< its path before the move to staging
+    local_record expected;  ///< its last local record, which has the base versions for an edit
+    bool kept = false;      ///< unchanged, but maybe still open; `expected.disk` is its stat result in staging
+    std::string volume{};   ///< the volume whose staging directory has the file (volumes.hpp)
+    std::uint64_t volume_number = 0;  ///< identifies `volume` (volume_identity.hpp); 0: unknown
     friend bool operator==(const displaced_item&, const displaced_item&) = default;
 };
 
@@ -60,7 +61,7 @@ struct disk_outcome {
     status what = status::done;
     error_code error;
     std::optional<file_status> taken_by;  ///< with errc::name_taken: the file that has the name
-    local_record record;  ///< after `done`, except for removals: the new record, with the inode on the disk
+    local_record record;  ///< after `done`, except for removals: the new local record, with its stat result
     std::optional<displaced_item> displaced;
     /// The step succeeded, but the file lost its set-id bits or capabilities on this node.
     bool rights_dropped = false;
@@ -73,17 +74,17 @@ struct disk_request {
     root_location root;
     std::vector<disk_action> actions;
     std::uint64_t nonce = 0;  ///< unique for the lifetime of a staging directory
-    /// Space for replaced files that may still be open; 0: replace no such file.
+    /// Bytes left in staging for replaced files that a program may still have open. With 0, no such file is replaced.
     std::uint64_t keep_bytes = std::numeric_limits<std::uint64_t>::max();
-    /// The mounted disk that all steps are on (volumes.hpp); empty: the root's own disk.
+    /// The volume that all steps are on (volumes.hpp); empty for the root's volume.
     std::string volume{};
-    entry_id volume_entry{};          ///< the entry of that disk's top directory
-    std::uint64_t volume_number = 0;  ///< the number of that disk (volume_identity.hpp); 0: unknown
+    entry_id volume_entry{};          ///< the top directory of `volume`
+    std::uint64_t volume_number = 0;  ///< identifies `volume` (volume_identity.hpp); 0: unknown
 };
 
 struct disk_result {
     error_code root_error;  ///< the root is missing: no step was tried
-    error_code fatal;       ///< a sync failed, so nobody knows what is durable: the node must stop
+    error_code fatal;       ///< an fsync failed, so it is unknown what is durable: the node must stop
     std::string detail;
     std::vector<disk_outcome> outcomes;  ///< one for each action
 };

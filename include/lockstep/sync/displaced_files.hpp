@@ -1,5 +1,5 @@
-// Files that the materialiser moved to staging and that may hold a user's edit: when each is checked next, and which of
-// them barriers wait for. Does no I/O; examine_displaced.hpp does the checks.
+// Tracks displaced files: replaced or removed files that stay in staging because they may contain a user's edit. Knows
+// when each is checked next, and which ones barriers wait for. Does no I/O; examine_displaced.hpp does the checks.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -16,17 +16,17 @@ namespace lockstep::sync {
 
 struct displaced_file {
     displaced_item item;
-    std::uint64_t generation = 0;  ///< the scan generation; barriers of later generations wait for this file
+    std::uint64_t generation = 0;  ///< barriers of this generation and later ones wait for the file
     time_point check_at;           ///< time of the next check; never: an administrator must handle the file
     bool proposed = false;         ///< its edit was proposed and is not decided yet
-    /// A program can still write to it, or it cannot be replicated: barriers do not wait.
+    /// Barriers do not wait for the file, because a program can still write to it or it cannot be replicated.
     bool open = false;
     bool safe = false;                      ///< its content is committed: delete the file
-    bool told = false;                      ///< the log already says that the file cannot be replicated
+    bool told = false;                      ///< the error that the file cannot be replicated was already reported
     bool closed = false;                    ///< no program can have it open any more, whatever the kernel reports
     bool maybe_open = false;                ///< the kernel could not say whether the file was open when it was read
     unsigned changing = 0;                  ///< number of checks in a row that found it freshly written
-    std::optional<local_record> returning;  ///< set while the file goes back into the directory, as this entry
+    std::optional<local_record> returning;  ///< while the file is moved back out of staging: its new local record
 };
 
 class displaced_files {
@@ -73,8 +73,8 @@ public:
         }
     }
 
-    /// The file cannot be replicated: it stays in staging, and no barrier waits for it. Returns true the first time,
-    /// when the caller must report it.
+    /// Call when the file cannot be replicated: it stays in staging, and no barrier waits for it. Returns true on the
+    /// first call for a file; the caller must then report the error.
     bool keep(const std::string& staged, time_point check_at) {
         displaced_file* file = find(staged);
         if (!file) return false;
@@ -94,7 +94,7 @@ public:
         }
     }
 
-    /// The oldest generation that barriers still wait for.
+    /// The oldest barrier generation among the files that barriers wait for.
     std::optional<std::uint64_t> oldest_generation() const {
         std::optional<std::uint64_t> oldest;
         for (const auto& file : files_)
@@ -102,7 +102,7 @@ public:
         return oldest;
     }
 
-    /// Whether a file goes back into the directory as this entry.
+    /// Whether a file is being moved back out of staging to become `entry`.
     bool is_returning(entry_id entry) const {
         return std::any_of(files_.begin(), files_.end(),
                            [&](const displaced_file& f) { return f.returning && f.returning->id == entry; });

@@ -1,5 +1,5 @@
-// Turns findings of the scanner into commands, and decided commands into new records of what this disk holds. Does no
-// I/O: its callers pass in findings and outcomes, and take out commands and requests for scans.
+// Turns the scanner's findings into commands. Updates the local tree when a command is decided (committed and applied).
+// Does no I/O: callers pass in findings and outcomes, and take out commands and requests for scans.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -23,8 +23,8 @@
 
 namespace lockstep::sync {
 
-/// A request to scan a place after some time. Each barrier ends a generation of scans, and waits for all scans of that
-/// generation and earlier ones.
+/// A request to scan a path after a delay. `generation` is the barrier generation, a counter that each barrier
+/// increments. A barrier waits only for scans of its own generation and earlier ones.
 struct requested_scan {
     scan_target target;
     duration after{};
@@ -34,29 +34,30 @@ struct requested_scan {
 struct tracker_options {
     duration settle = std::chrono::milliseconds(30);
     duration open_file_interval = std::chrono::seconds(1);
-    duration racy = std::chrono::milliseconds(60);   ///< minimum age of a trusted time stamp
+    duration racy = std::chrono::milliseconds(60);   ///< minimum age of a trusted timestamp
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
     /// After this number of scans, a file that is still being written is read as it is.
     unsigned unsettled_looks_max = 5;
     std::uint64_t inline_max = 64 << 10;             ///< bytes; larger files take noticeable time to read
-    duration absent_disk = std::chrono::seconds(1);  ///< pause between checks for a disk that is not mounted
+    duration absent_disk = std::chrono::seconds(1);  ///< pause between checks for an unmounted volume
 };
 
-/// A proposed edit that is not decided yet.
+/// A proposed edit whose outcome is not known yet.
 struct undecided {
     folder::command command;  ///< without its content
     content_hash manifest;    ///< the manifest's hash, for a chunked file
     std::uint64_t bytes = 0;  ///< size of the manifest or inline content
     std::uint64_t generation = 0;
-    std::string staged;  ///< for a displaced file: its name in staging, to be released once the edit is safe
+    /// For an edit of a displaced file (see displaced_item): the file's name in staging. Otherwise empty.
+    std::string staged;
 };
 
-/// An entry that stays in the cluster although a scan does not find it on this disk.
+/// A file or directory that is missing on this node without evidence that a user removed it. The other nodes keep it.
 struct held_entry {
     hold why = hold::none;
     std::string path;
-    std::uint64_t files = 0;  ///< number of files and links: the entry itself, or all recorded ones below it
-    file_status mount_point;  ///< mount point of a disk that is not mounted; the inode is 0 if it is unknown
+    std::uint64_t files = 0;  ///< number of files and symlinks below a directory; otherwise 1
+    file_status mount_point;  ///< stat result of an unmounted volume's mount point; inode 0: unknown
 };
 
 inline std::string explain(const held_entry& held) {
@@ -68,7 +69,7 @@ inline std::string explain(const held_entry& held) {
     }
 }
 
-/// A displaced file whose edit was committed at `index` of the log. `entry` has its content.
+/// The edit in the staging file `staged` was committed at log index `index`, as the content of `entry`.
 struct released_edit {
     std::string staged;
     entry_id entry;
@@ -80,14 +81,14 @@ class edit_tracker {
 public:
     explicit edit_tracker(tracker_options o = {}) : options_(o) {}
 
-    /// Call first. `session` is the session of this run, and `local` what the disk holds.
+    /// Call first. `session` is the session of this run, and `local` describes the files on the disk.
     void start(session_id session, local_tree local) {
         session_ = session;
         local_ = std::move(local);
         local_.for_each_marked([this](const local_record& record, const std::string& path) {
             if (record.held != hold::none) held_[record.id] = {record.held, path, files_below(record.id), {}};
-            // The mount may need a volume number. Also, records of older versions do not say which Btrfs directories
-            // are subvolumes.
+            // Have the mounted volume identified if it has no volume number yet, or may be a Btrfs subvolume. Older
+            // journal formats lack the subvolume flag.
             else if (record.volume == 0 || (record.disk.inode == btrfs_top_inode && !record.subvolume))
                 unconfirmed_.insert(record.id);
         });
@@ -98,11 +99,11 @@ public:
 
     /// Handles one difference that a scan found between the disk and local().
     LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation);
-    /// Recognises an unrecorded file that equals the committed entry at its path. The file is recorded as that entry,
-    /// without a proposal. A proposal would create a new version, and edits of the previous one would conflict with it.
-    /// Used in the first scan of a node that lost its records. Returns false if the file differs.
+    /// For the first scan after the journal was lost. If a seemingly new file equals the committed file at its path,
+    /// adds it to the local tree without a proposal, and returns true. A proposal would create a new version, with
+    /// which other nodes' edits of the current version would conflict.
     LOCKSTEP_DECL bool recognise(const finding& found, std::uint64_t generation, const folder::tree& committed);
-    /// Delays reading a large file that is open for writing. It is then read as it is, unless it is closed before.
+    /// Reads a large file that is open for writing after `open_file_interval`, even if the file is still open then.
     void read_later(const finding& found, std::uint64_t generation) {
         scan_again({.path = found.path,
                     .written = open_file::take,
@@ -110,37 +111,38 @@ public:
                     .changing_since = found.changing_since},
                    options_.open_file_interval, generation);
     }
-    /// Proposes the edit of a displaced file, based on the version that it was made from. Returns false if the entry
-    /// has an undecided command: ask again later.
+    /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns
+    /// false if an earlier command for the file is undecided: try again later.
     LOCKSTEP_DECL bool find_displaced(const displaced_item& item, finding found, std::uint64_t generation);
     /// Call when a command of this session was decided.
     LOCKSTEP_DECL void decided(log_index index, const folder::command& command, const folder::outcome& outcome,
                                const folder::tree& committed);
-    /// Call when all commands of this session up to `last` were decided in a snapshot. Their outcomes are unknown;
-    /// `committed` shows only the result of all of them.
+    /// Call after installing a snapshot that includes this session's commands up to sequence number `last`. A snapshot
+    /// has no outcomes, so they are inferred from `committed`.
     LOCKSTEP_DECL void decided_unseen(log_index index, std::uint64_t last, const folder::tree& committed);
-    /// Proposes delayed moves of directories whose content is proposed by now. `wait_max(path)` returns how long a move
-    /// may wait in total for edits below this path that are still to be found; zero if there are none.
+    /// Proposes each delayed directory move once the edits inside the directory are proposed. `wait_max(path)` returns
+    /// how long a move may wait in total for pending edits below `path`; zero if there are none.
     LOCKSTEP_DECL void propose_moves(time_point now, const std::function<duration(const std::string&)>& wait_max);
-    /// Proposes to give an entry back the name that it had before a temporary one (temporary_name()). Does nothing
-    /// while the entry is being edited, or is not on this disk under its temporary name.
+    /// Proposes to rename an entry from its temporary_name() back to its original name. Does nothing if the entry has a
+    /// pending edit, or if the local tree does not have the temporary name.
     LOCKSTEP_DECL void restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation);
     const delayed_moves& delayed() const noexcept { return delayed_; }
-    /// Call when the cluster removed a directory and created a new one at its path. The directory on the disk is
-    /// recorded as the new one, so that its files need not move. Returns false if this case does not apply.
+    /// If the cluster removed a directory and created `anew` at the same path, reuses the directory on the disk for
+    /// `anew`, so that the files in it need not move. Returns false in any other case.
     LOCKSTEP_DECL bool adopt_directory(entry_id anew, const folder::tree& committed);
-    /// Call before an entry is planned. If the cluster removed the directory of an empty disk that is not mounted, only
-    /// its mount point is left. The record becomes that of the mount point, so that it can be removed.
+    /// Call before planning the disk steps for an entry. If the cluster removed the top directory of an empty,
+    /// unmounted volume, only the mount point is left to remove. Puts the mount point's inode into the local record, so
+    /// that the removal finds the directory that it expects.
     LOCKSTEP_DECL void adopt_mount_point(entry_id entry, const folder::tree& committed);
-    /// Call when the materialiser has written or removed an entry.
+    /// Call placed() after this node has written an entry to the disk, and removed() after it has removed one.
     LOCKSTEP_DECL void placed(const local_record& record);
     LOCKSTEP_DECL void removed(entry_id entry);
-    /// Call when the entry was found in its place, and its record was synced and written.
+    /// Call after the file or directory was found at its path and fsynced, and its local record written to the journal.
     void recorded(entry_id entry) {
         drifted_.erase(entry);
         unseen_.erase(entry);
     }
-    /// Sets the number of the mounted disk.
+    /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.
     void identified(entry_id mount, std::uint64_t volume, bool subvolume) {
         const local_record* const known = local_.find(mount);
         if (!known || (known->volume == volume && known->subvolume == subvolume)) return;
@@ -149,28 +151,29 @@ public:
         record.subvolume = subvolume;
         local_.put(record);
     }
-    /// Call when the disk already holds the committed content, and only version numbers change. Until a scan finds the
-    /// file again, edits and removals use the old version as their base. Their author may not have known the new one,
-    /// and this may be the only copy of the content.
+    /// Call when a new committed version has the content that is already on the disk, so nothing is written. A user may
+    /// have edited or removed the file just before, unaware of the new version. So until a scan sees the file again,
+    /// commands keep the old base version. Otherwise they could destroy the only copy of the content.
     LOCKSTEP_DECL void adopted(const local_record& record);
 
-    /// Whether the entry's file must not be changed. It has an edit that is undecided or delayed, holds a user's edit
-    /// that cannot be proposed, is held, or may belong to another entry.
+    /// Whether this node must not write, move or remove the file or directory. Either a user's edit of it is pending or
+    /// cannot be proposed, or it is missing (see held_entry), or another local record has the same inode.
     bool is_busy(entry_id entry) const {
         return has_edit(entry) || blocked_.contains(entry) || held_.contains(entry) || is_contested(entry);
     }
-    /// Whether the entry's record may be written: no edit of it is undecided.
+    /// Whether the local record may be written to the journal. Like !is_busy(), but allows a missing entry (see
+    /// held_entry) without a pending edit.
     bool may_be_recorded(entry_id entry) const { return held_.contains(entry) ? !has_edit(entry) : !is_busy(entry); }
     bool is_contested(entry_id entry) const {
         const local_record* record = local_.find(entry);
         return record && record->type != folder::entry_type::directory && local_.rival(*record);
     }
-    /// Call when a scan found nothing new at this path, so that the recorded entry is there. If another entry is
-    /// recorded with the same inode, it is forgotten. It may be in a parked directory, which no scan can reach. It is
-    /// then written again, or found as a new entry.
+    /// Call when a scan found that the file at `path` matches its local record. A second local record with the same
+    /// inode must then be outdated. Erases the second record if no scan can correct it, for example because its
+    /// directory is in staging. That entry is then written again, or found as a new file.
     LOCKSTEP_DECL void found_as_known(const std::string& path);
-    /// Forgets an entry if another one has the same inode, and no scan can reach either of them. Returns false if this
-    /// case does not apply.
+    /// If two local records have the same inode and neither has a path to scan, no scan can tell which is right. Then
+    /// erases the local record of `entry` and returns true.
     LOCKSTEP_DECL bool forget_if_unseen(entry_id entry);
     const std::map<std::uint64_t, undecided>& proposals() const noexcept { return undecided_; }
     /// The sequence number of the last proposal; 0 if there is none.
@@ -178,28 +181,29 @@ public:
     /// Total size of the contents of undecided commands.
     std::uint64_t proposal_bytes() const noexcept { return proposal_bytes_; }
     const std::map<std::string, skip_reason>& skipped() const noexcept { return skipped_; }
-    /// Lists a file as skipped if a program keeps overwriting it, so that no scan could read it without a change.
+    /// Lists a file as skipped if it changed during every read. `changing` is the number of such scans in a row.
     LOCKSTEP_DECL void name_if_written_without_end(const std::string& path, unsigned changing);
     /// Names the first file that is skipped as always changing, for a barrier's message. Empty if there is none.
     LOCKSTEP_DECL std::string written_without_end() const;
-    /// Paths with users' edits that cannot be proposed. They must not be overwritten.
+    /// Entries whose path has a file that cannot be proposed, such as an unreadable one. It must not be overwritten.
     const std::map<entry_id, std::string>& blocked() const noexcept { return blocked_; }
-    /// Call when a scan found all recorded entries in a directory.
+    /// Call when a scan of a directory found every name that the local tree has in that directory.
     LOCKSTEP_DECL void found_complete(const complete_listing& found);
 
-    /// Entries that are missing without evidence of a removal, or on a disk that is not mounted.
+    /// Entries that are missing without evidence of a removal, or whose volume is not mounted.
     const std::map<entry_id, held_entry>& held() const noexcept { return held_; }
-    /// Removes from the cluster the held entries at `path` or below it, unless somebody has edited them since. An empty
-    /// path means all of them, except on disks that are not mounted. Returns the number of paths.
+    /// Proposes to remove the missing entries (see held()) at or below `path`, and returns their number. The cluster
+    /// keeps any that were edited meanwhile. An empty path selects all except those missing because of a mount or
+    /// unmount.
     LOCKSTEP_DECL std::size_t accept_removals(const std::string& path, std::uint64_t generation);
-    /// Lets the held entries at `path` or below it be written to this disk again. Returns the number of paths.
+    /// Lets this node restore the missing entries (see held()) at or below `path`. Returns their number.
     LOCKSTEP_DECL std::size_t restore_removals(const std::string& path);
 
-    /// Call before reporting a new scan of the path (with `inside`, of the entries of the directory). Call scan_ended()
-    /// after all its findings. Entries that were blocked before and were not reported again are then free.
+    /// Call before passing a scan's findings to find(), and call scan_ended() afterwards. Removes the scanned paths
+    /// from skipped() and blocked(); find() adds a path again if its problem persists.
     LOCKSTEP_DECL void forget_skipped(const scan_target& target);
     LOCKSTEP_DECL void scan_ended();
-    /// The smallest generation of undecided commands and of scans that wait for them, if there are any.
+    /// The oldest barrier generation among undecided commands, delayed moves and the scans that wait for either.
     LOCKSTEP_DECL std::optional<std::uint64_t> oldest_generation() const;
 
     /// Whether a scan at or below a directory waits until another edit is decided. Delayed moves do not count, since
@@ -210,7 +214,7 @@ public:
             return by_entry_.contains(w.first) && std::ranges::any_of(w.second, is_in);
         });
     }
-    /// Whether the path leads into a directory whose move is delayed, or such a directory lies below it.
+    /// Whether `path` is at, below or above a directory whose move is delayed.
     bool delays_move_at(const std::string& path) const {
         return delayed_.any_of([&](entry_id directory) {
             const auto at = local_.path_of(directory);
@@ -224,21 +228,22 @@ public:
         asked_by_name_.clear();
         return std::exchange(scans_, {});
     }
-    std::set<entry_id> take_stale() { return std::exchange(stale_, {}); }  ///< entries to be planned
-    /// Displaced files whose edits are committed.
+    std::set<entry_id> take_stale() { return std::exchange(stale_, {}); }  ///< entries to plan disk steps for
+    /// Files in staging whose edits were committed.
     std::vector<released_edit> take_released() { return std::exchange(released_, {}); }
-    /// Displaced files whose edits were refused. They must be kept: the cluster does not have these edits.
+    /// Files in staging whose edits the cluster refused. Do not delete them: each is the only copy of its edit.
     std::vector<std::string> take_refused() { return std::exchange(refused_, {}); }
-    /// Entries whose records must be written again without an edit, for example because their stamps are trusted now.
+    /// Entries to write to the journal again without an edit, for example because their timestamps became trusted.
     std::vector<entry_id> take_rerecorded() { return std::exchange(rerecorded_, {}); }
-    /// Directories in which all recorded entries were found; may include the root. Record them only while no edit is
-    /// undecided or unrecorded. Only then have all entries that left a directory been recorded.
+    /// Directories that were passed to found_complete(); may include the root. Write them to the journal only after all
+    /// edits are there. Otherwise the journal could call a directory complete while it still lists a removed file, and
+    /// after a restart that file would seem lost instead of removed.
     std::set<entry_id> take_listed() { return std::exchange(listed_, {}); }
     /// Directories that gained an entry since the last call.
     std::set<entry_id> take_filled() { return std::exchange(filled_, {}); }
     std::vector<held_entry> take_newly_held() { return std::exchange(newly_held_, {}); }
     std::vector<held_entry> take_found_again() { return std::exchange(found_again_, {}); }
-    /// Decided entries that are not recorded yet.
+    /// Entries whose decided state must still be fsynced and written to the journal.
     std::set<entry_id> take_unconfirmed() { return std::exchange(unconfirmed_, {}); }
 
 private:
@@ -274,7 +279,7 @@ private:
     LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {});
     entry_id next_id() const { return {session_, next_sequence_}; }
     static LOCKSTEP_DECL folder::command describe(const finding& found, folder::operation what);
-    /// The move of a recorded or committed entry to `where`.
+    /// The command that moves an entry of the local or committed tree to `where`.
     template <class Entry>
     static folder::command move_to(const folder::placement& where, const Entry& moved) {
         folder::command command;
@@ -298,11 +303,11 @@ private:
     void scan_again(scan_target target, duration after, std::uint64_t generation) {
         scans_.push_back({std::move(target), after, generation});
     }
-    /// Requests another scan if the stamps of the file are not trusted yet. Only later barriers wait for it. An open
-    /// file needs none: it is scanned when it is closed, and by each scan of the whole directory.
+    /// Requests another scan if the file's timestamps are too recent to reveal a further write. Only later barriers
+    /// wait for that scan. A file that is open for writing is scanned anyway: on close, and by each full scan.
     void scan_once_trusted(const finding& found, std::uint64_t generation) {
         if (found.stamps_trusted || found.has_writer) return;
-        // A file that may be open is read no more often than an open one.
+        // If the kernel cannot tell whether the file is open, limit the rate of reads as for an open file.
         const duration after = found.maybe_open ? std::max(options_.racy, options_.open_file_interval) : options_.racy;
         scan_again({.path = found.path}, rescan_delay(found.trusted_in_ns, after), generation + 1);
     }
@@ -322,7 +327,7 @@ private:
         bool asked_there = false;  ///< the other path was scanned once more
         bool removed = false;      ///< there is evidence that somebody removed the entry
     };
-    /// A directory that is at a path where another one is recorded.
+    /// A directory that a user moved to a new path. The local tree follows once the command for `waits_for` is decided.
     struct arriving_directory {
         entry_id waits_for;
         bool scanned = false;  ///< the current scan covers the path, and began after the decision
@@ -342,15 +347,15 @@ private:
     std::map<entry_id, std::vector<requested_scan>> waiting_;  // scans that wait until the entry's command is decided
     std::map<entry_id, absence> missing_;
     std::map<entry_id, std::string> blocked_;     // entries whose content cannot be proposed, with their paths
-    std::map<entry_id, held_entry> held_;         // entries whose `held` is not none
-    std::set<entry_id> drifted_;                  // entries whose state on the disk was not recorded
+    std::map<entry_id, held_entry> held_;         // entries that are missing, but do not count as removed
+    std::set<entry_id> drifted_;                  // entries with a new stat result that is not fsynced yet
     std::map<entry_id, folder::version> unseen_;  // after adopted(): the version that the last scan saw
     std::set<entry_id> freed_;                    // entries that were blocked before the current scan
     std::map<std::string, skip_reason> skipped_;  // by path
 
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;
-    // Inode and scan generation of files whose other hard links already have scan requests.
+    // Inode and barrier generation of files whose other hard links already have scan requests.
     std::set<std::pair<std::uint64_t, std::uint64_t>> asked_by_name_;
     std::set<entry_id> stale_;
     std::set<entry_id> unconfirmed_;

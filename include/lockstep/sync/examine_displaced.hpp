@@ -1,5 +1,5 @@
-// Checks a displaced file that may hold a user's edit, and deletes it once its content is safe. Blocking: runs on a
-// lane.
+// Checks a displaced file (a replaced or removed file that is still in staging) for a user's edit. Deletes the file
+// once it is closed, and either unchanged or committed. Blocking: runs on a lane.
 #pragma once
 
 #include <lockstep/sync/keep.hpp>
@@ -13,14 +13,14 @@ namespace lockstep::sync {
 
 struct displaced_result {
     enum class state : std::uint8_t {
-        gone,      ///< deleted: it held no user's edit, or the edit is safe
-        kept,      ///< unchanged, but a program may have it open: `item` has its new status
+        gone,      ///< deleted: the file was unchanged, or its edit is committed
+        kept,      ///< unchanged, but a program may have it open: `item` has its new stat result
         open,      ///< a program can still write to it
         changing,  ///< written just now, maybe by a program that is still writing
         edited,    ///< `found` holds the user's edit
         large,     ///< edited, but too large to be read here: read it in pieces
         stuck,     ///< cannot be read
-        returned,  ///< moved to the parked name of the entry that it became
+        returned,  ///< return_displaced() has renamed the file, ready to be moved out of staging
     };
     state what = state::stuck;
     error_code root_error{};
@@ -47,7 +47,8 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     auto root = open_root(fs, where);
     if (!root) return {.root_error = root.error()};
     auto staging = open_staging(fs, *root, item.volume);
-    // If the disk is not mounted, or another one is mounted in its place, the file may still hold an edit.
+    // If the file's volume is unmounted or swapped, the file is out of reach but may still contain an edit. Report it
+    // as open, so that it is checked again.
     const bool is_away = !staging || is_other_volume(fs, root->root, item.volume, item.volume_number);
     if (is_away && !item.volume.empty()) return {.what = displaced_result::state::open};
     if (!staging) return {.root_error = staging.error()};
@@ -101,8 +102,9 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     return out;
 }
 
-/// Moves a displaced file to the parked name of the entry that it became. The materialiser then moves it to its place
-/// in the directory, so a program that still has it open writes to a file that users see.
+/// Call when the edit in a staging file was committed as `entry`, for example as a conflict copy. Renames the file to
+/// parked_name(entry), from where a later step moves it to the entry's path. A program that still has the file open
+/// then writes to a file that users see.
 template <file_system FileSystem>
 displaced_result return_displaced(FileSystem& fs, const root_location& where, const displaced_item& item,
                                   entry_id entry) {
@@ -114,8 +116,8 @@ displaced_result return_displaced(FileSystem& fs, const root_location& where, co
     if (!staging) return {.root_error = staging.error()};
     const auto parked = fs.rename(*staging, item.staged, *staging, parked_name(entry), rename_mode::no_replace);
     if (!parked) return out;
-    // No record is written, since the user's edit is not durable yet. After a restart, recovery finds the file under
-    // its parked name, or under the old name, which an intent record names.
+    // Nothing is written to the journal, since the user's edit is not fsynced yet. After a crash, recovery finds the
+    // file under either name: the new name contains the entry's id, and an intent has the old name.
     out.what = displaced_result::state::returned;
     return out;
 }

@@ -1,5 +1,5 @@
-// Paths and entries that are uncertain because a step of the batch failed. Later steps were planned as if it had
-// succeeded, so they may find other files at these paths or above them. Does no I/O.
+// The paths and entries of the failed steps in a batch. Later steps assume that earlier ones succeeded, so a step at or
+// below such a path could hit the wrong file. Does no I/O.
 #pragma once
 
 #include <lockstep/sync/disk_types.hpp>
@@ -11,7 +11,7 @@ namespace lockstep::sync {
 
 class failed_paths {
 public:
-    /// Records the entry and the paths of a step that failed.
+    /// Remembers the entry and the paths of a step that failed.
     void add(const disk_action& action) {
         entries_.insert(action.entry);
         for (const auto& path : {action.path, action.to_path})

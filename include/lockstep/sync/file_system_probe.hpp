@@ -13,15 +13,15 @@ namespace lockstep::sync {
 struct file_system_abilities {
     /// Two names can be exchanged in one step; otherwise a file is missing for a moment while it is replaced.
     bool exchanges = true;
-    bool spares_others = true;  ///< a rename that must not replace a file does not replace it
+    bool spares_others = true;  ///< a rename with rename_mode::no_replace fails if the target exists
     bool keeps_inodes = true;   ///< a file has the same inode number after a rename
     bool tells_case = true;     ///< `a` and `A` are different names
     bool keeps_names = true;    ///< a directory lists each name as it was created
     std::string sharing{};      ///< the kind of network or shared file system; empty for a local one
 };
 
-/// Why no node can use this file system, or "" if it can. The text continues a sentence that begins with "its file
-/// system".
+/// The reason why a node cannot use this file system, or "" if it is usable. The text continues a sentence that begins
+/// with "its file system".
 inline std::string_view refusal(const file_system_abilities& able) noexcept {
     if (!able.spares_others) return "supports neither RENAME_NOREPLACE nor hard links: new files could be overwritten";
     if (!able.keeps_inodes) return "changes inode numbers when files are renamed: the node could not recognise them";
@@ -90,7 +90,7 @@ private:
 
 }  // namespace detail
 
-/// Tries the operations with three small files, which are removed again.
+/// Tests the file system by creating and renaming empty files in `staging`, and removes them afterwards.
 template <file_system FileSystem>
 result<file_system_abilities> probe_file_system(FileSystem& fs, typename FileSystem::directory& staging) {
     return detail::file_system_prober<FileSystem>(fs, staging).run();

@@ -1,5 +1,5 @@
-// The durable records of a node's disk: synced records say what it holds, and intents say what was about to change.
-// Format: docs/formats/journal.md.
+// The journal's record types. Local records describe the files on this node's disk; intents announce changes to them,
+// for crash recovery. Format: docs/formats/journal.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -17,22 +17,22 @@ struct erased_record {
     entry_id entry;
 };
 
-/// Made durable before a name changes. `staged` is the name in staging. Until the exchange it holds the new file, after
-/// it the old one.
+/// Written and fsynced before this node changes `path`. `staged` is a name in staging that is exchanged with `path`: it
+/// refers to the new file before the exchange, and to the old file afterwards.
 struct intent_record {
     std::string staged;
     std::string path;
     bool removal = false;
     file_status built;                     ///< the inode that will be at `path`; unused for a removal
-    local_record record;                   ///< the entry's record after the change
-    std::optional<local_record> expected;  ///< the record of what was at `path` before
+    local_record record;                   ///< the local record after the change
+    std::optional<local_record> expected;  ///< the local record of the old file at `path`, if any
 };
 
-/// Made durable before a directory that its owner may not write to is made writable for a moment.
+/// Written and fsynced before a read-only directory is briefly made writable, so that recovery can restore its mode.
 struct loosened_record {
-    std::string key;  ///< an intent_done_record with this name ends the record
+    std::string key;  ///< an intent_done_record with this key says that the mode is restored
     std::string path;
-    file_status disk;  ///< the status to be restored
+    file_status disk;  ///< the directory's stat result, with the mode to restore
 };
 
 struct intent_done_record {
@@ -50,20 +50,22 @@ LOCKSTEP_DECL result<journal_record> decode_record(byte_view bytes);
 struct journal_state {
     local_tree synced;
     std::map<std::string, intent_record> intents;     ///< outstanding intents, by name in staging
-    std::map<std::string, loosened_record> loosened;  ///< outstanding records, by key
-    bool damaged = false;        ///< records were lost, so a file in staging without an intent may hold a user's edit
-    bool has_own_edits = false;  ///< no edit of this node is missing in the records
+    std::map<std::string, loosened_record> loosened;  ///< directories whose mode must be restored, by key
+    /// Journal records were lost, so a file in staging may contain a user's edit even if no intent names it.
+    bool damaged = false;
+    /// The file `proposed` (proposed_edits.hpp) was intact, so all edits that this node proposed are known.
+    bool has_own_edits = false;
 };
 
 /// Replays records in order. Returns corrupt if a record cannot be read.
 LOCKSTEP_DECL result<journal_state> replay_journal(const std::vector<byte_buffer>& records);
 
-/// Replays the readable records of a damaged journal. Keeps only what is reliable when other records are missing: the
-/// intents, and which directories were made writable. The records of the entries on the disk are dropped.
+/// Replays the readable records of a damaged journal. Keeps the intents and the list of directories that were made
+/// writable. Drops all local records, since a lost journal record may have superseded any of them.
 LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer>& records);
 
-/// Call after a power failure, which can corrupt a file or leave newer bytes in it without changing its time stamps.
-/// The next scan reads every file again. A file that differs under the same stamps becomes a conflict copy.
+/// Call after a power failure, which can change a file's content without changing its timestamps. The next scan reads
+/// every file again. A file with different content but the same timestamps becomes a conflict copy.
 LOCKSTEP_DECL void doubt_contents(journal_state& state);
 
 /// The shortest journal that replays to the same state.

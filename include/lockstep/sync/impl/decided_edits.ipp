@@ -1,4 +1,4 @@
-// Handles the decisions of the cluster about proposed edits, and updates the records of the disk.
+// Updates the local tree when a proposed edit is decided: committed and applied, so that its outcome is known.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -39,16 +39,16 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
     if (command.what == operation::replace && !local_.find(command.entry) && !committed.find(command.entry))
         unconfirmed_.insert(command.entry);
     if (makes_new) return decided_create(index, command, outcome, committed);
-    // The entry had been removed, and its edit was merged with another entry.
+    // Another node removed the edited file, and a file with the same content has taken its path. Use that file's id.
     if (command.what == operation::write && outcome.kind == kind::merged && outcome.entry != command.entry &&
         become(command.entry, outcome.entry, committed))
         return;
     const local_record* record = local_.find(command.entry);
     if (!record && !committed.find(command.entry)) unconfirmed_.insert(command.entry);
     if (!record) return;
-    // Another node removed the file, or replaced it by a move of another file that is gone by now. This node's user
-    // moved the file and keeps it: the scan finds it as a new one. No user has moved a file with a temporary name, and
-    // the planner removes it.
+    // A local user moved the file while another node removed or replaced it. The move wins: erase the local record, so
+    // that a scan proposes the file as new. A file with a temporary name was moved by a node, not by a user, so it
+    // keeps its local record and is removed from the disk.
     const bool is_gone = record->type != folder::entry_type::directory && !committed.find(command.entry);
     if (command.what == operation::move && is_gone && !name_before_temporary(record->where.name)) {
         if (auto path = local_.path_of(command.entry)) scan_again({.path = *path}, {}, proposal.generation);
@@ -69,8 +69,8 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
 
 namespace detail {
 
-/// Derives a possible outcome of a command from a later tree. The command was applied in log order, so any difference
-/// in the tree was made by later commands.
+/// Infers a plausible outcome of a command from a snapshot that includes it. If the snapshot shows no trace of the
+/// command, assumes that it succeeded and that later commands undid it.
 inline folder::outcome outcome_after(const folder::command& c, const folder::tree& committed) {
     using kind = folder::outcome_kind;
     const entry_id fresh{c.session, c.sequence};
@@ -111,14 +111,14 @@ LOCKSTEP_DECL void edit_tracker::decided_create(log_index, const folder::command
         forget(fresh);
         return;
     }
-    // Another node created the same entry first. The file on this disk now belongs to that entry.
+    // Another node created an equal file or directory at this path first. The local one takes over that id.
     if (outcome.kind == kind::merged && outcome.entry != fresh && become(fresh, outcome.entry, committed)) return;
     take_versions(fresh, committed);
     unconfirmed_.insert(fresh);
 }
 
-/// Records the file of `id` as that of `other`, with everything below it. Returns false if `other` has another file on
-/// this disk.
+/// Changes the id of a file or directory in the local tree from `id` to `other`; a directory keeps its children.
+/// Returns false if `id` is unknown, or if the local tree already has `other` with a different inode.
 LOCKSTEP_DECL bool edit_tracker::become(entry_id id, entry_id other, const folder::tree& committed) {
     const local_record* record = local_.find(id);
     const local_record* known = local_.find(other);
@@ -151,7 +151,7 @@ LOCKSTEP_DECL bool edit_tracker::adopt_directory(entry_id anew, const folder::tr
     return true;
 }
 
-/// Sets the versions of a record to the committed ones. Keeps the content version if the contents differ.
+/// Copies the committed placement version to the local record, and the content version too if the contents are equal.
 LOCKSTEP_DECL void edit_tracker::take_versions(entry_id entry, const folder::tree& committed) {
     const local_record* record = local_.find(entry);
     const folder::entry* now = committed.find(entry);
@@ -167,7 +167,7 @@ LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
     unseen_.erase(record.id);
     const local_record* const old = local_.find(record.id);
     local_record now = record;
-    now.listed_ns = old ? old->listed_ns : 0;  // the step's record has the value from when it was planned
+    now.listed_ns = old ? old->listed_ns : 0;  // `record.listed_ns` dates from planning and may be outdated
     put(now);
 }
 
@@ -183,7 +183,7 @@ LOCKSTEP_DECL folder::version edit_tracker::version_seen(const local_record& rec
     return unseen == unseen_.end() ? record.content_version : unseen->second;
 }
 
-/// If a directory was removed, it was empty. Entries that are still recorded in it had left before.
+/// Only an empty directory can be removed, so any local records below it are outdated and are erased too.
 LOCKSTEP_DECL void edit_tracker::removed(entry_id entry) { forget(entry); }
 
 LOCKSTEP_DECL void edit_tracker::found_as_known(const std::string& path) {

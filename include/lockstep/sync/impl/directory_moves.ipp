@@ -1,5 +1,5 @@
-// Proposes directory moves. Each move follows the edits inside the directory. If another directory takes the old name,
-// both moves are proposed together.
+// Proposes directory moves. The edits inside a directory are proposed before its move. If another directory takes the
+// old name, both moves are proposed together.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -10,12 +10,12 @@ namespace lockstep::sync {
 using folder::operation;
 
 namespace detail {
-/// A script that renames one directory away and another one to its place does both within this time.
+/// How long the first rename in `mv current old; mv new current` waits for the second, so both are proposed together.
 inline constexpr duration next_rename_wait = std::chrono::milliseconds(20);
 }  // namespace detail
 
-/// Call when the directory at `path` is not the recorded one, and cannot be recorded until the command of `entry` is
-/// decided. Until then, findings below the path cannot be compared with the records.
+/// Call when a directory was moved to `path`, but the local tree cannot show that until the command for `entry` is
+/// decided. Postpones findings at or below `path`, since they were compared with the wrong local records.
 LOCKSTEP_DECL void edit_tracker::wait_for_directory(entry_id entry, const std::string& path, std::uint64_t generation) {
     arriving_[path] = {entry, false};
     scan_when_decided(entry, path, generation);
@@ -34,8 +34,9 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_arriving(const finding& found, std::ui
     return false;
 }
 
-/// Returns true if the finding's parent directory is not the recorded one, because directories were renamed meanwhile.
-/// The finding then belongs to other records. So its ancestors are scanned first, and its own path after them.
+/// Returns true if the finding's parent directory has another inode than in the local tree, as after `mv a b; mv c a`.
+/// The scan then compared the file with the wrong local record. So the ancestors are scanned first, then the file
+/// again.
 LOCKSTEP_DECL bool edit_tracker::wait_for_records_above(const finding& found, std::uint64_t generation) {
     if (found.directory.inode == 0) return false;
     const std::string parent = split_path(found.path).parent;
@@ -63,8 +64,9 @@ LOCKSTEP_DECL bool edit_tracker::is_in_delayed(entry_id directory) const {
     return false;
 }
 
-/// Returns the entry or an ancestor, if that directory keeps its old name in the cluster until a successor can take it.
-/// Until then nothing is removed from the directory, since other nodes still show it under the old name.
+/// After `mv current old; mv new current`, other nodes show `old` as `current` until both moves are committed. Removals
+/// inside `old` must wait, or those nodes would see `current` lose files. Returns the directory in the role of `old`,
+/// if that is `entry` or an ancestor of it.
 LOCKSTEP_DECL std::optional<entry_id> edit_tracker::kept_for_successor(entry_id entry) const {
     for (const local_record* above = local_.find(entry); above; above = local_.find(above->where.parent)) {
         if (!delayed_.contains(above->id)) continue;
@@ -77,8 +79,9 @@ LOCKSTEP_DECL std::optional<entry_id> edit_tracker::kept_for_successor(entry_id 
     return std::nullopt;
 }
 
-/// Frees a path to which another entry was moved. The old entry must have moved too, for example because two
-/// directories exchanged their names, and a later scan will find it. Until then it gets a temporary name.
+/// `mover` was moved to `where`, but the local tree may still have another entry there, as when two directories swap
+/// names. Gives that entry a temporary name until a scan finds its new path. Returns false if `mover` must wait for a
+/// pending command of that entry.
 LOCKSTEP_DECL bool edit_tracker::clear_the_place(const finding& found, const folder::placement& where, entry_id mover,
                                                  bool delay, std::uint64_t generation) {
     const auto there = local_.child(where.parent, where.name);

@@ -46,8 +46,8 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::large: return;  // the file is read first, and reported again with its content
         case kind::unreadable:
             skipped_[found.path] = skip_reason::unreadable;
-            // Some causes end without an event: too many open files, a failing disk, or permissions that are granted in
-            // another way.
+            // Retry on a timer, since the file may become readable without an event: after a shortage of file
+            // descriptors, a disk error, or a permission change elsewhere.
             scan_again(
                 {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
                 options_.unreadable, generation + 1);
@@ -61,12 +61,12 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::of_node: skipped_[found.path] = skip_reason::of_node; break;
         case kind::in_use_by_node: skipped_[found.path] = skip_reason::in_use_by_node; break;
     }
-    // This is a user's edit that is not safe anywhere, so the committed state must not overwrite it.
+    // The skipped file may be the only copy of a user's edit, so the committed version must not overwrite it.
     if (found.entry != root_entry) blocked_[found.entry] = found.path;
 }
 
-/// Records a file system that was mounted over an empty directory. This does not wait for undecided edits of the
-/// directory, since the next findings below it belong to the new file system.
+/// Updates the local tree if a volume was mounted over an empty directory. This cannot wait for the directory's
+/// undecided edits, since the next findings below the directory already come from the new volume.
 LOCKSTEP_DECL void edit_tracker::take_mount(const finding& found) {
     const local_record* const known = local_.find(found.entry);
     const bool is_new = found.disk.mount == mount_point::yes && found.disk.type == file_type::directory &&
@@ -78,8 +78,8 @@ LOCKSTEP_DECL void edit_tracker::take_mount(const finding& found) {
     local_.put(record);
 }
 
-/// The old file moved and another took its path. Scans the new path first, so that the move is proposed before the
-/// edit. Otherwise the old content would be missing in the cluster in between.
+/// After `mv a b; echo new > a`, scans b before a, so that the move is proposed first. If the edit of a came first, the
+/// cluster would lack the old content for a while. Returns true if the finding is postponed.
 LOCKSTEP_DECL bool edit_tracker::scan_new_path_first(const finding& found, std::uint64_t generation) {
     const auto gone = missing_.find(found.entry);
     if (gone == missing_.end() || gone->second.seen_at.empty() || std::exchange(gone->second.asked_there, true))
@@ -98,7 +98,7 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
                        .written = open_file::between_writes,
                        .changing = 1,
                        .changing_since = known ? known->hash : content_hash{}};
-    // If the file was read since, it is only saved often, and the count starts again.
+    // Continue the count only if no new content was read in between. Otherwise the file is merely saved often.
     if (target.changing_since == found.changing_since) target.changing += found.changing;
     if (target.changing >= options_.unsettled_looks_max) {
         sometimes(probe::open_file_taken_as_it_is);
@@ -108,7 +108,7 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
     scan_again(std::move(target), options_.open_file_interval, generation);
 }
 
-/// A count above the limit means that even the forced read (open_file::take) has failed.
+/// At `unsettled_looks_max` the file is read despite its writer. A higher count means that this read failed too.
 LOCKSTEP_DECL void edit_tracker::name_if_written_without_end(const std::string& path, unsigned changing) {
     if (changing > options_.unsettled_looks_max) skipped_[path] = skip_reason::always_changing;
 }
@@ -133,8 +133,8 @@ LOCKSTEP_DECL void edit_tracker::release_scans(entry_id entry) {
     waiting_.erase(waits);
 }
 
-/// Waits for the record of a file's directory. The directory may have an undecided move, which can take until there is
-/// a leader again.
+/// The parent of `path` is not in the local tree yet, so scans the parent again later. The cause may be an undecided
+/// move, which can take long without a leader. So if other scans wait for a command, waits too instead of polling.
 LOCKSTEP_DECL void edit_tracker::scan_when_parent_known(const std::string& path, std::uint64_t generation) {
     scan_target directory{.path = split_path(path).parent, .deep = true};
     const auto at = std::ranges::find_if(waiting_, [this](const auto& w) { return by_entry_.contains(w.first); });
@@ -147,7 +147,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     if (!where) return scan_when_parent_known(found.path, generation);
     const bool arrived = found.moved_here && found.disk.type == file_type::directory && !is_in_delayed(where->parent);
     if (auto there = local_.child(where->parent, where->name); there && !arrived) {
-        // The entry was recorded meanwhile, because one of our proposals was decided. Compare again.
+        // The local tree gained this path after the scan began, so the finding is outdated. Scan again.
         return scan_again(
             {.path = found.path, .deep = found.disk.type == file_type::directory, .grace_over = found.grace_over}, {},
             generation);
@@ -158,7 +158,8 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
     command.entry = next_id();
     command.where = *where;
     if (arrived) {
-        // The directory is created under a temporary name, and gets its real name once its content is proposed.
+        // A user renamed a new directory into place, so it should appear complete on other nodes too. Create it under a
+        // temporary name, and rename it once its files are proposed.
         command.where.name = temporary_name(where->name, {session_, next_sequence_ + 1});
         command.path.clear();
         wait_for_directory(command.entry, found.path, generation);
@@ -193,17 +194,18 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     folder::command command = describe(found, found.content_changed ? operation::write : operation::set_attributes);
     command.entry = old.id;
     command.where = old.where;
-    // Attributes that this disk cannot store are not changes by the user.
+    // Some file systems, such as FAT, cannot store the committed mode or mtime. Do not propose that as a user's change.
     const bool is_file = old.type == folder::entry_type::file;
     if (is_file && found.disk.mode == old.disk.mode) command.mode = old.mode;
     if (is_file && found.content_changed) command.mtime_ns = mtime_of_edit(found.disk, old.disk, old.mtime_ns);
     else if (is_file && has_known_mtime(found.disk, old.disk, old.mtime_ns)) command.mtime_ns = old.mtime_ns;
-    // After a power failure, a different content may be damage instead of an edit. It becomes a conflict copy. A real
-    // edit would have left a later ctime, which only the kernel can set. Size and mtime prove nothing, since the power
-    // failure may have restored older values. The same holds for an older copy of the disk.
+    // After a power failure (`doubted`), different content may be damage. It counts as an edit only with a new inode or
+    // a later ctime, which only the kernel can set. Size and mtime prove nothing: they may have reverted to older
+    // values. Content on a rolled-back disk (`older`) is no edit either. Base version 0 makes both a conflict copy.
     const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
     const bool maybe_damage = found.content_changed && (found.older || (old.doubted && !since));
-    // An older copy of the disk may lack other files too. Scan for them before this node writes there.
+    // A rolled-back disk may also lack files. Find them now: once this node writes to their directories, the new
+    // directory mtimes would make the files look removed by a user.
     if (found.older) scan_again(whole_directory(), {}, generation);
     command.content_base = maybe_damage ? log_index{} : version_seen(old);
     command.placement_base = found.content_changed ? old.placement_version : log_index{};
@@ -259,7 +261,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     const bool is_directory = old.type == folder::entry_type::directory;
     const auto where = placement_of(found.path);
     if (!where) return scan_when_parent_known(found.path, generation);
-    // Only outdated records can say that a directory was moved into itself. Scan the directories above first.
+    // A directory cannot move into itself. If it seems to, the local tree has missed another move: scan everything.
     for (entry_id above = where->parent; above != root_entry; above = local_.find(above)->where.parent)
         if (above == old.id) return scan_again(whole_directory(), options_.settle, generation);
     const auto leaving = delayed_.leaving(*where);
@@ -269,18 +271,18 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
     local_record record = old;
     record.where = *where;
     record.parked = false;
-    // Another entry may be at the old path now, and may have been mistaken for this one.
+    // After `mv a b; mkdir a`, a scan may have mistaken the new a for the moved directory. Scan the old path again.
     if (const auto before = local_.path_of(old.id); before && is_directory)
         scan_again({.path = *before, .deep = true}, {}, generation);
     missing_.erase(old.id);
     if (is_directory) {
         record.disk = found.disk;
     } else {
-        // rename() updates ctime. If other stamps were restored too, only the content can reveal an earlier edit.
+        // rename() updates the ctime. If an earlier edit preserved size and mtime, only the hash can reveal that edit.
         const bool same = same_state_but_ctime(old.disk, found.disk);
         if (same) record.disk = found.disk;  // otherwise the next scan notices the difference
         record.stamps_trusted = false;
-        // Reading a large file takes long and will hardly find an edit here, so no barrier waits for it.
+        // Hashing a large file again is slow and rarely finds an edit, so barriers in progress do not wait for it.
         const bool behind = same && old.stamps_trusted && found.disk.size > options_.inline_max;
         scan_target there{.path = found.path, .grace_over = true};
         // If the file was moved by link() and unlink(), a program may have it open under its old name.
@@ -288,11 +290,11 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         scan_when_decided(old.id, std::move(there), generation + (behind ? 1 : 0));
     }
     if (is_directory && old.disk.mode != found.disk.mode) {
-        record.disk.mode = old.disk.mode;  // the next scan also finds a changed mode
+        record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
         scan_when_decided(old.id, found.path, generation);
     }
     put(record);
-    // A new directory that was renamed into place has not been scanned yet: see find_new().
+    // If find_new() created the directory under a temporary name, the files in it are still to be scanned.
     const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
     sometimes(probe::directory_move_delayed, is_directory && incomplete);
     if (is_directory) delayed_.add(old.id, old.where, generation, incomplete);
@@ -309,21 +311,22 @@ LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t gen
     local_record record = *local_.find(found.entry);
     const bool was_trusted = record.stamps_trusted;
     const bool same = same_state(record.disk, found.disk);
-    // A user created the directory again, and its name is not durable yet. A power failure could undo that, which would
-    // look like a removal.
+    // A new inode, as after `rmdir a; mkdir a`, must be fsynced with its parent directory. Otherwise a power failure
+    // could lose the new name, which would look like a removal.
     const bool is_mount = found.disk.mount == mount_point::yes && found.disk.type == file_type::directory;
     if (!same_inode(record.disk, found.disk) || is_mount) unconfirmed_.insert(record.id);
-    if (is_mount) record.volume = 0;  // it may be another disk, with another number
+    if (is_mount) record.volume = 0;  // a different volume may be mounted: read its number again
     record.disk = found.disk;
     record.stamps_trusted = found.stamps_trusted;
     record.maybe_open = found.maybe_open;
     record.doubted = false;
-    // Another directory has this name, but the directory above has not changed, so nobody replaced it. Its missing
-    // entries were not removed either.
+    // The directory has a new inode. A user who replaced it would have changed the parent's mtime, but that is
+    // unchanged. Take the current mtime as the baseline, so that files missing in the directory do not count as
+    // removed.
     if (found.missing != hold::none) record.listed_ns = found.disk.mtime_ns;
     unseen_.erase(record.id);
     put(record);
-    // This state was never synced, so the record must not be written before a sync.
+    // A changed stat result may not be durable, so it must stay out of the journal until the file is fsynced.
     if (!same) drifted_.insert(record.id);
     else if (!was_trusted && record.stamps_trusted && !drifted_.contains(record.id)) rerecorded_.push_back(record.id);
     scan_once_trusted(found, generation);
@@ -418,8 +421,7 @@ LOCKSTEP_DECL folder::command edit_tracker::describe(const finding& found, opera
     return command;
 }
 
-/// Marks the attributes that the user changed. The others keep their committed values. An edited content always comes
-/// with its mtime.
+/// Flags the attributes that the user changed; the others keep their committed values. A write always sets the mtime.
 LOCKSTEP_DECL void edit_tracker::set_what_changed(folder::command& command, const local_record& known) {
     if (command.type != folder::entry_type::file || known.type != command.type) return;
     command.sets_mode = command.mode != known.mode;
@@ -451,7 +453,7 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
     return record;
 }
 
-/// Sets a record. If another entry was recorded at this place, it is forgotten with everything below it.
+/// Stores a local record. If the local tree has another entry at that path, erases that entry and all below it.
 LOCKSTEP_DECL void edit_tracker::put(const local_record& record) {
     const local_record* const old = local_.find(record.id);
     const bool stays = old && !old->parked && old->where == record.where;
@@ -467,7 +469,7 @@ LOCKSTEP_DECL void edit_tracker::put(const local_record& record) {
     local_.put(record);
 }
 
-/// Forgets where an entry is. If its file still exists, a scan finds it as a new one.
+/// Erases an entry and all below it from the local tree. A scan reports any files that still exist as new.
 LOCKSTEP_DECL void edit_tracker::forget(entry_id entry) {
     for (entry_id child : local_.children(entry)) forget(child);
     drop(entry);

@@ -191,8 +191,8 @@ struct record_writer {
     }
 };
 
-/// Applies a record. A later record wins: if its place is taken, the other entry has moved, and a record that follows
-/// says where.
+/// Applies one journal record to `state`. If it puts an entry at an occupied path, the previous occupant is erased. If
+/// that occupant has only moved, a later journal record adds it at its new path.
 inline void replay(journal_state& state, journal_record record) {
     if (auto* r = std::get_if<local_record>(&record)) {
         if (auto other = state.synced.child(r->where.parent, r->where.name); !r->parked && other && *other != r->id)
@@ -213,8 +213,8 @@ inline void replay(journal_state& state, journal_record record) {
     }
 }
 
-/// Finds the records of a journal that later ones do not replace. Follows the rules of replay(), without the cost of a
-/// tree.
+/// Finds the journal records that no later record supersedes. Follows the rules of replay(), but avoids the cost of
+/// building a local tree.
 class surviving_records {
 public:
     void add(std::size_t at, const journal_record& record) {

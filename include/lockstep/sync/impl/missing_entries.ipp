@@ -1,4 +1,5 @@
-// Handles entries that a scan no longer finds: decides whether somebody removed them, or whether they are held.
+// Handles files and directories that a scan no longer finds. With evidence that a user removed one, proposes the
+// removal. Otherwise the entry is "held": the other nodes keep it.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -10,16 +11,17 @@ namespace lockstep::sync {
 
 using folder::operation;
 
-/// Whether a missing or moved entry counts as removed or moved. It must have been missing before, after the grace
-/// period, and its directory must have been quiet. Otherwise the scan may have come in the middle of a rename. If an
-/// editor saves again and again, even two scans in a row may come in the middle of one.
+/// Whether a file has really left its path. Editors rename a file to save it, so its name may be missing for a moment.
+/// Two scans must therefore miss it, the last one after the grace period. Repeated saves can fool both, so five scans
+/// are needed if the directory has changed recently.
 LOCKSTEP_DECL bool edit_tracker::believed(const finding& found, const absence& gone) {
     constexpr unsigned times_in_a_row_max = 5;
     return found.grace_over && gone.times >= 2 && (found.still || gone.times >= times_in_a_row_max);
 }
 
 LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64_t generation) {
-    // On an older copy of the disk, this node's next write in the directory would look like the removal.
+    // If the disk was rolled back, skip the grace period. This node might write to the directory meanwhile, and the new
+    // mtime would count as evidence that a user removed the file.
     const bool is_older_copy = found.missing == hold::unexplained && found.older;
     if (found.missing == hold::disk_absent || found.missing == hold::covered || is_older_copy)
         return keep(found, generation);
@@ -27,20 +29,20 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     ++gone.times;
     gone.removed = gone.removed || found.missing == hold::none;
     const bool elsewhere = gone.elsewhere;
-    if (found.grace_over) gone.elsewhere = false;  // the other path counts until the grace period is over
+    if (found.grace_over) gone.elsewhere = false;  // a sighting at another path expires with the grace period
     // If a scan found the entry at another path, the move must be reported first.
     sometimes(probe::moved_file_seen_before_gone, elsewhere);
     if (elsewhere || !believed(found, gone))
         return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
-    // The content may have been moved or copied over another file, whose edit waits for a decision. That edit is
-    // proposed first. Otherwise the content would be missing in the cluster in between.
+    // Propose postponed edits before the removal. After `cp a b; rm a`, the scan of b may be waiting for an undecided
+    // command. If a were removed first, the cluster would lack the content for a while.
     if (const auto kept = kept_for_successor(found.entry)) return scan_when_decided(*kept, found.path, generation);
     if (!waiting_.empty()) return scan_when_decided(waiting_.begin()->first, found.path, generation);
     if (!gone.removed) return keep(found, generation);
     propose_removal(found.entry, found.path, generation);
 }
 
-/// Returns false if an entry below has an undecided edit. The path is scanned again after the decision.
+/// Returns false if an entry below `path` has an undecided edit. `path` is then scanned again after the decision.
 LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::string& path, std::uint64_t generation) {
     const local_record old = *local_.find(entry);
     if (old.type == folder::entry_type::directory && !remove_below(old.id, generation)) return false;
@@ -60,12 +62,12 @@ LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::stri
     return true;
 }
 
-/// Holds a missing entry: it stays in the cluster and in the records. Nothing is written at or below its path until it
-/// is found again.
+/// Keeps a missing entry in the cluster and in the local tree. Nothing is written at or below its path until a scan
+/// finds the entry again.
 LOCKSTEP_DECL void edit_tracker::keep(const finding& found, std::uint64_t generation) {
     local_record record = *local_.find(found.entry);
-    // A disk may be mounted again at any time, without an event. Other held entries are found by the next scan of the
-    // whole directory.
+    // Poll, since a volume may be mounted or unmounted without an event. An entry that is missing for another reason is
+    // left to the next full scan.
     if (found.missing != hold::unexplained)
         scan_again({.path = found.path, .grace_over = true}, options_.absent_disk, generation + 1);
     if (record.held == found.missing) {
@@ -116,7 +118,7 @@ LOCKSTEP_DECL std::uint64_t edit_tracker::files_below(entry_id entry) const {
 
 LOCKSTEP_DECL std::vector<entry_id> edit_tracker::held_below(const std::string& path) const {
     std::vector<entry_id> ids;
-    // A disk that is not mounted usually comes back. So its entries are included only if the path names them.
+    // An unmounted or covered volume usually comes back. So it needs an explicit path: the empty path leaves it out.
     for (const auto& [id, held] : held_)
         if (lies_in(held.path, path) && (!path.empty() || held.why == hold::unexplained)) ids.push_back(id);
     return ids;
@@ -129,8 +131,8 @@ LOCKSTEP_DECL std::size_t edit_tracker::accept_removals(const std::string& path,
         const held_entry held = held_.at(id);
         propose_removal(id, held.path, generation);
         ++accepted;
-        // A directory may be at the path: the mount point of the missing disk, or the file system that covers the
-        // entry. A scan finds it as a new one.
+        // The path may still have a directory: a bare mount point, or a volume that is mounted over the removed entry.
+        // Scan it, so that it is proposed as new.
         scan_again({.path = held.path, .deep = true}, {}, generation);
     }
     return accepted;
@@ -179,8 +181,8 @@ LOCKSTEP_DECL bool edit_tracker::remove_below(entry_id directory, std::uint64_t 
     return true;
 }
 
-/// Whether an entry below has an undecided edit, or has left it by a move that is not proposed yet. If so, the
-/// directory `top` is scanned again after the decision.
+/// Whether an entry below `directory` has an undecided edit, or was moved out of `top` by a move that is not proposed
+/// yet. If so, `top` (the directory being removed) is scanned again after the decision.
 LOCKSTEP_DECL bool edit_tracker::wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation) {
     for (entry_id left : delayed_.leaving_from(directory)) {
         const local_record* above = local_.find(left);

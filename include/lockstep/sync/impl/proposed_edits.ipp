@@ -44,13 +44,14 @@ inline proposed_edit read_proposed_edit(byte_reader& from) {
     return edit;
 }
 
-/// Finds out which proposed edits were committed, and what the disk holds because of them.
+/// At a start, finds out which proposals of earlier runs were committed, and applies them to the journal's local tree.
 class decided_edits {
 public:
     decided_edits(const local_tree& synced, const std::vector<proposed_edit>& edits, const ended_sessions& ended,
                   const folder::tree& committed)
         : synced_(synced), edits_(edits), ended_(ended), committed_(committed) {
-        // Commands of a session are applied in order.
+        // An entry's id is the id of the command that created it, and a session's commands are applied in order. So a
+        // committed entry proves that its command and all earlier ones of the session were applied.
         for (const proposed_edit& edit : edits_)
             if (committed_.find({edit.session, edit.sequence})) {
                 std::uint64_t& last = proven_[edit.session.number];
@@ -70,7 +71,7 @@ public:
             known.local.erase(edit.entry);
             if (auto record = record_after(edit)) found.push_back(std::move(*record));
         }
-        // Entries may have exchanged their places.
+        // Erase all old local records before adding the new ones, since two entries may have swapped paths.
         for (const local_record& record : found) known.local.erase(record.id);
         for (const local_record& record : found) {
             const auto other = known.local.child(record.where.parent, record.where.name);
@@ -94,8 +95,8 @@ private:
         return (proven != proven_.end() && edit.sequence <= proven->second) || shows(edit);
     }
 
-    /// Whether the committed tree shows the edit. Another node may have made the same one, but then the result is the
-    /// same.
+    /// Whether the committed tree has the result of the edit. It does not matter if an equal edit by another node
+    /// caused that result.
     bool shows(const proposed_edit& edit) const {
         const folder::entry* const now = committed_.find(edit.entry);
         if (!now || !edit.record) return !now && !edit.record;
@@ -105,21 +106,22 @@ private:
                 return now->placement_version > edit.placement_base && now->where == edit.record->where;
             case operation::set_attributes:
                 return now->mode == edit.record->mode && now->mtime_ns == edit.record->mtime_ns;
-            default: return false;  // these create an entry, whose id would prove the commit
+            default: return false;  // the constructor has already checked commands that create an entry
         }
     }
 
-    /// Whether the synced record is newer than the edit.
+    /// Whether the local record in the journal is newer than the proposed edit, which is then obsolete.
     bool is_recorded(const proposed_edit& edit) const {
         const local_record* const record = synced_.find(edit.entry);
         if (!record) return false;
         if (record->content_version > edit.content_base || record->placement_version > edit.placement_base) return true;
-        // Attributes have no version, so the ctime decides. For other edits a later ctime proves nothing, since the
-        // clock may have been set back.
+        // Mode and mtime have no version number, so compare ctimes for set_attributes. Other edits rely on versions
+        // alone, since ctimes mislead after the clock was set back.
         if (edit.what != operation::set_attributes || !edit.record || !same_inode(record->disk, edit.record->disk))
             return false;
         const std::int64_t recorded_ns = record->disk.ctime_ns, edited_ns = edit.record->disk.ctime_ns;
-        // If this node has changed the mode of a directory, its record still has the ctime from before.
+        // When this node applies a chmod to a directory, the local record keeps its old ctime. So the same ctime with a
+        // different mode also means that the journal is newer.
         return recorded_ns > edited_ns || (recorded_ns == edited_ns && record->mode != edit.record->mode);
     }
 
@@ -131,7 +133,8 @@ private:
         return now && now->where == where;
     }
 
-    /// The record that edit_tracker::decided() would have made. Returns nothing if the scan must find the entry again.
+    /// The local record that edit_tracker::decided() would have made. Returns nothing if the entry is gone, or if a
+    /// scan must report it as new.
     std::optional<local_record> record_after(const proposed_edit& edit) {
         if (!edit.record) return std::nullopt;
         local_record record = *edit.record;
@@ -163,7 +166,8 @@ private:
         }
         // The user moved the file while another node removed it. The file stays, as a new one.
         if (edit.what == operation::move && record.type != folder::entry_type::directory) return std::nullopt;
-        // The cluster refuses paths beyond its limits. A file that it never had must not count as removed.
+        // The cluster may have refused the new file, for example because its path is too long. With a local record, the
+        // file would look removed by another node, and this node would delete it.
         if (makes_new && !had_room(record.where)) return std::nullopt;
         return record;
     }
@@ -177,7 +181,7 @@ private:
     const std::vector<proposed_edit>& edits_;
     const ended_sessions& ended_;
     const folder::tree& committed_;
-    /// For sessions that are missing in `ended_`: the last command that was surely applied.
+    /// For sessions that are not in `ended_`: the highest sequence number that is known to be applied.
     ended_sessions proven_;
     std::map<entry_id, const proposed_edit*> newest_;  ///< the latest committed edit of each entry
     std::map<entry_id, entry_id> merged_;
@@ -300,7 +304,7 @@ LOCKSTEP_DECL std::vector<byte_buffer> encode_unsynced(const local_tree& now, co
         proposed_edit edit;
         edit.entry = id;
         const local_record* const record = now.find(id);
-        // The versions are already those of the cluster.
+        // The local record already has the committed versions. With set_attributes, the next start leaves them alone.
         edit.what = record ? operation::set_attributes : operation::remove;
         if (record) edit.record = *record;
         if (const local_record* const known = record ? record : synced.find(id)) {
