@@ -1,8 +1,8 @@
-// The leader's part of a barrier: it asks every reachable node whether its disk holds everything up to an index, and
-// reports the result to the node that asked. Does no I/O; folder_node sends the messages and keeps the time.
+// The leader's part of a barrier: it asks every reachable node whether its disk has all changes up to a log index, and
+// reports the result to the node that asked. Does no I/O; folder_node sends the messages and supplies the time.
 //
-// The leader names a path that a node cannot write once all other changes are on the disks. Its earlier answers must
-// not contain the words `cannot_write`: nodes of earlier releases end the barrier when they read them.
+// An unwritable path fails the barrier only after all other changes are on the disks. Until then, answers must not
+// contain the text `cannot_write`, because nodes of earlier releases end the barrier as soon as they read that text.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -31,13 +31,14 @@ struct gathering {
     time_point expires;
 };
 
-/// Bounded: a barrier that its node no longer asks for is dropped when it expires.
+/// The barriers that the leader works on. A waiting node repeats its request; after 10 seconds without a request, its
+/// barrier is dropped.
 class barrier_desk {
 public:
     static constexpr std::size_t gatherings_max = 1024;
 
-    /// A node asks for a barrier, for the first time or again. Returns the number under which the leader asks the other
-    /// nodes.
+    /// Call when node `origin` requests its barrier `id`, for the first time or again. Returns the leader's own number
+    /// for this barrier, for use in queries to the other nodes.
     std::uint64_t ask(node_id origin, std::uint64_t id, log_index index, time_point now) {
         const time_point expires = now + std::chrono::seconds(10);
         for (auto& [number, open] : open_)
@@ -50,8 +51,8 @@ public:
         return last_;
     }
 
-    /// A node reports up to which index its disk holds everything. If that is less than the barrier's index,
-    /// `unwritable` may name a path that it cannot write.
+    /// Call when node `from` reports that its disk has all changes up to log index `synced`. If the barrier needs more,
+    /// `unwritable` may list paths that the node cannot write.
     void report(node_id from, std::uint64_t number, log_index synced, const std::string& unwritable) {
         auto at = open_.find(number);
         if (at == open_.end()) return;

@@ -1,6 +1,6 @@
-// Paths that each barrier scans, because no event reports their changes. These are unreadable files, which may become
-// readable, and files that other names may write to, if they have no watch of their own. A scan of such a path costs
-// one system call, or two if a file cannot be opened. Does no I/O.
+// Paths that each barrier must scan, because no event reports their changes. These are unreadable files, which may
+// become readable, and files that need a watch of their own but got none, such as hard links (sync/own_watch.hpp).
+// Scanning such a path costs one system call, or two if the file cannot be opened. Does no I/O.
 #pragma once
 
 #include <lockstep/concepts/watcher.hpp>
@@ -16,8 +16,8 @@ namespace lockstep {
 
 class barrier_scans {
 public:
-    /// Takes the result of a scan of `targets`. Adds watches for files that need one, and returns their paths. These
-    /// must be scanned once more, since they may have changed before the watch began.
+    /// Call with the result of a scan of `targets`. Adds watches for files that need one, and returns their paths. The
+    /// caller must scan these paths once more, since the files may have changed before the watches began.
     template <class Watcher, class Directory>
     std::vector<std::string> scanned(Watcher& watcher, const std::vector<sync::scan_target>& targets,
                                      const sync::scan_result<Directory>& result) {
@@ -56,7 +56,7 @@ public:
     }
 
 private:
-    /// lost+found at the top of a file system is readable only by root. It contains no edits.
+    /// Only the superuser can read lost+found. It contains no users' edits, so it must not make barriers fail.
     static bool is_lost_and_found(const sync::finding& found) {
         return found.disk.type == file_type::directory && folder::split_last(found.path).second == "lost+found";
     }

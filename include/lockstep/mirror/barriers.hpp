@@ -1,11 +1,11 @@
-// The barriers of a node: those that were requested here, and this node's part in those of others. Does no I/O; the
-// host flushes edits, confirms the commit index, sends messages and keeps the time.
+// Runs the barriers that were requested on this node, and takes part in other nodes' barriers. Does no I/O; the host
+// flushes edits, confirms the commit index, sends messages and supplies the time.
 //
-//   flush: all edits closed here are decided ─► read barrier at index N ─► the leader asks every reachable node
-//   ─► each disk holds everything up to N
+//   flush: wait until the edits saved on this node are committed ─► Raft read barrier, giving log index N
+//   ─► the leader asks every reachable node ─► each disk has all changes up to N
 //
-// Some edits cannot be replicated until a user does something. The barrier names them at the end, if they still exist
-// then.
+// Some edits cannot be replicated until a user acts, for example an edit of an unreadable file. The barrier first waits
+// for all other edits. If the problem persists, the barrier then fails and lists the paths.
 #pragma once
 
 #include <lockstep/base/unique_function.hpp>
@@ -26,8 +26,8 @@ namespace lockstep {
 /// `Host` has these members, all called on one loop:
 ///
 ///     void flush_edits(std::shared_ptr<const time_point> until, unique_function<void()> done)
-///         calls `done` once all edits in files that were closed on this node before are decided. `until` is the
-///         deadline of the barrier, which may move to an earlier time
+///         calls `done` once the edits of all files that were closed before the call are committed and applied.
+///         `*until` is the deadline of the barrier, which may move to an earlier time
 ///     void confirm_committed(unique_function<void(bool ok, log_index)> done)
 ///     void send(node_id, const Message&)
 ///         sends a synced_query, synced_report, barrier_query, barrier_answer or barrier_verdict
@@ -38,13 +38,13 @@ namespace lockstep {
 ///     node_id self(), leader() (no_node: none), bool is_leader(), bool can_sync(), log_index synced_index(),
 ///     std::string waiting_for(), std::set<node_id> reachable(), peers(), time_point now()
 ///     std::string undecided()
-///         text that says which edits of this node are undecided
+///         describes the edits of this node that are not committed yet
 ///     std::string unwritable_at(log_index)
 ///         the paths of edits up to the index that this node cannot write until a user acts
 ///     std::string left_at(log_index)
 ///         like unwritable_at(), but empty while other edits up to the index are still being written
 ///     void retry_writes()
-///         tries at once to write these paths, since a user may have acted
+///         retries the unwritable paths at once, since a user may have fixed the cause
 ///     left_out edits_left_out()
 ///         the edits of this node that a flush skips because they cannot be replicated
 template <class Host>
@@ -52,12 +52,12 @@ class barriers {
 public:
     barriers(Host& host, duration retry) : host_(host), retry_(retry) {}
 
-    /// Sets the first number. The leader may still answer barriers from before a restart, so numbers must differ
-    /// between runs.
+    /// Numbers new barriers from `number` + 1. The leader may still answer barriers from before a restart, so each run
+    /// of the node must use different numbers.
     void number_from(std::uint64_t number) { last_ = number; }
 
-    /// Starts a barrier. Calls `done` once, at the latest in the first turn() after `deadline`, unless the barrier is
-    /// given up. Returns its number for give_up().
+    /// Starts a barrier, and returns a number with which give_up() can cancel it. Unless cancelled, the barrier calls
+    /// `done` exactly once. It times out in the first turn() after `deadline`.
     std::uint64_t add(time_point deadline, unique_function<void(barrier_result)> done) {
         const std::uint64_t id = ++last_;
         open_barrier& open = open_[id];
@@ -70,16 +70,17 @@ public:
         return id;
     }
 
-    /// Cancels a barrier, without calling `done`. Has no effect on one that has ended, whose `done` may still follow.
+    /// Cancels a barrier without calling its `done` callback. If the barrier has already ended, this has no effect, and
+    /// the callback may still run.
     void give_up(std::uint64_t number) {
         const auto at = std::ranges::find_if(open_, [&](const auto& open) { return open.second.number == number; });
         if (at == open_.end()) return;
-        *at->second.deadline = {};  // this also ends its flush
+        *at->second.deadline = {};  // the flush shares this deadline, so it is cancelled too
         open_.erase(at);
         host_.tick_soon();
     }
 
-    /// Starts all waiting barriers. Call this once the node scans its directory.
+    /// Starts the barriers that were requested during start-up. Call once the node has begun to replicate.
     void begin_all() {
         for (auto& [id, open] : open_) begin(id);
     }
@@ -118,7 +119,7 @@ public:
         }
     }
 
-    /// Ends expired barriers before the node has joined its cluster.
+    /// Fails the barriers whose deadline has passed. Call instead of turn() until the node has joined its cluster.
     void expire(const std::string& waiting_for) {
         for (auto at = open_.begin(); at != open_.end();) {
             auto next = std::next(at);
@@ -127,7 +128,7 @@ public:
         }
     }
 
-    /// Adds the oldest barrier to the status: how long it has waited, and for what.
+    /// Adds the oldest barrier to the node status: how long it has waited, and for what.
     void fill(mirror_status& status) const {
         const auto first = std::ranges::min_element(open_, {}, [](const auto& open) { return open.second.asked_at; });
         if (first == open_.end()) return;
@@ -139,7 +140,7 @@ public:
 
 private:
     struct open_barrier {
-        std::uint64_t number = 0;  ///< the number that add() returned; the key changes with each flush
+        std::uint64_t number = 0;  ///< returned by add(). Unlike the key in open_, it survives flush_again()
         unique_function<void(barrier_result)> done;
         std::shared_ptr<time_point> deadline;
         time_point asked_at{};
@@ -173,7 +174,7 @@ private:
         host_.flush_edits(open_.at(id).deadline, [this, id] {
             const auto at = open_.find(id);
             if (at == open_.end()) return;
-            // Later edits are not part of this barrier.
+            // A repeated flush may only shrink the list: paths that are new in it were edited after the barrier began.
             left_out left = host_.edits_left_out();
             if (at->second.left) left.keep_common(*at->second.left);
             at->second.left = std::move(left);
@@ -197,7 +198,7 @@ private:
     void turn(typename open_map::iterator at, time_point now) {
         auto& open = at->second;
         if (*open.deadline <= now) {
-            const std::string waits = host_.waiting_for();  // for example, its directory is missing
+            const std::string waits = host_.waiting_for();  // for example, the replicated directory is missing
             if (!open.begun || !waits.empty()) return finish(at, {false, waiting_text(waits)});
             return finish(at, {false, open.missing.empty() ? host_.undecided() : open.missing});
         }
@@ -229,11 +230,11 @@ private:
         else finish(at, {false, left.text() + "; everything else is on every reachable node", left.why()});
     }
 
-    /// Some edits that were left out are gone or can be replicated by now. They belong to this barrier, so it starts
-    /// again.
+    /// Restarts the barrier, because an edit that its flush skipped is no longer blocked. For example, a user made an
+    /// unreadable file readable. The edit is older than the barrier, so the barrier must wait for it.
     void flush_again(typename open_map::iterator at) {
         auto node = open_.extract(at);
-        node.key() = ++last_;  // answers for the old number may still arrive
+        node.key() = ++last_;  // a new id, so that late answers to the first attempt are ignored
         open_barrier& open = node.mapped();
         open.index.reset();
         open.ask_at = {};
@@ -263,16 +264,18 @@ private:
         host_.send(verdict.origin, barrier_answer{verdict.id, verdict.what == barrier_state::in_step, verdict.missing});
     }
 
-    /// A leader of a release without barrier_verdict reports an unwritable path only in the text. With newer leaders,
-    /// the barrier has already ended when this text arrives.
+    /// Derives the state from the text of a barrier_answer. Leaders of older releases report an unwritable path only in
+    /// this text. Newer leaders first send a barrier_verdict, which ends the barrier before the text arrives.
     static barrier_state state_told_by_released_leader(const std::string& missing) {
         return missing.find(cannot_write) == std::string::npos ? barrier_state::waits : barrier_state::unwritable;
     }
 
-    /// A node that cannot read its directory yet may already know that it cannot write.
+    /// Whether this node can answer the leader's query. A node that is not replicating yet answers only if it already
+    /// knows that it cannot write.
     bool can_report(log_index index) const { return host_.can_sync() || !host_.unwritable_at(index).empty(); }
 
-    /// Reports up to which index this disk holds everything. Reports again later if that is less than `index`.
+    /// Answers the leader `to` if this disk has reached log index `index`, or if unwritable paths prevent that. In
+    /// addition, remembers the query until the disk has reached `index`, so that turn() can answer then.
     void report(node_id to, std::uint64_t number, log_index index) {
         const log_index synced = host_.synced_index();
         const std::string unwritable = synced < index ? still_unwritable({to, number}, index) : std::string{};
@@ -282,8 +285,8 @@ private:
         else host_.send(to, synced_report{number, synced, unwritable});
     }
 
-    /// The paths that this node cannot write, once it has tried them again for this barrier. A user may have removed
-    /// the cause just before.
+    /// The unwritable paths to report to the leader. A user may have fixed the cause just before the barrier, so the
+    /// writes are retried first. The result is empty for half a retry interval, to give that attempt time.
     std::string still_unwritable(const report_key& key, log_index index) {
         waiting_report& waiting = waiting_reports_[key];
         waiting.index = index;

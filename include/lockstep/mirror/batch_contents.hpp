@@ -1,6 +1,5 @@
-// Finds the content for each write of a batch. Small contents are in memory or are read back from the log. Large files
-// are built in parallel with all other work (large_file_builder.hpp): such an entry leaves the batch until its file is
-// complete.
+// Finds the content for each write of a batch. Small contents are in memory or are read back from the Raft log. Large
+// files are built in the background (large_file_builder.hpp). If one is not complete yet, a later batch writes it.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -19,11 +18,13 @@
 namespace lockstep {
 
 struct batch_contents_callbacks {
-    /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
+    /// Reads the file content that was committed at a log index. Passes nullopt if it cannot be read now.
     unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)> read;
-    unique_function<void(entry_id)> building;  ///< the entry leaves the batch until its large file is built
-    unique_function<void(const sync::disk_action&)> put_off;  ///< no content now: plan the entry again later
-    /// The batch is complete; passes its remaining steps.
+    /// A write was dropped from the batch, because its large file is not built yet.
+    unique_function<void(entry_id)> building;
+    /// A write was dropped from the batch, because its content cannot be read now. Retry it later.
+    unique_function<void(const sync::disk_action&)> put_off;
+    /// Receives the steps that remain in the batch, once each write has its content.
     unique_function<void(std::vector<sync::disk_action>)> complete;
 };
 
@@ -36,8 +37,8 @@ public:
     batch_contents(const batch_contents&) = delete;
     batch_contents& operator=(const batch_contents&) = delete;
 
-    /// Finds the contents of a batch. `volume` is the path of the file system that the batch works in. Calls
-    /// callbacks.complete at the end, maybe before this returns.
+    /// Finds the contents of a batch. `volume` is the path of the volume (mounted file system) that the batch writes
+    /// to. Calls callbacks.complete at the end, possibly before find() returns.
     void find(std::vector<sync::disk_action> batch, const std::string& volume) {
         batch_ = std::move(batch);
         volume_ = volume;
@@ -72,7 +73,7 @@ private:
             batch_[at].content = std::move(*bytes);
             return resume(at + 1);
         }
-        // Steps of this batch that depend on this one will fail, and be planned again.
+        // The content cannot be read now, so drop this write. Later steps that depend on it will fail and be retried.
         callbacks_.put_off(batch_[at]);
         drop(at);
         resume(at);
@@ -80,7 +81,8 @@ private:
 
     void drop(std::size_t at) { batch_.erase(batch_.begin() + static_cast<std::ptrdiff_t>(at)); }
 
-    /// Returns false if the large file is not complete yet. Starts to build it if necessary.
+    /// Attaches the finished large file to `action`. If there is none yet, ensures that it is being built and returns
+    /// false.
     bool take_built(sync::disk_action& action, const folder::entry& wanted) {
         const std::string path = action.path;
         auto name =

@@ -13,7 +13,7 @@ namespace lockstep {
 
 struct folder_mirror_callbacks {
     unique_function<void(const folder::command&)> submit;
-    /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
+    /// Reads the file content that was committed at a log index. Passes nullopt if it cannot be read now.
     unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
         read_content;
     unique_function<void(report)> observe;

@@ -1,5 +1,5 @@
-// Limits each batch of steps to one file system, and replaces moves between file systems, which rename() refuses. Such
-// an entry is removed at its old place and written again at the new one. Does no I/O.
+// Limits each batch of steps to one volume (mounted file system). rename() cannot move a file or directory between
+// volumes, so such a move becomes a removal at the old path and a later write at the new path. Does no I/O.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -18,11 +18,11 @@
 namespace lockstep {
 
 struct cross_volume_callbacks {
-    /// An edit of the entry is undecided or being read.
+    /// Whether the file or directory must be left alone, for example because a user's edit of it is not committed yet.
     unique_function<bool(entry_id)> is_busy;
-    /// Plan the entry again after the step that was added for it.
+    /// Asks the planner for the entry's remaining steps after this batch.
     unique_function<void(entry_id)> plan_again;
-    unique_function<void(const sync::disk_action&)> put_off;           ///< plan the step again later
+    unique_function<void(const sync::disk_action&)> put_off;           ///< the step was dropped: retry it later
     unique_function<void(const sync::disk_action&, error_code)> fail;  ///< the step is impossible
 };
 
@@ -32,8 +32,8 @@ public:
     cross_volume_steps(const sync::edit_tracker& tracker, std::size_t actions_max, cross_volume_callbacks callbacks)
         : tracker_(tracker), actions_max_(actions_max), callbacks_(std::move(callbacks)) {}
 
-    /// Keeps only the steps in the same file system as the first possible one. The other steps may depend on them, so
-    /// they are planned again after the batch.
+    /// Reduces `actions` to the steps on one volume: the volume of the first step that can run. The other steps are
+    /// left for a later batch. A move between volumes gets a batch of its own.
     void keep_one_volume(std::vector<sync::disk_action>& actions) {
         volume_.clear();
         if ((!tracker_.local().has_marked() && immovable_.empty()) || actions.empty()) return;
@@ -55,11 +55,11 @@ public:
             callbacks_.put_off(step);
         }
     }
-    /// The path of the file system that the last batch works in.
+    /// The path of the volume that keep_one_volume() chose last.
     const std::string& volume() const noexcept { return volume_; }
 
-    /// Call when a step failed with errc::cross_device. Returns true if it was the first failed move of its entry. From
-    /// then on, the entry is removed and written again instead of being moved.
+    /// Call when a step failed with errc::cross_device. If the step was a move, its file or directory will be removed
+    /// and written again instead. Returns true at the first such failure of an entry, when a retry can help.
     bool learn_immovable(const sync::disk_action& action) {
         return is_move(action) && immovable_.insert(action.entry).second;
     }
@@ -72,8 +72,8 @@ private:
         return !action.to_path.empty() && sync::volume_of(tracker_.local(), action.to_path) != volume_of(action);
     }
 
-    /// Removes the entry and everything below it from its old place. Only committed entries are planned, so the cluster
-    /// has their content.
+    /// Replaces `move` with steps that remove the file or directory tree from its old path. No data is lost: the
+    /// content is committed, so a later batch can write it at the new path.
     void remove_instead(const sync::disk_action& move, std::vector<sync::disk_action>& actions) {
         const sync::local_tree& local = tracker_.local();
         if (move.expected && move.expected->disk.mount == mount_point::yes && !is_subvolume(*move.expected))
@@ -85,15 +85,15 @@ private:
             for (entry_id child : local.children(ids[i])) ids.push_back(child);
         if (std::ranges::any_of(ids, [this](entry_id id) { return callbacks_.is_busy(id); }))
             return callbacks_.put_off(move);
-        // If a directory contains something that is never replicated, such as a socket, it must stay. The error names
-        // its path.
+        // A directory that contains an unreplicated file, such as a socket, cannot be removed and rebuilt elsewhere. So
+        // report the move as failed.
         const auto left = tracker_.skipped().lower_bound(move.path + "/");
         if (!move.path.empty() && left != tracker_.skipped().end() && sync::lies_in(left->first, move.path))
             return callbacks_.fail(move, errc::cross_device);
         for (auto id = ids.rbegin(); id != ids.rend() && actions.size() < actions_max_; ++id) {
             const sync::local_record& record = *local.find(*id);
             const auto path = local.path_of(*id);
-            if (!path && !record.parked) return callbacks_.put_off(move);  // it is inside a parked directory
+            if (!path && !record.parked) return callbacks_.put_off(move);  // a directory above it is in staging
             sync::disk_action removal;
             removal.what = record.type == folder::entry_type::directory ? sync::disk_action::kind::remove_directory
                                                                         : sync::disk_action::kind::remove_file;
@@ -106,8 +106,8 @@ private:
         }
     }
 
-    /// The entries in a parked directory have no paths. So the directory is first moved to the top of its own file
-    /// system.
+    /// Handles a directory that is parked (moved to staging to free its path). Its files have no paths, so no step can
+    /// remove them. Moves the directory to a temporary name at the top of its volume, where a later batch removes it.
     void bring_back_to_top(const sync::disk_action& move, std::vector<sync::disk_action>& actions) {
         const auto top = tracker_.local().resolve(volume_);
         if (!top) return callbacks_.put_off(move);
@@ -124,7 +124,7 @@ private:
         return action.what == sync::disk_action::kind::move || action.what == sync::disk_action::kind::park;
     }
 
-    /// The volume of the entry. A parked entry is in the staging directory of its old volume.
+    /// The volume on which a step starts. An entry that waits in staging has no path, so its former path is used.
     std::string volume_of(const sync::disk_action& action) const {
         if (!action.path.empty()) return sync::volume_of(tracker_.local(), action.path);
         const auto path = action.expected ? tracker_.local().path_of(action.expected->where) : std::nullopt;

@@ -1,5 +1,5 @@
-// Translates the steps of the planner for the materialiser. Each step gets two records: that of the entry as it is on
-// the disk now, and the one to write after the step.
+// Converts the planner's steps to the disk actions that sync/materialiser.hpp carries out. Each action carries two
+// local records: the expected state of the file or directory before the step, and its state afterwards.
 #pragma once
 
 #include <lockstep/folder/planner.hpp>
@@ -14,7 +14,8 @@
 
 namespace lockstep {
 
-/// Calls `adopt(record)` if the disk already holds the content and only version numbers change. That needs no step.
+/// Returns the disk actions for `planned`. A step that changes only version numbers needs no disk action; its new local
+/// record is passed to `adopt` instead.
 template <class F>
 std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& planned, const sync::edit_tracker& tracker,
                                           const unconfirmed_edits& unconfirmed, F adopt) {
@@ -24,7 +25,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
         kind::make_directory, kind::write,           kind::move, kind::park, kind::set_attributes,
         kind::remove_file,    kind::remove_directory};
     std::vector<sync::disk_action> actions;
-    std::map<entry_id, sync::local_record> latest;  // records after the previous steps
+    std::map<entry_id, sync::local_record> latest;  // each entry's local record after the steps converted so far
     for (const auto& step : planned) {
         const auto before = latest.find(step.entry);
         const sync::local_record* local = before != latest.end() ? &before->second : tracker.local().find(step.entry);

@@ -1,5 +1,5 @@
-// Decides which disk work runs next: a scan, a batch of writes, or a check of displaced files. They take turns and
-// never run together, because the local tree must not change during a scan.
+// Decides which disk work runs next: a scan, a batch of writes, or a check of replaced files (displaced_edits.hpp).
+// Only one of them runs at a time, because the local tree must not change during a scan.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -16,13 +16,13 @@ namespace lockstep {
 enum class disk_work : std::uint8_t { scan, write, displaced };
 
 struct disk_turns_callbacks {
-    /// Called before each choice, to make due work ready. Returns false if the node must stop.
+    /// Called before the next work is chosen, to queue work whose time has come. Returns false if the node must stop.
     unique_function<bool()> prepare;
     unique_function<bool(disk_work)> begin;  ///< starts work of this kind. Returns false if there is none
-    /// Called if no work was started. Returns true if that makes new work possible.
+    /// Called if there was no work to start. Returns true if the callback itself has made new work possible.
     unique_function<bool()> all_done;
-    unique_function<time_point()> next_due;  ///< time of the next due work
-    unique_function<void(time_point)> wake;  ///< called when that time has come
+    unique_function<time_point()> next_due;  ///< returns the earliest time for which work is scheduled
+    unique_function<void(time_point)> wake;  ///< called with the current time when the timer fires
     unique_function<void()> resume;          ///< called after a pause, before any work starts
 };
 
@@ -40,7 +40,7 @@ public:
     bool is_started() const noexcept { return started_; }
     bool is_running() const noexcept { return started_ && !stopped_; }
 
-    /// Call when work starts, and ended() when it ends.
+    /// Call begun() when disk work starts, and ended() when it ends.
     void begun() { busy_ = true; }
     void ended() { busy_ = false; }
     bool is_busy() const noexcept { return busy_; }
@@ -49,19 +49,19 @@ public:
     void turn() {
         if (busy_ || !is_running()) return;
         if (!callbacks_.prepare()) return;
-        // The kinds take turns, so that constant edits cannot block the other work.
+        // Try the three kinds of work round-robin, so that constant edits cannot starve any of them.
         for (int tried = 0; tried < 3; ++tried) {
             last_ =
                 last_ == disk_work::displaced ? disk_work::scan : static_cast<disk_work>(static_cast<int>(last_) + 1);
             if (begin(last_)) return;
         }
-        // The other kinds may have requested a scan.
+        // An attempt above may have queued a scan without starting any work itself.
         if (begin(disk_work::scan)) return;
         if (callbacks_.all_done()) return turn();
         arm();
     }
-    /// Calls turn() in the next round of the loop. By then, all entries that were committed together are known, so two
-    /// renames in a row are written in one batch.
+    /// Calls turn() in the next round of the event loop. By then, all log entries that were committed together are
+    /// applied, so two renames in a row are written in one batch.
     void turn_soon() {
         if (std::exchange(turn_posted_, true)) return;
         rt_.post(alive_.guard([this] {
@@ -70,18 +70,18 @@ public:
         }));
     }
 
-    /// Starts no work for this time, because the directory cannot be read or written.
+    /// Suspends disk work for `length`. Call when the replicated directory cannot be read or written.
     void pause(error_code why, duration length) {
         paused_for_ = why;
         resume_at_ = rt_.now() + length;
         arm();
     }
-    /// The reason for the current pause. Empty if there is none.
+    /// The error that was passed to pause(). Empty if disk work is not paused.
     error_code paused_for() const noexcept { return paused_for_; }
 
-    /// Sets the timer for the next due work.
+    /// Sets the timer to call turn() when the next scheduled work is due, or when the pause ends.
     void arm() {
-        // During a pause, due work waits for its end. An earlier timer would be due again at once.
+        // During a pause, ignore scheduled work. It cannot start, so its timer would fire again and again.
         const time_point at = paused_for_ ? resume_at_ : callbacks_.next_due();
         rt_.cancel(timer_);
         timer_ = 0;

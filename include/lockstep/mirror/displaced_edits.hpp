@@ -1,5 +1,8 @@
-// Files that the materialiser moved to staging and that may hold a user's edit, now or later. Each stays in staging
-// until no program can write to it any more. Edits of these files are proposed.
+// Rescues users' edits from displaced files: old files that this node moved to staging when it replaced or removed
+// them. A user may have edited such a file just before, or a program may still have it open. So the file stays in
+// staging until no program can write to it, and any edit of it is proposed.
+//
+// A "kept" file is a displaced file that is unchanged so far. edit_flushes.hpp explains barrier generations.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -31,14 +34,15 @@ struct displaced_edits_callbacks {
     unique_function<void()> begun;                   ///< a check begins: nothing else may work on the disk
     unique_function<void()> checked;                 ///< the check has ended
     unique_function<void(error_code)> root_trouble;  ///< called instead of checked() if the root is missing
-    unique_function<void()> told;                    ///< the state has changed outside of a check
-    unique_function<std::uint64_t()> generation;     ///< returns the generation of the newest scans
+    unique_function<void()> told;                    ///< was_read() has finished, so new work may be due
+    unique_function<std::uint64_t()> generation;     ///< returns the current barrier generation
     unique_function<void()> collect;                 ///< the tracker has new proposals to collect
     /// Reads a large file in pieces, and passes the result to was_read().
     unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged)> read_large;
-    /// Scans a path that may have been written to.
+    /// Requests a scan of `path`, which is another hard link of an edited file in staging.
     unique_function<void(const std::string& path, std::uint64_t generation)> scan;
-    unique_function<void(const sync::local_record&)> returned;  ///< the file is parked, and must be moved to its place
+    /// An edited file is ready to be moved from staging back into the replicated directory.
+    unique_function<void(const sync::local_record&)> returned;
     unique_function<void(report)> observe;
 };
 
@@ -54,7 +58,8 @@ public:
     displaced_edits(const displaced_edits&) = delete;
     displaced_edits& operator=(const displaced_edits&) = delete;
 
-    /// Adds a file. Barriers of this generation and later ones wait for it. `asked`: such a barrier has already begun.
+    /// Adds a displaced file. Barriers of `generation` and later wait until it is checked. `asked` is true if such a
+    /// barrier is already waiting.
     void add(sync::displaced_item item, std::uint64_t generation, bool asked) {
         if (item.kept) kept_.add(std::move(item), asked ? std::optional(generation) : std::nullopt, rt_.now());
         else files_.add(std::move(item), generation, rt_.now());
@@ -84,7 +89,7 @@ public:
         return true;
     }
 
-    /// Takes the result of reading a large file.
+    /// Call with the result of callbacks.read_large. `staged` is the file's name in staging.
     void was_read(sync::finding found, const std::string& staged) {
         sync::displaced_file* const file = files_.find(staged);
         if (!file) return;
@@ -97,8 +102,8 @@ public:
         callbacks_.told();
     }
 
-    /// The content of a displaced file was committed. If a program may still write to the file, its next edit is based
-    /// on this version.
+    /// Call when the edit of a displaced file was committed. The file can then be deleted, unless a program may still
+    /// write to it. In that case, the committed version becomes the base version of the file's next edit.
     void release(const sync::released_edit& edit) {
         sync::displaced_file* const file = files_.find(edit.staged);
         if (!file) return;
@@ -113,7 +118,8 @@ public:
         known.where = now->where;
         known.placement_version = now->placement_version;
         file->item.path = committed_.path_of(edit.entry).value_or(file->item.path);
-        // This disk has no file for the entry yet, so the displaced file becomes it.
+        // If the committed entry (say, a new conflict copy) has no file on this disk yet, move the displaced file
+        // there. The program's further writes then go to a visible file.
         if (now->type != known.type || tracker_.local().find(edit.entry) || files_.is_returning(edit.entry)) return;
         file->returning = known;
         file->returning->parked = true;
@@ -121,15 +127,15 @@ public:
     /// Call when the cluster refused the content of a displaced file.
     void refuse(const std::string& staged) { give_up(staged, never); }
 
-    /// Call when a barrier begins that waits for scans up to this generation. All files that programs may have written
-    /// to are checked again.
+    /// Call when a barrier of this generation begins. Schedules a new check of all files that programs may have written
+    /// to since the last check.
     void barrier_begins(std::uint64_t generation) {
         files_.check_open_ones(rt_.now());
         kept_.ask(generation, rt_.now());
     }
 
     time_point next_due() const { return std::min(files_.next_due(), kept_.next_due()); }
-    /// The oldest generation that barriers still wait for.
+    /// The oldest barrier generation that must still wait for a displaced file, if any.
     std::optional<std::uint64_t> oldest_generation() const {
         std::optional<std::uint64_t> oldest = files_.oldest_generation();
         const auto take = [&](std::uint64_t generation) { oldest = std::min(oldest.value_or(generation), generation); };
@@ -138,17 +144,17 @@ public:
             if (is_parked(entry)) take(generation);
         return oldest;
     }
-    /// Whether a displaced file is returning to the directory as this entry. Nothing else may be written there
-    /// meanwhile.
+    /// Whether a displaced file is about to be moved from staging to the path of `entry`. Meanwhile, the writer must
+    /// not create another file for `entry`.
     bool is_returning(entry_id entry) const { return files_.is_returning(entry); }
-    /// How many more bytes of replaced files may be kept because programs may have them open. 0: no such file may be
-    /// replaced.
+    /// Bytes left in staging for replaced files that programs may still have open. At 0, a file that may be open must
+    /// not be replaced.
     std::uint64_t room() const {
         std::uint64_t most = options_.kept_bytes_max;
         if (available_ && kept_.size() != 0) most = std::min(most, (*available_ + kept_.bytes()) / kept_part);
         return most - std::min(most, kept_.bytes());
     }
-    /// Whether no displaced file can hold an unsaved edit.
+    /// Whether all displaced files are dealt with, apart from those that were unchanged at their last check.
     bool idle() const noexcept { return files_.empty(); }
     std::size_t size() const noexcept { return files_.size(); }
 
@@ -159,8 +165,8 @@ public:
     }
 
 private:
-    static constexpr std::size_t checks_max = 4096;  ///< kept files that one job checks
-    /// Kept files take at most 1/kept_part of the space that would be free without them.
+    static constexpr std::size_t checks_max = 4096;  ///< the most unchanged files that one job checks
+    /// Unchanged files in staging may use at most 1/kept_part of the disk space that would be free without them.
     static constexpr std::uint64_t kept_part = 4;
 
     sync::displaced_item located(sync::displaced_item item) const {
@@ -191,8 +197,8 @@ private:
         using state = sync::displaced_result::state;
         if (result.root_error) return callbacks_.root_trouble(result.root_error);
         sync::displaced_file& file = *files_.find(staged);
-        // If another barrier began during the check, programs may have closed the file since. For earlier barriers,
-        // this check is sufficient.
+        // A program may have closed the file after this check saw it open, and then started a barrier. So if a barrier
+        // began during the check, check again at once. Older barriers need not wait for that second check.
         const bool asked_again = began != callbacks_.generation();
         if (result.what == state::open || result.what == state::stuck)
             file.generation = std::max(file.generation, began);
@@ -221,8 +227,9 @@ private:
         callbacks_.checked();
     }
 
-    /// Whether users still see the file under another of its hard links. Then the edit is proposed there. This file is
-    /// kept for the case that the other name disappears.
+    /// Handles an edited, possibly open file that still has a hard link in the replicated directory. Requests a scan of
+    /// that link, which proposes the edit. The file also stays in staging, in case the link is removed while the
+    /// program still writes. Returns false if this case does not apply.
     bool has_another_name(const sync::displaced_file& file, const sync::finding& found) {
         const entry_id top = tracker_.local().resolve(found.volume).value_or(root_entry);
         const auto* other =
@@ -237,11 +244,13 @@ private:
         return true;
     }
 
-    /// Returns false if the edit cannot be proposed now: ask again later.
+    /// Proposes the edit of a displaced file. Returns false if an earlier command for its entry is still pending; the
+    /// caller must retry later.
     bool propose(sync::displaced_file& file, sync::finding found) {
         file.maybe_open = found.has_writer;
         file.changing = 0;
-        // The power has failed since, so a difference may be damage. It must not replace the committed content.
+        // After a power failure (`doubted`), the apparent edit may be corruption. Clear its base version, so that it
+        // becomes a conflict copy instead of replacing the committed content.
         if (file.item.expected.doubted) file.item.expected.content_version = {};
         sync::local_record read = file.item.expected;
         read.hash = found.hash;
@@ -251,7 +260,8 @@ private:
         read.disk = found.disk;
         read.stamps_trusted = read.doubted = false;
         if (!tracker_.find_displaced(file.item, std::move(found), file.generation)) return false;
-        // From now on, this record is the base of the file's next edit. release() sets its versions after the commit.
+        // The program may write again, so later checks must compare the file with the state just proposed. release()
+        // fills in the version numbers after the commit.
         if (file.maybe_open) file.item.expected = std::move(read);
         return true;
     }
@@ -277,7 +287,8 @@ private:
             }));
     }
 
-    /// Leaves the file in staging for an administrator. No barrier waits for it.
+    /// Reports an edit that cannot be replicated, and leaves its file in staging for an administrator. Barriers stop
+    /// waiting for the file.
     void give_up(const std::string& staged, time_point check_at) {
         if (!files_.keep(staged, check_at)) return;
         const sync::displaced_item item = located(files_.find(staged)->item);
@@ -318,9 +329,10 @@ private:
     displaced_edits_callbacks callbacks_;
     sync::displaced_files files_;
     sync::kept_files kept_;
-    /// Entries that are parked until they are moved to their places, and the generations whose barriers wait for them.
+    /// Edited files on their way from staging back into the replicated directory, each with the oldest barrier
+    /// generation that must wait for the move.
     std::map<entry_id, std::uint64_t> returned_;
-    std::optional<std::uint64_t> available_;  ///< free space on the disk at the last check of kept files
+    std::optional<std::uint64_t> available_;  ///< free bytes on the disk, as of the last checked_kept()
     lifetime alive_;
 };
 

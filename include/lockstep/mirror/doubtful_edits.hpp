@@ -1,5 +1,5 @@
 // Proposed edits whose chunks on this disk may be damaged. Fetches these chunks again from other nodes. If no node has
-// them, such an edit can never be decided, and neither can later edits of this session. Then the node must stop.
+// them, the edit can never be committed, and it blocks all later edits of this session. Then the node must stop.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -24,8 +24,8 @@ public:
     doubtful_edits(const doubtful_edits&) = delete;
     doubtful_edits& operator=(const doubtful_edits&) = delete;
 
-    /// Call when chunks on this disk are damaged. Nobody knows to which files they belong, so this adds every proposed
-    /// edit.
+    /// Call when damaged chunks were found on this disk. The affected files are unknown, so this fetches the missing
+    /// chunks of every pending proposal.
     void add_all() {
         for (const auto& [sequence, proposal] : tracker_.proposals()) {
             if (proposal.manifest == content_hash{}) continue;
@@ -43,7 +43,7 @@ public:
         return next;
     }
 
-    /// Why this node must stop, if an edit is still undecided after its timeout.
+    /// Returns a fatal error message if a pending proposal still lacks chunks after `wait_max`.
     std::optional<std::string> failure() {
         std::erase_if(doubts_, [this](const auto& d) {
             if (tracker_.proposals().contains(d.first)) return false;

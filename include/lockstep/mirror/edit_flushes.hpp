@@ -1,4 +1,8 @@
-// Barriers wait here until all edits of this disk are decided. Does no I/O.
+// The first phase of a barrier: waits until all earlier edits on this disk are found, committed and applied. Does no
+// I/O.
+//
+// The barrier generation is a counter that each barrier increments. A scan carries the value from when it was
+// requested. A barrier waits only for scans up to its own generation, so later edits cannot delay it forever.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -17,24 +21,24 @@ namespace lockstep {
 
 class edit_flushes {
 public:
-    /// Calls `done` once all edits are decided that scans of this generation or earlier ones find. After `*until`,
-    /// `done` is never called. `*until` may change to an earlier time; null means no limit.
+    /// Calls `done` once all scans up to barrier generation `generation` have ended, and their edits are committed and
+    /// applied. After `*until`, `done` is never called. `*until` may move to an earlier time; null means no deadline.
     void add(std::uint64_t generation, unique_function<void()> done, std::shared_ptr<const time_point> until) {
         flushes_.emplace(generation, open_flush{std::move(done), std::move(until), {}});
         hurry_ = generation;
     }
 
     bool empty() const noexcept { return flushes_.empty(); }
-    /// The oldest generation that a barrier waits for.
+    /// The generation of the oldest waiting barrier, if any.
     std::optional<std::uint64_t> oldest() const {
         return flushes_.empty() ? std::nullopt : std::optional(flushes_.begin()->first);
     }
-    /// Scans of this generation and earlier ones run at once, without their wait.
+    /// The generation of the newest barrier, while any barrier waits. Scans up to it skip their usual delay.
     std::optional<std::uint64_t> hurry() const noexcept { return hurry_; }
 
-    /// Answers barriers that have nothing left to wait for. `queued` is the oldest generation of the queued scans.
-    /// `others()` returns that of all other work that may still find an edit. It is expensive, so it is called only if
-    /// no queued scan blocks a barrier.
+    /// Calls `done` for barriers that have nothing left to wait for. `queued` is the oldest barrier generation among
+    /// the queued scans. `others()` returns the oldest generation among all other work that may still find an edit.
+    /// Since `others()` is expensive, it is not called while a queued scan blocks all barriers.
     template <class F>
     void finish(time_point now, const sync::edit_tracker& tracker, std::optional<std::uint64_t> queued, F others) {
         std::erase_if(flushes_, [now](const auto& f) { return f.second.until && *f.second.until <= now; });
@@ -42,8 +46,8 @@ public:
         if (queued && *queued <= flushes_.begin()->first) return;
         std::optional<std::uint64_t> oldest = others();
         if (queued) oldest = std::min(oldest.value_or(*queued), *queued);
-        // Once all its scans have ended, a barrier waits for all edits that are proposed by then, whichever scan found
-        // them.
+        // Once its scans have ended, a barrier waits for every edit proposed so far. A scan of a later generation may
+        // have been the first to find an edit from before the barrier.
         for (auto& [generation, open] : flushes_) {
             if (oldest && *oldest <= generation) break;
             if (!open.proposed) open.proposed = tracker.last_proposed();
@@ -60,16 +64,17 @@ private:
     struct open_flush {
         unique_function<void()> done;
         std::shared_ptr<const time_point> until;
-        std::optional<std::uint64_t> proposed;  ///< the last edit that it waits for, set once all its scans have ended
+        /// Sequence number of the last proposal to wait for. Set once the barrier's scans have ended.
+        std::optional<std::uint64_t> proposed;
     };
 
-    /// Whether every proposal up to this sequence number is decided.
+    /// Whether every proposal up to this sequence number is committed and applied.
     static bool is_decided(const sync::edit_tracker& tracker, std::uint64_t sequence) {
         const auto& undecided = tracker.proposals();
         return undecided.empty() || undecided.begin()->first > sequence;
     }
 
-    std::map<std::uint64_t, open_flush> flushes_;  ///< by generation
+    std::map<std::uint64_t, open_flush> flushes_;  ///< by barrier generation
     std::optional<std::uint64_t> hurry_;
 };
 

@@ -33,8 +33,8 @@
 
 namespace lockstep {
 
-/// Runs on the event loop of `rt`. `committed` is the applied tree. Call stale() or installed() after each change of
-/// it. Lifetime: `options` and `committed` must outlive the mirror.
+/// Runs on the event loop of `rt`. Call stale() or installed() after each change of the tree `committed`.
+/// Lifetime: `options` and `committed` must outlive the mirror.
 template <runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Exchange>
 class folder_mirror {
     using large_type = large_files<Runtime, FileSystem, Exchange>;
@@ -64,10 +64,10 @@ public:
     folder_mirror(const folder_mirror&) = delete;
     folder_mirror& operator=(const folder_mirror&) = delete;
 
-    /// Starts to replicate. Scans the whole directory before writing anything. `proposals` stores edits until synced
-    /// records cover them. It may be null.
+    /// Starts to replicate. Scans the whole directory before writing anything. `proposals` is the file in which
+    /// proposal_log stores this node's proposals; it may be null.
     void start(session_id session, sync::recovered_disk recovered, std::shared_ptr<Journal> proposals = {}) {
-        // The first complete scan records the root. Without that record, other records may be missing, too.
+        // The journal gets the root's inode after the first complete scan. Without it, the journal may lack files too.
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         tracker_.start(session, std::move(recovered.state.synced));
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), 0, true);
@@ -83,13 +83,13 @@ public:
         turns_.turn();
     }
 
-    /// Takes hints of the watcher.
+    /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
         reader_.hinted(hints);
         turns_.turn();
     }
 
-    /// Call when the entry at `index` of the log has changed these entries of the tree.
+    /// Call when the log entry at `index` has changed these files or directories in the committed tree.
     void stale(const std::vector<entry_id>& entries, log_index index) {
         committed_index_ = index;
         for (entry_id id : entries) {
@@ -102,7 +102,7 @@ public:
     /// Call with the target of each symbolic link that is committed.
     void linked(std::string_view target) { link_targets_.remember(target); }
 
-    /// Call when a command of this session was decided.
+    /// Call when a command that this session proposed was committed and applied.
     void decided(log_index index, const folder::command& command, const folder::outcome& outcome) {
         committed_index_ = index;
         if (command.what == folder::operation::move && outcome.kind == folder::outcome_kind::refused)
@@ -114,8 +114,8 @@ public:
         turns_.turn();
     }
 
-    /// Call when a snapshot has replaced the committed tree. `entries` are those that differ. The snapshot
-    /// includes everything up to `index`, and the decisions about commands of this session up to `decided_last`.
+    /// Call when a snapshot at log index `index` has replaced the committed tree. `entries` are the changed files and
+    /// directories. The snapshot includes this session's commands up to sequence number `decided_last`.
     void installed(const std::vector<entry_id>& entries, log_index index, std::uint64_t decided_last) {
         committed_index_ = index;
         tracker_.decided_unseen(index, decided_last, committed_);
@@ -129,22 +129,22 @@ public:
         turns_.turn();
     }
 
-    /// Adds the contents of undecided edits, which a collection of chunks must keep.
+    /// Appends the manifests and chunks of uncommitted edits, so that garbage collection does not delete them.
     void add_roots(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) const {
         for (const auto& [sequence, proposal] : tracker_.proposals())
             if (proposal.manifest != content_hash{}) manifests.push_back(proposal.manifest);
         large_.add_roots(chunks);
     }
 
-    /// Call when chunks on this disk are damaged. Nobody knows to which files they belong.
+    /// Call when damaged chunks were found on this disk. Any uncommitted edit of a large file may be affected.
     void content_damaged() {
         large_.damaged();
         doubtful_.add_all();
         turns_.arm();
     }
 
-    /// Calls `done` once all edits are decided that were made on this disk before the call. After `*until`, `done` is
-    /// never called. `*until` may change to an earlier time; null means no limit.
+    /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
+    /// is never called. `*until` may move to an earlier time; null means no deadline.
     void flush(unique_function<void()> done, std::shared_ptr<const time_point> until = {}) {
         watcher_.flush(alive_.guard([this, until = std::move(until), done = std::move(done)](error_code) mutable {
             const bool small = tracker_.local().size() <= options_.barrier_files_max;
@@ -155,7 +155,7 @@ public:
         }));
     }
 
-    /// The first committed index that is not on this disk yet, or nothing if all are.
+    /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const { return writer_.first_behind(); }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return writer_.unwritable_at(index); }
@@ -179,8 +179,8 @@ public:
         reader_.fill(status);
     }
 
-    /// Removes the held entries at or below `path` from the cluster, or has them written here again. Returns the number
-    /// of paths.
+    /// Applies the operator's choice to files at or below `path` that are missing without evidence of a removal:
+    /// removes them from the cluster, or writes them to this disk again. Returns the number of paths affected.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
         if (!turns_.is_running()) return 0;
         const std::size_t decided = choice == removal_choice::accept ? tracker_.accept_removals(path, generation_)
@@ -199,14 +199,14 @@ public:
     error_code disk_trouble() const noexcept {
         return turns_.paused_for() == errc::too_many_open_files ? turns_.paused_for() : writer_.disk_trouble();
     }
-    /// Whether no work is known. (New files may still wait for a second scan.)
+    /// Whether no work is pending. Scans scheduled for later, such as the second scan of a new file, do not count.
     bool idle() const {
         return turns_.is_started() && !turns_.is_busy() && reader_.idle() && writer_.idle() && displaced_.idle() &&
                tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_.idle();
     }
     void stop() { turns_.stop(); }
 
-    /// Describes the work that is left, to find out why a disk stays behind.
+    /// Describes the pending work, for debugging a disk that does not catch up.
     std::string explain() const {
         std::string text = turns_.is_busy() ? "busy" : "idle";
         text += ", queued scans " + std::to_string(reader_.queued_scans()) + ", displaced files " +
@@ -257,7 +257,7 @@ private:
             return false;
         };
         callbacks.next_due = [this] {
-            // Displaced edits wait for room for their proposals. A decision makes room, and brings the next turn.
+            // At the limit of pending proposals, set no timer for work that proposes more. decided() resumes that work.
             const time_point proposal_due =
                 room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;
             return std::min({reader_.next_due(), proposal_due, writer_.next_due(), doubtful_.next_due(),
@@ -284,8 +284,8 @@ private:
         return options_.proposals_max - undecided;
     }
 
-    /// Carries out the tracker's new requests. Call after each change of its state. Returns whether it proposed an
-    /// edit.
+    /// Carries out the proposals, scans and writes that the edit tracker has queued. Call after each change of the
+    /// tracker's state. Returns whether an edit was proposed.
     bool collect() {
         auto commands = tracker_.take_commands();
         const bool proposed = !commands.empty();
@@ -297,7 +297,7 @@ private:
                 reader_.request_scan(std::move(again.target), again.generation);
                 continue;
             }
-            // A missing entry counts as removed only after the watcher had time to report its new path.
+            // A missing file may have been renamed. Give a polling watcher time to report the new path first.
             if (again.target.grace_over) again.after += watcher_.counters().told_within;
             reader_.scan_after(again.after, std::move(again.target), again.generation);
         }
@@ -311,7 +311,7 @@ private:
         return proposed;
     }
 
-    /// Called between scans, when everything that is still to be scanned is queued.
+    /// Proposes delayed renames. Call only between scans: it looks for edits in the scan queue, not in a running scan.
     void propose_moves() {
         for (entry_id id : names_.take_due(rt_.now())) tracker_.restore_name(id, committed_, generation_);
         const auto wait_max = [this](const std::string& path) { return reader_.wait_for_changes_in(path); };
@@ -402,7 +402,7 @@ private:
         void root_trouble(error_code why) { mirror.root_trouble(why); }
     };
 
-    /// The oldest generation whose barriers must wait for an edit that was found while writing.
+    /// The barrier generation for an edit that a batch uncovers. The edit may be old, so all open barriers must wait.
     std::uint64_t oldest_waited_for() const {
         return std::min(write_generation_, flushes_.oldest().value_or(write_generation_));
     }
@@ -432,7 +432,7 @@ private:
         };
         callbacks.returned = [this](const sync::local_record& record) {
             tracker_.placed(record);
-            writer_.confirm(record.id, committed_index_);  // syncs the file, and then records it
+            writer_.confirm(record.id, committed_index_);  // fsyncs the file, then writes its journal record
             writer_.plan_deferred();
         };
         callbacks.observe = [this](report what) { callbacks_.observe(std::move(what)); };
@@ -473,8 +473,8 @@ private:
     const folder::tree& committed_;
     folder_mirror_callbacks callbacks_;
     log_index committed_index_{1};
-    std::uint64_t generation_ = 1;        ///< generation of new scans. Each barrier starts another one
-    std::uint64_t write_generation_ = 1;  ///< the generation in which the last batch began
+    std::uint64_t generation_ = 1;        ///< barrier generation of new scans (see edit_flushes.hpp)
+    std::uint64_t write_generation_ = 1;  ///< value of generation_ when the last batch began
 
     sync::link_targets link_targets_{root_.native_path};
     sync::edit_tracker tracker_;

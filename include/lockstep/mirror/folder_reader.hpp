@@ -1,4 +1,4 @@
-// Scans the places of the directory that may have changed, and passes each difference from the local tree to the edit
+// Scans the paths that may have changed, and passes each difference from the local tree (a "finding") to the edit
 // tracker. The counterpart of folder_writer.
 #pragma once
 
@@ -33,13 +33,13 @@
 namespace lockstep {
 
 /// `Host` owns the reader. All its members are called on one event loop:
-///     std::uint64_t generation()            the generation of new scans
+///     std::uint64_t generation()            the barrier generation of new scans (see edit_flushes.hpp)
 ///     const edit_flushes& flushes()         the barriers that wait for scans
 ///     const unconfirmed_edits& unconfirmed()
 ///     std::size_t room_for_proposals()      how many edits may be proposed now
-///     bool collect()                        carries out the new requests of the edit tracker. Returns whether it
-///                                           proposed an edit
-///     void plan_deferred()                  plans delayed writes again, because the local tree has changed
+///     bool collect()                        carries out the new requests of the edit tracker. Returns whether an
+///                                           edit was proposed
+///     void plan_deferred()                  retries postponed writes, because the local tree has changed
 ///     void turn()                           starts disk work, if there is any
 ///     void progress()                       called when something happened that a barrier may wait for
 ///     void begun(), void ended()            called before and after each scan. No other disk work runs in between
@@ -67,7 +67,7 @@ public:
         queue_.add_at(rt_.now() + wait, std::move(target), generation);
     }
 
-    /// Takes hints from the watcher.
+    /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
         for (const auto& h : hints) {
             if (h.what != hint::kind::everything)
@@ -88,13 +88,14 @@ public:
         }
     }
 
-    /// Scans the whole directory. Adds the watch of the root again, since the root may be another inode than before.
+    /// Requests a full scan. Also watches the root again, since its inode may have changed.
     void scan_everything() {
         if (auto opened = sync::open_root(fs_, root_)) watcher_.add("", opened->root);
         request_scan(sync::whole_directory(), host_.generation());
     }
 
-    /// Scans a skipped path again. It may be replicated once the cluster has an entry there.
+    /// Call when entry `id` of the committed tree has changed. If scans have skipped its path, scans the path again:
+    /// some names are replicated only if the cluster already has them (sync/unreplicated_names.hpp).
     void scan_skipped(entry_id id) {
         if (tracker_.skipped().empty()) return;
         const auto path = committed_.path_of(id);
@@ -104,16 +105,17 @@ public:
         request_scan(there, host_.generation());
     }
 
-    /// Finds changes that caused no event, and then calls `done`. Only one pass over the files runs at a time. It
-    /// serves all calls that were made before it began.
+    /// Checks the stat results of known files for changes that caused no event, queues scans for them, and calls
+    /// `done`. Calls that arrive during such a pass share the next pass.
     void find_unseen_changes(unique_function<void()> done) {
         unseen_.push_back(std::move(done));
         if (!finds_unseen_) begin_unseen_pass();
     }
 
-    /// Requests the scans that each barrier needs, after all hints were processed.
+    /// Requests the scans that each barrier needs. Call after the watcher has delivered its pending hints.
     void scan_for_barrier() {
-        // Scan at least the root. Unmounting it causes no event, and must not look like a directory without changes.
+        // Always check the root. If it was unmounted without an event, the barrier would otherwise see no changes and
+        // pass.
         request_scan({}, host_.generation());
         for (auto& target : barrier_scans_.targets()) request_scan(std::move(target), host_.generation());
         for (const auto& [entry, held] : tracker_.held()) request_scan({.path = held.path}, host_.generation());
@@ -124,7 +126,8 @@ public:
         return queue_.has_changes_in(path) || tracker_.waits_to_scan_in(path) || large_.any_read_in(path);
     }
 
-    /// How long the move of a directory to this path may wait, in total, for edits in it that are still to be found.
+    /// The move of a directory is proposed after the edits inside it. Returns how long in total the move to `path` may
+    /// wait for these edits to be read; zero if none are pending.
     duration wait_for_changes_in(const std::string& path) const {
         if (large_.any_read_in(path)) return waiting_links::large_wait_max;
         return has_changes_in(path) ? waiting_links::wait_max : duration{};
@@ -132,7 +135,7 @@ public:
 
     // --- scans ------------------------------------------------------------------------------------------------------
 
-    /// Makes scans ready that are due, or that barriers wait for.
+    /// Queues the scheduled scans whose time has come, and those that a barrier waits for.
     void prepare() {
         queue_.schedule_full_scan(rt_.now(), options_.rescan_interval);
         for (std::string& path : listings_.take_due(rt_.now()))
@@ -144,12 +147,13 @@ public:
     bool idle() const noexcept { return queue_.idle(); }
     std::optional<std::uint64_t> oldest_generation() const { return queue_.oldest_generation(); }
 
-    /// Starts a scan. Returns false if there is none to do, or if there is little room for proposals: most findings
-    /// would then be scanned again.
+    /// Starts a scan. Returns false if none is queued, or if less than a quarter of `proposals_max` is free. Most
+    /// findings could then not be proposed, and would need another scan.
     bool scan() {
         if (queue_.idle() || host_.room_for_proposals() < std::max<std::size_t>(1, options_.proposals_max / 4))
             return false;
-        // Most scans find nothing new. Findings for which there is no room are scanned again.
+        // Take at least 64 names even if fewer edits may be proposed: most names are unchanged, and tiny scans are
+        // slow. Findings beyond the proposal limit are scanned again later.
         const std::size_t names_max = std::clamp<std::size_t>(host_.room_for_proposals(), 64, 512);
         auto batch = queue_.take(names_max);
         const bool in_background = batch.generation == sync::scan_queue::background;
@@ -158,8 +162,9 @@ public:
         if (in_background) batch.generation = host_.flushes().oldest().value_or(host_.generation());
         for (auto target : batch.targets) {
             if (target.names_only) continue;
-            target.deep =
-                target.deep && !in_background;  // entries below are scanned later, and stay blocked until then
+            // A background scan reaches subdirectories much later. Until then, their skipped files must stay on the
+            // list, which protects them from being overwritten.
+            target.deep = target.deep && !in_background;
             tracker_.forget_skipped(target);
         }
         sync::scan_request request;
@@ -190,18 +195,19 @@ public:
 
     /// Whether the whole directory was scanned since the start.
     bool scanned_once() const noexcept { return scanned_once_; }
-    /// Call when no scan is queued. Returns true if this ends the first scan of the whole directory.
+    /// Call when there is no disk work to start. Returns true once, when the first full scan has ended.
     bool end_first_pass(bool paused) {
-        // Large files were found by then, but may still be being read.
+        // The comparison with the committed tree ends only when the large files of the first scan are read, too.
         if (scanned_once_ && large_.idle()) lacks_records_ = false;
         if (scanned_once_ || paused || !queue_.idle()) return false;
         scanned_once_ = true;
         return true;
     }
-    /// Call if the node lost its records or never had any. Files are then first compared with the committed tree.
+    /// Call if the journal is new, lost or incomplete. A file that equals the committed file at its path is then added
+    /// to the local tree, instead of being proposed as new.
     void start_without_records() { lacks_records_ = true; }
-    /// Call when the process has run out of open files. Each such failure restarts the scan of the whole directory, so
-    /// the lower limit stays until that scan has had time to end.
+    /// Call when the process has run out of file descriptors. Scans then open fewer directories at a time. Each such
+    /// failure restarts the full scan, so the lower limit stays for an hour to let that scan finish.
     void open_fewer() {
         open_max_ = std::max<std::size_t>(1, open_max_ / 4);
         open_more_at_ = rt_.now() + std::chrono::hours(1);
@@ -214,8 +220,9 @@ public:
         return !known || sync::is_new_content(found, *known, tracker_.local());
     }
 
-    /// Takes the result of reading a large file, as if a scan had read it now. Another scan finds later changes. If
-    /// another entry has the path by now, the result is outdated, and must not count as an edit of that entry.
+    /// Call when a large file has been read. Passes the finding to the tracker, as a scan would. `before` is the local
+    /// record of the path from when reading began. If that record has changed, the path may belong to another file by
+    /// now, so the finding is dropped and the path is scanned again.
     void found_large(sync::finding found, std::uint64_t generation, const std::optional<sync::local_record>& before) {
         using kind = sync::finding::kind;
         const auto known = known_at(found.path);
@@ -229,8 +236,8 @@ public:
         if (found.what == kind::large) sync::compare_content(found, known ? &*known : nullptr, tracker_.local());
         const bool learned = is_learned(found);
         tell_tracker(found, generation);
-        // Scan again only if the tracker has accepted the finding and trusts its stamps. Otherwise the tracker requests
-        // a scan itself at the right time, and an earlier one would read the file in vain.
+        // The file may have changed since it was read, so scan it again if a stat can reveal that. Otherwise a scan now
+        // would read the whole file in vain; the tracker requests one at a better time.
         const auto now_known = known_at(found.path);
         if (now_known && now_known->stamps_trusted && sync::same_state(now_known->disk, found.disk))
             request_scan({.path = found.path}, generation);
@@ -323,7 +330,8 @@ private:
         tracker_.scan_ended();
         reports_.held(tracker_);
         reports_.coarse(result.coarse_volumes);
-        // Findings that still need confirmation are no reason to plan again.
+        // Retry postponed writes only if the scan led to a proposal or a new stat result. Otherwise they would fail
+        // again.
         if (host_.collect() || learned) host_.plan_deferred();
         records_.write(tracker_, host_.unconfirmed(), !lacks_records_);
         host_.ended();
@@ -336,9 +344,9 @@ private:
         listings_.add(path, id ? tracker_.local().children(*id).size() : 0, rt_.now());
     }
 
-    /// Drops listings of directories that got new records during the scan, for example of large files. The scan did not
-    /// look for these files. Such a file may have left its directory before the scan listed it. Later, the file would
-    /// be missing from a directory that has not changed since its listing.
+    /// Drops the listings of directories to which the local tree added a file during the scan (found_large() can do
+    /// that). A listing asserts that all known files were present, but the scan did not look for this file. If a user
+    /// had just removed it, the directory would seem unchanged since, and the removal would not be replicated.
     void drop_outdated_listings(std::vector<sync::complete_listing>& listings) {
         const std::set<entry_id> filled = tracker_.take_filled();
         std::erase_if(listings, [&](const sync::complete_listing& listing) {
@@ -365,10 +373,11 @@ private:
     /// Starts reading a large file, unless it is open and was read recently.
     void read_large(sync::finding found, std::uint64_t generation, bool in_background) {
         tracker_.name_if_written_without_end(found.path, found.changing);
-        // A barrier does not wait for the next permitted read, unless earlier reads have failed.
+        // Reads of an open file are rate-limited. A waiting barrier lifts the limit, unless the file has changed during
+        // too many reads in a row.
         const auto hurry = host_.flushes().hurry();
         const bool hurried = hurry && generation <= *hurry && found.changing <= options_.unsettled_looks_max;
-        const time_point now = rt_.now();  // read only once, since the clock advances
+        const time_point now = rt_.now();  // one value for both sides of the comparison below
         if (open_files_.due(found, now) > now && !hurried) {
             // A background scan needs no retry: the next scan of the whole directory finds the file again.
             if (!in_background) tracker_.read_later(found, generation);
@@ -379,8 +388,8 @@ private:
         ++files_read_;
     }
 
-    /// Whether the tracker must not get the finding yet. Then another scan follows. `all` are the findings of the same
-    /// scan.
+    /// Returns true, and requests another scan of the path, if it is too early to propose the finding. `all` are the
+    /// findings of the same scan.
     bool has_to_wait(const sync::finding& found, const std::vector<sync::finding>& all, std::uint64_t generation) {
         if (found.what == sync::finding::kind::vanished &&
             (goes_on_in_large(found.entry) || links_.still_shows(found.path, rt_.now()))) {
@@ -403,15 +412,16 @@ private:
         if (!lacks_records_ || !tracker_.recognise(found, generation, committed_)) tracker_.find(found, generation);
     }
 
-    /// Whether the finding changes the local tree, so that delayed writes are planned again. If the same finding
-    /// counted twice, a failed step would be tried again without need, fail again, and request another scan.
+    /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A
+    /// known stat result must not count: the write would fail again and request another scan, in an endless loop.
     bool is_learned(const sync::finding& found) const {
         const auto* known = tracker_.local().find(found.entry);
         return found.what == sync::finding::kind::refreshed && known && !sync::same_state(known->disk, found.disk);
     }
 
-    /// Whether the missing entry, or a file below it, is being read at another path, where it replaced another file.
-    /// That edit must come before the removal. Otherwise the content would be missing in the cluster in between.
+    /// Whether the missing file `gone`, or a file below that directory, is being read as a large file at another path.
+    /// After `mv a b` over an existing b, the edit of b must be proposed before the removal of a. Otherwise the other
+    /// nodes would have the content under neither name for a while.
     bool goes_on_in_large(entry_id gone) const {
         const sync::local_record* const missing = tracker_.local().find(gone);
         return missing && large_.any_read([&](const file_status& disk) {
@@ -447,7 +457,7 @@ private:
     incomplete_moves moves_;
     std::vector<unique_function<void()>> unseen_;  ///< callers that wait for the next pass of find_unseen_changes()
     bool finds_unseen_ = false;
-    /// The records of the directory were lost, or never existed.
+    /// True from start_without_records() until every file has been read once.
     bool lacks_records_ = false;
     bool scanned_once_ = false;
     /// Directories that a scan may open; fewer after the process has run out of open files.

@@ -1,6 +1,6 @@
-// Writes committed changes to the disk. Plans a batch of steps, finds the contents that they need, and passes them to
-// the materialiser (sync/materialiser.hpp). Then updates the local tree with the result of each step. The backlog lists
-// the entries whose committed state is not on the disk yet.
+// Writes committed changes to the disk. Asks the planner for a batch of steps, finds their contents, and has
+// sync/materialiser.hpp carry them out. Then updates the local tree with the result of each step. The backlog lists the
+// entries (files, directories and symlinks) whose committed state is not on the disk yet.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -36,20 +36,20 @@
 namespace lockstep {
 
 /// `Host` owns the writer. All its members are called on one event loop:
-///     log_index committed_index()        the index of the committed tree
+///     log_index committed_index()        the log index of the committed tree
 ///     folder_mirror_callbacks& callbacks()
 ///     void collect()                     carries out the new requests of the edit tracker
-///     void recorded(entry_id)            the disk holds the committed state of the entry, and the records say so
+///     void recorded(entry_id)            called when the journal is up to date for this entry
 ///     void request_scan(scan_target)     scans a place where the disk may differ from the local tree
 ///     void scan_moved(scan_target)       like request_scan(), but open barriers wait, since it may find an edit
 ///     void scan_written(scan_target, bool changed)
-///                                        scans a file as rarely as an open one, because a program may have it open.
+///                                        scans a file after open_file_interval, because a program may have it open.
 ///                                        `changed`: the file was written since it was last read
 ///     void scan_once_trusted(scan_target, const file_status&)
-///                                        scans a file later, because its time stamps cannot reveal an edit yet
-///     void add_displaced(displaced_item) takes over a file in staging that was not expected or may be open
-///     bool is_returning(entry_id)        whether such a file becomes this entry, so that no other may be written
-///     std::uint64_t room_for_kept()      bytes of replaced files that may still be kept because programs may use them
+///                                        scans a file once its timestamps are old enough to reveal further edits
+///     void add_displaced(displaced_item) takes over a replaced file in staging that may be edited or still open
+///     bool is_returning(entry_id)        whether a file from staging will become this entry: do not write another
+///     std::uint64_t room_for_kept()      bytes left in staging for replaced files that may still be open
 ///     void begun(), void written()       called before and after each batch. No other disk work runs in between
 ///     void root_trouble(error_code)      called instead of written() if the replicated directory is missing
 /// `Large` is a large_files.
@@ -65,15 +65,15 @@ public:
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
 
-    /// The committed state of an entry changed at `index`. The next batches bring it to the disk.
+    /// Call when the committed state of a file or directory changed at log index `index`. Queues it for writing.
     void add(entry_id id, log_index index) {
         if (backlog_.empty()) progress_at_ = rt_.now();
         backlog_.add(id, index);
     }
-    /// Links and renamed directories that wait for their content.
+    /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
     sync::publications& publications() noexcept { return publications_; }
-    /// Like add(), for a change that comes from an edit on this disk. If the disk already holds the committed state,
-    /// the next batch only syncs and records it.
+    /// Like add(), for a change that a user made on this disk. If the disk already holds the committed state, the next
+    /// batch only fsyncs the file and writes its journal record.
     void confirm(entry_id id, log_index index) {
         unconfirmed_.add(id);
         backlog_.add(id, index);
@@ -84,8 +84,8 @@ public:
     /// Plans and starts a batch. Returns false if there was nothing to do on the disk.
     bool write() {
         names_.free(tracker_.local(), [this](entry_id id) { backlog_.add(id, host_.committed_index()); });
-        // Many entries need no step, so more entries are planned than fit into a batch. The number is limited, because
-        // entries that do not fit must be planned again. Each round removes entries from the backlog that need no step.
+        // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
+        // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
         const std::size_t planned_max = 4 * options_.batch_actions_max;
         for (auto rounds = backlog_.size() / planned_max + 2; rounds > 0 && backlog_.has_ready(); --rounds)
             if (write_some(planned_max)) return true;
@@ -98,9 +98,9 @@ public:
         else backlog_.add(entry, host_.committed_index());
     }
 
-    /// Ends the pause before unwritable entries are tried again.
+    /// Retries the unwritable paths at once, without waiting for the back-off.
     void retry_now() {
-        // Barriers in quick succession must not keep each other waiting.
+        // Barriers wait until retry_ends_at_. If each new barrier extended it, frequent barriers would never end.
         if (!is_retrying()) retry_ends_at_ = rt_.now() + 3 * options_.retry_after;
         write_again_at_ = rt_.now();
         wake(write_again_at_);
@@ -119,12 +119,12 @@ public:
         }
     }
 
-    /// The first committed index that is not on this disk yet, or nothing if all are.
+    /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const { return obstacles_.first_behind(); }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return obstacles_.paths_at(index); }
-    /// Like unwritable_at(), but empty while other edits up to `index` are still being written. Does not wait for them
-    /// if the disk is full or failing, since it accepts no other edits either.
+    /// Like unwritable_at(), but empty while other edits up to `index` are still being written. A full or failing disk
+    /// is reported without that wait, since the other edits cannot be written either.
     std::string left_at(log_index index) const {
         std::string left = is_retrying() ? std::string{} : unwritable_at(index);
         if (left.empty() || unwritable_.disk()) return left;
@@ -186,12 +186,12 @@ private:
             todo.erase(id);
         }
         auto actions = disk_steps(plan.actions, tracker_, unconfirmed_, [this](const sync::local_record& record) {
-            tracker_.adopted(record);  // the journal gets this record like that of a decided edit
+            tracker_.adopted(record);  // only versions changed; confirm() gets them into the journal
             confirm(record.id, host_.committed_index());
         });
         for (const auto& action : actions) {
             todo.erase(action.entry);
-            backlog_.add(action.entry, host_.committed_index());  // plan the entry again after the step
+            backlog_.add(action.entry, host_.committed_index());  // the entry may need further steps after this one
         }
         const std::size_t behind = backlog_.size();
         for (entry_id id : todo) {
@@ -203,7 +203,7 @@ private:
         volumes_.keep_one_volume(actions);
         if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
         if (actions.empty()) {
-            // The cluster may have removed the last entry that could not be written.
+            // A disk error also ends without a write, if the cluster has removed the last unwritable file.
             if (auto over = unwritable_.batch_ended()) host_.callbacks().observe(std::move(*over));
             host_.callbacks().progress();
             return false;
@@ -223,16 +223,16 @@ private:
         return callbacks;
     }
 
-    /// Whether a large file must wait before it is built again. A program may have its old version open, and the space
-    /// for such replaced files is used up.
+    /// Whether building a large file would be in vain, because its old version cannot be replaced yet. A program may
+    /// have the old version open, and staging has no room left for such files.
     bool waits_for_room(entry_id id) const {
         const auto at = unwritable_.items().find(id);
         return at != unwritable_.items().end() && at->second.why == errc::kept_files_full &&
                host_.room_for_kept() == 0 && committed_.find(id) && committed_.find(id)->size > options_.inline_max;
     }
 
-    /// Two entries are recorded with the same inode. If the cluster has moved neither, one of them is no longer at its
-    /// path. Scans of both paths show which one.
+    /// Call when the local tree has `id` and another entry with the same inode. One of the two local records is
+    /// outdated, and scans of both paths show which.
     void scan_rivals(entry_id id) {
         const auto* record = tracker_.local().find(id);
         for (const auto* claims : {record, tracker_.local().rival(*record)})
@@ -240,10 +240,10 @@ private:
         if (tracker_.forget_if_unseen(id)) host_.collect();
     }
 
-    /// The disk holds the committed state of the entry. If that state comes from a user's edit, adds a step that
-    /// records it. Otherwise removes the entry from the backlog.
+    /// Call when the disk holds the committed state of the entry. If a user made that edit here, adds a step that
+    /// fsyncs the file and writes its journal record. Otherwise removes the entry from the backlog.
     void confirm_or_forget(entry_id id, std::vector<sync::disk_action>& actions) {
-        // The directory of the entry is parked until this batch ends. Only then can a user's edit in it be synced.
+        // While its directory is parked (moved to staging to free a path), a file has no path to fsync. Retry later.
         const bool is_in_parked = tracker_.local().find(id) && committed_.find(id) && !tracker_.local().path_of(id);
         if (is_in_parked && unconfirmed_.contains(id)) return backlog_.defer(id);
         if (auto step = unconfirmed_.take_step(id, committed_, tracker_.local())) {
@@ -251,7 +251,7 @@ private:
             backlog_.add(id, host_.committed_index());
             return;
         }
-        // An entry with a temporary name is complete, but stays in the backlog until it has its own name.
+        // A file under a temporary name (taken_names.hpp) stays in the backlog until it has its committed name.
         if (!names_.contains(id)) backlog_.done(id);
         host_.recorded(id);
         unwritable_.erase(id);
@@ -275,7 +275,7 @@ private:
             is_writing_ = false;
             return host_.written();
         }
-        // Complete listings are left to scan_records, which writes them once all edits are recorded.
+        // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
         sync::disk_request request{root_, std::move(actions), nonce_++, host_.room_for_kept(), volumes_.volume()};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
@@ -313,7 +313,8 @@ private:
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
             if (outcome.displaced && outcome.what != status::done) host_.add_displaced(*outcome.displaced);
-            // If the content of the entry could not be built during this step, the entry is tried again.
+            // The entry's large file may have failed to build during this step. Once off the unwritable list, the entry
+            // would never be retried, so queue it again.
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
                 backlog_.add(actions[i].entry, host_.committed_index());
             const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
@@ -342,8 +343,8 @@ private:
         if (action.what == kind::remove_file || action.what == kind::remove_directory) {
             volumes_.removed(action.entry);
             tracker_.removed(action.entry);
-            // Ends the stored proposals of the entry. Otherwise the next start could assume that the disk still holds
-            // an earlier edit. The file would be missing, and the node would propose its removal.
+            // Discard the file's proposals in proposal_log. Otherwise a restart would conclude from them that the file
+            // is on this disk, find it missing, and propose its removal.
             host_.recorded(action.entry);
         } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
         else if (action.what != kind::forget) tracker_.placed(outcome.record);
@@ -352,13 +353,13 @@ private:
         if (action.what == kind::set_attributes && outcome.record.disk.links > 1)
             for (auto& other : tracker_.local().other_paths_of(outcome.record))
                 host_.request_scan({.path = std::move(other)});
-        // A file that a program may have open is scanned as rarely as an open one.
+        // If a program may have the file open, delay the next scan, so that the file is not read after every write.
         if (action.what == kind::confirm && outcome.record.maybe_open) {
             if (outcome.scan_again || !outcome.record.stamps_trusted)
                 host_.scan_written({.path = path}, outcome.scan_again);
         }
-        // No event reports an edit that was made during the step. If the edit came before a move, a scan of the old
-        // path can no longer find it.
+        // A user may have edited the file during the step, or just before a move. No event reports that under the
+        // current path, so request a scan.
         else if (outcome.scan_again || (action.what == kind::move && !outcome.record.stamps_trusted))
             host_.scan_moved({.path = path});
         else if (!outcome.record.stamps_trusted && action.what != kind::park && !path.empty())
@@ -382,16 +383,15 @@ private:
         if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
     }
 
-    /// Requests a scan inside a directory that was created or moved. The scan watches it under its new path.
+    /// Requests a scan of a directory that was created or moved. The scan also adds watches under the new path.
     void watch_again(const sync::disk_action& action, const std::string& path) {
         if (action.record.type != folder::entry_type::directory) return;
         if (action.what == sync::disk_action::kind::move) host_.scan_moved({.path = path, .deep = true});
         else host_.request_scan({.path = path, .deep = true});
     }
 
-    /// The disk differs from the local tree. Requests scans that show how, and plans the entry again later. `lost`: the
-    /// entry is neither at its path nor in staging. If it was in a parked directory, no scan can reach it. Then the
-    /// entry is written again, and a scan finds its old file, if that still exists, as a new one.
+    /// Call when a step found that the disk differs from the local tree. Scans the step's paths, and retries later.
+    /// `lost`: the file or directory was neither at its path nor in staging (see forget_lost()).
     void scan_and_retry(const sync::disk_action& action, bool lost) {
         for (const auto& path : {action.path, action.to_path})
             if (!path.empty()) host_.request_scan({.path = path});
@@ -401,17 +401,17 @@ private:
         if (lost) lost_.push_back(action.entry);
     }
 
-    /// Call at the end of a batch, when it is known which entries are parked.
+    /// Call after a batch. No scan can look for a missing file whose directory is in staging. So drop the file from the
+    /// local tree, and it is written again. If the old file still exists elsewhere, a scan finds it as a new one.
     void forget_lost() {
         for (entry_id id : std::exchange(lost_, {}))
             if (!tracker_.local().path_of(id)) tracker_.removed(id);
         host_.collect();
     }
 
-    /// A user's file left its path before its content was synced. The watcher reports the new path, but a polling
-    /// watcher does so late. An earlier scan of the old path would take the file for removed, and the cluster would
-    /// drop its content. A power failure could then destroy the only copy before the file is found at its new path. So
-    /// the old path is scanned only if no report comes for some time.
+    /// Call when a user's file was not at its path for the fsync. It may have been renamed, which a polling watcher
+    /// reports late. Scanning only the old path would propose a removal, and the cluster would drop the content. A
+    /// power failure could then destroy the only copy. So wait three retry intervals for the watcher before scanning.
     void wait_for_event(const sync::disk_action& action) {
         const time_point since = unconfirmed_.missed(action.entry, rt_.now());
         if (rt_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, false);
@@ -421,13 +421,13 @@ private:
     void trouble(const sync::disk_action& action, error_code why) {
         if (why == errc::halted) return;
         unconfirmed_.add_again(action);
-        if (why == errc::cross_device) host_.request_scan({});  // a disk was mounted there without an event
+        if (why == errc::cross_device) host_.request_scan({});  // look for a newly mounted volume
         if (why == errc::cross_device && volumes_.learn_immovable(action)) return defer(action);
         cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why);
     }
 
-    /// Gives the entry a temporary name, because another file on this disk has its committed name. Returns false if
-    /// that does not help.
+    /// Gives the entry a temporary name, because this file system equates its name with another file's (`A` and `a`).
+    /// Returns false if the cluster has removed the entry, or if too many temporary names were taken as well.
     bool rename_for_now(const sync::disk_action& action, const sync::disk_outcome& outcome) {
         const folder::entry* const wanted = committed_.find(action.entry);
         if (!wanted) return false;
@@ -474,7 +474,7 @@ private:
     sync::edit_tracker& tracker_;
     Large& large_;
 
-    /// If no step succeeds for this long, delayed links and directory moves take effect with incomplete content.
+    /// If no step succeeds for this long, delayed symlinks and directory renames stop waiting for their files.
     static constexpr duration publication_wait_max = std::chrono::seconds(10);
 
     sync::backlog backlog_;

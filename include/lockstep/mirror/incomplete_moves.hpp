@@ -1,5 +1,5 @@
-// Finds out whether a scan that found a renamed directory missed earlier edits in it. The hints of these edits have the
-// old path, where nothing can be scanned any more. Does no I/O.
+// Detects renamed directories that may contain edits which no scan has found yet. After `echo x > a/f; mv a b`, the
+// watcher reports a/f, but a scan of that path finds nothing. The move must wait until b/f is read. Does no I/O.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -31,8 +31,8 @@ public:
         }
     }
 
-    /// Marks the moves of directories in which earlier edits are still to be found. `has_changes(path)` returns whether
-    /// changes below a path will be scanned.
+    /// Sets `incomplete` on each directory move whose old path has pending or recent scans, since the rename hides
+    /// edits from these scans. `has_changes(path)` returns whether scans of changes below a path are pending.
     template <class News>
     void mark_incomplete(std::vector<sync::finding>& findings, const sync::local_tree& local, News has_changes) const {
         for (sync::finding& found : findings) {
@@ -48,7 +48,7 @@ public:
 private:
     static constexpr duration remembered = std::chrono::seconds(2);
 
-    /// The key of a target. A scan inside a directory is sorted among the paths below that directory.
+    /// The target's path, with "/" appended if the scan lists a directory, so that any_in() counts it as inside.
     static std::string place_of(const sync::scan_target& target) {
         return target.inside ? target.path + "/" : target.path;
     }
@@ -63,7 +63,7 @@ private:
 
     std::map<std::string, time_point> missed_;
     std::set<std::string> scanned_;   ///< the targets of the last scan
-    std::vector<std::string> whole_;  ///< directories that the last scan listed with all that is below them
+    std::vector<std::string> whole_;  ///< directories that the last scan was to list recursively
 };
 
 }  // namespace lockstep

@@ -27,12 +27,12 @@ struct large_file_builder_options {
 };
 
 struct large_file_builder_callbacks {
-    /// The file of this entry is complete, and take() returns it. Or it could not be built, and the error says why.
+    /// Called when a build ends. If there is no error, take() returns the finished file.
     unique_function<void(entry_id, error_code)> built;
-    /// A file with large holes was built. With its checksum, an equal file can be recognised later without hashing the
-    /// holes.
+    /// Passes the checksum of a finished file, if the file has large holes. With this cheap checksum, a later read can
+    /// verify that the file is unchanged without hashing the holes.
     unique_function<void(const content_hash&, std::optional<std::uint64_t> checksum)> summed;
-    /// A sync of the file for this path failed, so nobody knows what is durable.
+    /// fsync failed for the file being built for `path`. The state of the disk is unknown, so the node must stop.
     unique_function<void(const std::string& path, error_code)> sync_failed;
     unique_function<void()> progress;
 };
@@ -45,7 +45,7 @@ struct wanted_large_file {
     content_hash hash;
     std::uint64_t size = 0;
     std::string path;
-    std::string volume;  ///< the mounted disk whose staging directory is used
+    std::string volume;  ///< the mounted file system in whose staging directory the file is built
 };
 
 /// `Exchange` is a content_exchange. Runs on the event loop of `rt`.
@@ -59,8 +59,9 @@ public:
     large_file_builder(const large_file_builder&) = delete;
     large_file_builder& operator=(const large_file_builder&) = delete;
 
-    /// Returns the name in staging of the file that was built for this version. The caller then owns the file. Returns
-    /// nothing while the file is being built: call again after callbacks.built. Drops the file of any other version.
+    /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise
+    /// starts the build if necessary and returns nullopt: call again after callbacks.built. Discards a build of any
+    /// other version of the file.
     std::optional<std::string> take(const wanted_large_file& wanted) {
         const auto at = buildings_.find(wanted.entry);
         if (at != buildings_.end() && at->second.what.version == wanted.version &&
@@ -84,7 +85,7 @@ public:
         const auto at = buildings_.find(entry);
         if (at == buildings_.end()) return;
         drop(at);
-        start_waiting();  // the file may have been the last active one
+        start_waiting();  // the cancelled build may have freed a slot
     }
 
     bool idle() const noexcept { return buildings_.empty(); }
@@ -107,8 +108,8 @@ private:
         std::uint64_t written = 0;
         bool under_way = false;
         bool whole = false;
-        bool mended = false;                           ///< its chunks were already fetched again from other nodes
-        std::optional<typename Exchange::id> mending;  ///< the transfer that fetches them now
+        bool mended = false;                           ///< this is the second attempt, after mend()
+        std::optional<typename Exchange::id> mending;  ///< the running fetch of damaged or missing chunks
     };
     using building_at = typename std::map<entry_id, building>::iterator;
 
@@ -134,7 +135,7 @@ private:
         }
     }
 
-    /// Bytes of the chunks that are not left as holes.
+    /// The disk space that the file needs. Chunks of zeros become holes and do not count.
     std::uint64_t data_bytes(const std::vector<content::chunk_ref>& chunks) {
         if (!zeros_) zeros_ = content::chunk_of_zeros(options_.cuts);
         std::uint64_t bytes = 0;
@@ -142,13 +143,13 @@ private:
         return bytes;
     }
 
-    /// The file under construction with this number, or nullptr if it has ended.
+    /// The entry's build, or nullptr if build `number` has ended or was replaced by a newer one.
     building* still(entry_id entry, std::uint64_t number) {
         const auto at = buildings_.find(entry);
         return at != buildings_.end() && at->second.number == number ? &at->second : nullptr;
     }
 
-    /// Continues with a file. Reads the next piece while the previous one is written.
+    /// Advances a build. Reads the next piece from the chunk store while the previous piece is written.
     void build_on(entry_id entry, std::uint64_t number) {
         building& b = *still(entry, number);
         if (!b.writing && !b.ahead.empty()) write(b, std::exchange(b.ahead, {}));
@@ -166,7 +167,9 @@ private:
         for (; b.next < b.chunks.size() && (piece.empty() || bytes + b.chunks[b.next].bytes <= options_.piece_bytes);
              ++b.next) {
             const content::chunk_ref& chunk = b.chunks[b.next];
-            bytes += chunk == *zeros_ ? chunk.bytes / 64 : chunk.bytes;  // holes are not written
+            // Zeros become a hole and cost almost no I/O. Count them at 1/64 of their size, so that a piece covers more
+            // of a hole but is still bounded.
+            bytes += chunk == *zeros_ ? chunk.bytes / 64 : chunk.bytes;
             if (!piece.empty() && piece.back() == chunk.hash) {
                 ++times.back();
                 continue;
@@ -193,7 +196,7 @@ private:
         b.writing = b.begun = true;
         std::size_t bytes = 0;
         for (const auto& chunk : chunks) bytes += chunk.size();
-        const bool last = b.next == b.chunks.size();  // this piece is the last one
+        const bool last = b.next == b.chunks.size();
         offload(
             rt_, lane::large,
             [builder = b.builder, chunks = std::move(chunks), last] { return builder->append(chunks, last); },
@@ -262,7 +265,7 @@ private:
     void end_turn(building& b) {
         if (std::exchange(b.under_way, false)) --active_;
     }
-    /// Removes the file in staging. This job runs after any job that is still writing to the file.
+    /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
     void remove(building& b) {
         offload(
             rt_, lane::large, [builder = b.builder] { return builder->remove(), 0; }, [](int) {});
@@ -284,7 +287,7 @@ private:
     std::deque<entry_id> waiting_;
     std::size_t active_ = 0;  ///< files being built now
     std::uint64_t last_building_ = 0;
-    std::optional<content::chunk_ref> zeros_;  ///< the chunk that holes consist of
+    std::optional<content::chunk_ref> zeros_;  ///< the all-zero chunk; a hole in a sparse file is a run of these
     lifetime alive_;
 };
 

@@ -24,22 +24,23 @@ namespace lockstep {
 
 struct large_files_options {
     std::size_t piece_bytes = 4 << 20;  ///< bytes that are read, stored or written at a time
-    /// Most files read at a time, and most files built at a time; others wait.
+    /// The maximum number of files read at a time. The same limit applies separately to files being built.
     std::size_t at_once = 4;
     content::chunking cuts;
 };
 
 struct large_file_reader_callbacks {
-    /// Whether the content differs from the one that is known at its path.
+    /// Whether the content that was read differs from the local record of its path.
     unique_function<bool(const sync::finding&)> is_change;
     /// A large file was read. If its content is new, the finding holds its manifest, and its chunks are stored. If the
     /// file could not be read, the finding says so.
-    /// `staged` is the name in staging of a displaced file, otherwise empty. `known` is the record of the path from
-    /// when reading began.
+    /// `staged` is the file's name in staging if it was read there (displaced_edits.hpp), otherwise empty. `known` is
+    /// the local record of the path from when reading began.
     unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged,
                          const std::optional<sync::local_record>& known)>
         found;
-    /// The file was requested again while it was read. `grace_over` is copied from the scan target of that request.
+    /// Requests a new scan, because read() was called again while the file was being read. `grace_over` comes from the
+    /// finding of that call.
     unique_function<void(const std::string& path, bool grace_over, std::uint64_t generation)> scan_again;
     unique_function<void()> progress;
     /// Whether an edit may be proposed now. If not, no further file is started until resume().
@@ -74,8 +75,8 @@ public:
         r.volume = found.volume;
         r.generation = generation;
         r.number = ++last_reading_;
-        // The file may be read again only because its stamps were too fresh to be trusted. Then its content is probably
-        // unchanged.
+        // If the stat result is unchanged, the file is read only because its timestamps were too recent to rule out an
+        // edit. So expect the known hash.
         std::optional<content_hash> expected;
         if (staged.empty() && known && known->size == found.disk.size && sync::same_state(known->disk, found.disk))
             expected = known->hash;
@@ -98,8 +99,8 @@ public:
         checksums_.insert_or_assign(hash, *checksum);
     }
 
-    /// Call when stored chunks are damaged. A user's edit may exist nowhere else yet, so a file that lost chunks is
-    /// read once more. Otherwise the nodes that were asked to fetch these chunks would request them forever.
+    /// Call when stored chunks are damaged. Files whose chunks were lost are read again, since no other node may have a
+    /// copy yet. Otherwise the nodes that were asked to fetch these chunks would request them forever.
     void damaged() {
         std::vector<key> lost;
         for (const auto& [k, r] : readings_)
@@ -112,7 +113,7 @@ public:
 
     /// Whether an edit of this entry is being read. No other node has the edit yet, so its file must not be replaced.
     bool is_read(entry_id entry) const { return entry != root_entry && read_entries_.contains(entry); }
-    /// Whether f holds for the status of any file that is being read, or that will be read next at the same path.
+    /// Whether `f` returns true for the stat result of any file that is being read or waits to be read.
     template <class F>
     bool any_read(F f) const {
         return std::ranges::any_of(
@@ -132,7 +133,8 @@ public:
         }
         return oldest;
     }
-    /// Adds the chunks of files that are not proposed yet, because no log entry protects them from removal.
+    /// Appends the chunks of files that are not proposed yet. No log entry refers to these chunks, so garbage
+    /// collection would otherwise delete them.
     void add_roots(std::vector<content_hash>& chunks) const {
         for (const auto& [k, r] : readings_)
             for (const auto& chunk : r.chunks) chunks.push_back(chunk.hash);
@@ -147,16 +149,18 @@ public:
     }
 
 private:
-    using key = std::pair<std::string, std::string>;  ///< name in staging, path
+    using key = std::pair<std::string, std::string>;  ///< (name in staging or "", path)
 
     struct reading {
-        entry_id entry;  ///< the edited entry; the root for a new or displaced file
+        entry_id entry;  ///< id of the edited file; root_entry if the file is new or in staging
         file_status disk;
-        std::string volume;  ///< for a displaced file: the mounted disk whose staging directory holds it
+        std::string volume;  ///< for a file in staging: the mounted file system that it is on
         std::uint64_t generation = 0;
-        std::optional<std::uint64_t> again;  ///< the generation of a request that came while the file was being read
+        /// Set if read() was called again meanwhile: the oldest barrier generation of these calls.
+        std::optional<std::uint64_t> again;
         bool again_grace_over = false;
-        file_status again_disk;  ///< the file that this request found; it may have replaced the one being read
+        /// Stat result from the latest repeated read(); it may be of a new file at the same path.
+        file_status again_disk;
         std::optional<sync::local_record> known;
         std::shared_ptr<sync::file_cutter<FileSystem>> cutter;
         std::vector<content::chunk_ref> chunks;
@@ -167,7 +171,8 @@ private:
         bool cut = false;         ///< the whole file is split into chunks
         std::size_t storing = 0;  ///< number of pieces being stored
         std::uint64_t done_bytes = 0;
-        std::uint64_t prepared_from = 0;  ///< the transfer's number, once other nodes are asked to fetch the chunks
+        /// Id from exchange_.prepare(); 0 until other nodes are asked to fetch the chunks.
+        std::uint64_t prepared_from = 0;
     };
 
     void start_waiting() {
@@ -178,7 +183,7 @@ private:
         }
     }
 
-    /// The file being read with this number, or nullptr if it has ended.
+    /// The state of the read of `k`, or nullptr if read `number` has ended or was replaced by a newer one.
     reading* still(const key& k, std::uint64_t number) {
         const auto at = readings_.find(k);
         return at != readings_.end() && at->second.number == number ? &at->second : nullptr;
@@ -194,7 +199,7 @@ private:
             }));
     }
 
-    /// Takes the next chunks. The next piece is cut while this one is stored.
+    /// Stores the chunks of one piece of the file. Meanwhile, the next piece is read and cut into chunks.
     void was_cut(const key& k, sync::cut_progress cut) {
         reading& r = readings_.at(k);
         r.cutting = false;
@@ -250,9 +255,8 @@ private:
         callbacks_.progress();
     }
 
-    /// Stores chunks, and calls `then` if the file is still being read. On a full disk, this waits for space as long as
-    /// the file exists at its path. A user may free space by removing that very file, but as long as it is open here,
-    /// its space stays in use.
+    /// Stores chunks, and calls `then` if the file is still being read. On a full disk, waits for space, but gives up
+    /// if the file is removed. The user may have removed it to free space, which works only once this reader closes it.
     void store(const key& k, std::vector<content::named_chunk> chunks, unique_function<void()> then) {
         const std::uint64_t number = readings_.at(k).number;
         exchange_.store(std::move(chunks), alive_.guard([this, k, number, then = std::move(then)]() mutable {
@@ -271,8 +275,8 @@ private:
         });
     }
 
-    /// While a majority fetches the chunks, checks now and then whether the file still exists. The disks of the other
-    /// nodes may be full, and the user may have removed the file for that reason.
+    /// Checks periodically that the file still exists while other nodes fetch its chunks, and cancels the transfer if
+    /// not. If the file is too large for their disks, removing it is how a user ends the wait.
     void check_prepared(const key& k, std::uint64_t number) {
         rt_.schedule(rt_.now() + prepared_checks, alive_.guard([this, k, number] {
             if (!still(k, number)) return;
@@ -284,7 +288,7 @@ private:
         }));
     }
 
-    /// Calls `then` with whether the file still exists, unless its reading has ended.
+    /// Checks whether the file still exists, and passes the answer to `then`. Skips the call if the read has ended.
     void check_exists(const key& k, unique_function<void(const reading&, bool there)> then) {
         const reading& waits = readings_.at(k);
         offload(

@@ -1,5 +1,5 @@
-// Edits on this node that cannot be replicated until a user does something. A barrier names them once all other edits
-// are on every node.
+// Edits on this node that cannot be replicated until a user acts, such as edits of unreadable files. A barrier waits
+// for all other edits, and then fails with a list of these paths.
 #pragma once
 
 #include <lockstep/mirror/status.hpp>
@@ -26,7 +26,7 @@ public:
         return std::ranges::all_of(paths_, [&](const auto& left) { return other.paths_.contains(left.first); });
     }
 
-    /// Precondition: not empty().
+    /// The reason for the first path. Precondition: not empty().
     barrier_failure why() const { return paths_.begin()->second.why; }
     std::string text() const {
         named_paths named;

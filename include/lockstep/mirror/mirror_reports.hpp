@@ -1,5 +1,5 @@
 // Messages about the replicated directory: that it is missing or back, that files in it are missing, that a move was
-// undone, or that its file system stores coarse times. Each is reported once. Does no I/O.
+// undone, or that its file system stores coarse timestamps. Each is reported once. Does no I/O.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -34,13 +34,13 @@ public:
                                                 "written there"});
         }
     }
-    /// Call when the directory was read.
+    /// Call after each successful scan. Reports that the replicated directory is back, if it was missing.
     void root_read() {
         if (std::exchange(told_missing_, false))
             observe_({report::level::info, root_ + ": the directory is back, and replication resumes"});
     }
 
-    /// `volumes` are the paths of file systems that store times in whole seconds.
+    /// Reports, once per volume (mounted file system), that it stores timestamps in whole seconds.
     void coarse(const std::set<std::string>& volumes) {
         for (const std::string& volume : volumes)
             if (told_coarse_.insert(volume).second)
@@ -51,7 +51,7 @@ public:
                                               "after two seconds, or at once for a barrier. No action is needed"});
     }
 
-    /// Reports entries that are missing on this disk but stay in the cluster, and those that were found again.
+    /// Reports files and directories that went missing without evidence of a removal, and those that have reappeared.
     void held(sync::edit_tracker& tracker) {
         for (const auto& held : tracker.take_newly_held())
             observe_({report::level::warning, held.path + ": " + sync::explain(held)});
@@ -59,8 +59,8 @@ public:
             observe_({report::level::info, found.path + " is no longer missing"});
     }
 
-    /// Call when the cluster refused a move. Reports it only if the new paths exceed the limits, so that the entry
-    /// returns to its old place. Other moves are refused because another node moved an entry at the same time.
+    /// Call when the cluster refused a move. Warns if the move would have made paths too long or too deep. Other
+    /// refusals are ordinary conflicts with another node's edit, and are not reported here.
     void refused_move(const folder::command& move, const folder::tree& committed) {
         const folder::entry* const e = committed.find(move.entry);
         const bool is_too_long = e && e->placement_version == move.placement_base &&
@@ -75,8 +75,8 @@ private:
     std::string root_;
     unique_function<void(report)> observe_;
     bool told_no_files_ = false;
-    bool told_missing_ = false;          ///< reported as missing, and not yet as back
-    std::set<std::string> told_coarse_;  ///< volumes that were reported
+    bool told_missing_ = false;          ///< the root was reported as missing, and not yet as back
+    std::set<std::string> told_coarse_;  ///< volumes that coarse() has reported
 };
 
 }  // namespace lockstep

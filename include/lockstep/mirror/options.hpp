@@ -1,4 +1,4 @@
-// The options that the mirror uses. node/options.hpp explains each under the same name, and has its default.
+// The subset of the node's options that folder_mirror uses. See node/options.hpp for their meanings and defaults.
 #pragma once
 
 #include <lockstep/base/time.hpp>

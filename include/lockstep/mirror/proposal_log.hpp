@@ -1,5 +1,6 @@
-// Stores this node's proposals on its disk until synced records cover them (sync/proposed_edits.hpp). They are needed
-// for a start after the process has ended, but not after a power failure. So the file is never synced.
+// Stores each proposal of this node in a file until the journal has the resulting local record. If the process ends in
+// between, the next start learns from this file which version the disk holds (sync/proposed_edits.hpp). The file is not
+// needed after a power failure, so it is never fsynced.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -14,8 +15,8 @@
 
 namespace lockstep {
 
-/// `Journal` has append(records, sync), and optionally clear(). Without a journal, or if it cannot be written,
-/// proposals are not stored.
+/// `Journal` is the type of the proposal file. It has append(records, sync), and optionally clear(). If the file is
+/// null or cannot be written, commands are submitted without being stored.
 template <runtime Runtime, class Journal>
 class proposal_log {
 public:
@@ -23,13 +24,13 @@ public:
     proposal_log(const proposal_log&) = delete;
     proposal_log& operator=(const proposal_log&) = delete;
 
-    /// `open` are the entries that have proposals in the journal.
+    /// `journal` is the proposal file. `open` are the files and directories for which it already holds proposals.
     void start(std::shared_ptr<Journal> journal, std::set<entry_id> open) {
         journal_ = std::move(journal);
         open_ = std::move(open);
     }
 
-    /// Stores the commands, and then calls `submit` with each in order.
+    /// Appends the commands' edits to the proposal file, and then calls `submit(command)` for each command in order.
     template <class Submit>
     void propose(std::vector<folder::command> commands, const sync::local_tree& local, Submit submit) {
         if (!journal_) {
@@ -46,7 +47,7 @@ public:
         });
     }
 
-    /// Call once the synced records cover this entry.
+    /// Call once the journal is up to date for this file or directory. Marks its stored proposals as obsolete.
     void recorded(entry_id entry) {
         if (open_.erase(entry) == 0) return;
         records_.push_back(sync::encode_proposal(sync::edit_recorded{entry}));
@@ -58,7 +59,8 @@ public:
     }
 
 private:
-    /// Runs on the lane of scans. On the lane of batches, it would wait milliseconds for their syncs.
+    /// Writes records_ to the proposal file. Uses lane::scan, because on lane::files each proposal would wait
+    /// milliseconds behind the writer's fsyncs.
     template <class Done>
     void write(Done done) {
         offload(
@@ -66,8 +68,8 @@ private:
             [journal = journal_, records = std::exchange(records_, {}), none_open = open_.empty()] {
                 if constexpr (requires { journal->clear(); })
                     if (none_open) return journal->clear();
-                // Retry once, since a disk error may be transient. Without the records, the next save after a restart
-                // would conflict with these proposals.
+                // Retry once, since a disk error may be transient. If these records are lost, a save after a restart
+                // could get an outdated base version, and conflict with this node's own earlier edit.
                 const result<> written = journal->append(records, /*sync=*/false);
                 return written || written.error() == errc::halted ? written : journal->append(records, /*sync=*/false);
             },
@@ -76,8 +78,8 @@ private:
 
     Runtime& rt_;
     std::shared_ptr<Journal> journal_;
-    std::set<entry_id> open_;           ///< entries that no synced record covers yet
-    std::vector<byte_buffer> records_;  ///< records to write next
+    std::set<entry_id> open_;           ///< files and directories whose stored proposals are still needed
+    std::vector<byte_buffer> records_;  ///< encoded records that the next write() appends to the proposal file
     bool write_posted_ = false;
     lifetime alive_;
 };

@@ -1,5 +1,5 @@
-// Writes to the journal what scans have learned about recorded files: that their time stamps can be trusted, and that a
-// directory was listed completely. Without these records, each start would hash the files again.
+// Writes two results of scans to the journal. First, that a file's timestamps are old enough to reveal any further
+// edit; otherwise each start would hash the file again. Second, that a listing of a directory showed all known files.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -27,11 +27,11 @@ public:
     scan_records(const scan_records&) = delete;
     scan_records& operator=(const scan_records&) = delete;
 
-    /// Call after a scan, while no batch is being written. The records of later batches then follow on the same lane.
-    /// The records are not synced, since a lost one only means that a file is read again.
+    /// Call after a scan, while no batch is being written, so that journal records stay in order. There is no fsync:
+    /// losing these records only means that files are read again.
     ///
-    /// `all_seen`: the whole directory was scanned since this node last had no records. Complete listings are recorded
-    /// only then, because a recorded listing of the root means that everything was scanned.
+    /// `all_seen` is false during the first full scan of a node that started without local records. Listings are not
+    /// written then, because the next start would take the root's listing as proof that this scan had finished.
     void write(sync::edit_tracker& tracker, const unconfirmed_edits& unconfirmed, bool all_seen) {
         std::vector<byte_buffer> records;
         const auto add = [&](entry_id id, bool listed) {

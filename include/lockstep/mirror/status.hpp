@@ -26,11 +26,11 @@ struct skipped_path {
     std::string why;
 };
 
-/// Paths with a reason each. Stores the first ones, and counts all.
+/// A list of paths, each with a reason. Stores the first `named_max` paths, and only counts the rest.
 struct named_paths {
     static constexpr std::size_t named_max = 100;
 
-    /// Returns false if no more paths are stored.
+    /// Returns false once the list is full.
     bool add(std::string path, std::string why) {
         ++count;
         if (first.size() < named_max) first.push_back({std::move(path), std::move(why)});
@@ -61,38 +61,38 @@ struct waiting_barrier {
 struct mirror_status {
     // queue depths
     std::uint64_t hints = 0;        ///< paths to scan
-    std::uint64_t proposals = 0;    ///< undecided edits of this node
+    std::uint64_t proposals = 0;    ///< edits that this node proposed and that are not committed yet
     std::uint64_t large_edits = 0;  ///< edited large files that are being read or sent, and are not proposed yet
-    std::uint64_t to_write = 0;     ///< entries whose committed state is not on this disk yet
-    std::uint64_t displaced = 0;    ///< displaced files with edits that are not committed yet
+    std::uint64_t to_write = 0;     ///< files and directories whose committed state is not on this disk yet
+    std::uint64_t displaced = 0;    ///< replaced files in staging that may contain an uncommitted edit
 
     std::uint64_t rescans = 0;  ///< scans of the whole directory
-    /// Files that scans had to read, because names and stamps did not show whether they had changed.
+    /// Files that scans had to read, because the stat result did not show whether the content had changed.
     std::uint64_t files_read = 0;
     std::vector<transfer_status> transfers;
     std::uint64_t kept_files = 0;  ///< replaced files in staging that programs may still have open
-    std::uint64_t kept_bytes = 0;  ///< disk space that these files take
-    named_paths held;              ///< missing here without evidence of a removal; other nodes keep them
-    std::uint64_t held_files = 0;  ///< number of files and links among and below them
+    std::uint64_t kept_bytes = 0;  ///< disk space used by `kept_files`
+    named_paths held;              ///< paths missing here without evidence of a removal; other nodes keep them
+    std::uint64_t held_files = 0;  ///< number of files and symlinks at or below the `held` paths
     named_paths skipped;           ///< not replicated: too large, special, unreadable, …
     named_paths unwritable;        ///< committed, but cannot be written to this disk
-    std::uint64_t unreadable = 0;  ///< number of skipped paths that are users' edits which this node cannot read
+    std::uint64_t unreadable = 0;  ///< number of `skipped` paths that this node cannot read; they fail barriers
     std::optional<waiting_barrier> barrier;
 };
 
-/// What to do with entries that are missing on a disk without evidence of a removal.
+/// What to do with files and directories that are missing on a node without evidence of a removal.
 enum class removal_choice : std::uint8_t {
     accept,   ///< remove them from the cluster, unless somebody edited them since
-    restore,  ///< write them to that disk again
+    restore,  ///< write them to that node's disk again
 };
 
-/// Why a barrier did not pass. All but the first are reported once everything else is on every reachable node, and need
-/// a user to act.
+/// Why a barrier failed. Every reason except `late` needs a user to act, and is reported only after all other edits are
+/// on every reachable node.
 enum class barrier_failure : std::uint8_t {
     late,          ///< the timeout has passed
     unwritable,    ///< a node cannot write a path
     unreadable,    ///< this node cannot read a path
-    disk_absent,   ///< a path is on a disk that is not mounted, or another one is mounted over it
+    disk_absent,   ///< a path's file system is not mounted, or is hidden by another mount
     removal_held,  ///< a path is missing here, without evidence that somebody removed it
 };
 

@@ -1,6 +1,6 @@
-// Gives temporary names to committed entries whose own names this disk treats as those of other files. For example, a
-// file system that ignores case cannot hold `A` beside `a`. Such an entry is complete on the disk, and its previous
-// name is free for others. Does no I/O.
+// Gives a committed file or directory a temporary name on this disk if its name collides with another one. For example,
+// a file system that ignores case cannot hold `A` beside `a`. With a temporary name, the content can still be written,
+// and a renamed file frees its old name. Does no I/O.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
@@ -19,9 +19,9 @@ class taken_names {
 public:
     static constexpr std::size_t refused_max = 8;
 
-    /// Call when an entry could not get its committed name, because the file `taken_by` in the same directory has it.
-    /// An empty `taken_by` means that the file is unknown. Call again when the temporary name is taken too: the entry
-    /// gets another one. Returns false after `refused_max` temporary names.
+    /// Call when the name of `wanted` collides with the file `taken_by` in the same directory (empty if unknown). If
+    /// the temporary name collides too, call again to choose a new one. Returns false after `refused_max` temporary
+    /// names.
     bool add(const folder::entry& wanted, std::string taken_by) {
         const auto at = items_.find(wanted.id);
         if (at != items_.end() && at->second.where == wanted.where) {
@@ -36,20 +36,20 @@ public:
     bool empty() const noexcept { return items_.empty(); }
     std::size_t size() const noexcept { return items_.size(); }
 
-    /// Ends the temporary names of entries whose committed names are free now. Calls f(entry_id) for each.
+    /// Drops the temporary name of each entry whose colliding file is gone, and calls f(entry_id) for it.
     template <class F>
     void free(const sync::local_tree& local, F f) {
         free_if([&](const item& i) { return !i.taken_by.empty() && !local.child(i.where.parent, i.taken_by); }, f);
     }
-    /// Like free(), for all entries whose names are taken by unknown files. Only another attempt can show whether those
-    /// names are free.
+    /// Drops the temporary name of each entry that collided with an unknown file, and calls f(entry_id) for it. Only
+    /// another attempt to use the committed name can show whether that file is gone.
     template <class F>
     void free_unknown(F f) {
         free_if([](const item& i) { return i.taken_by.empty(); }, f);
     }
 
-    /// The tree that this disk can hold: `next` with the temporary names. An entry that `next` does not have at its
-    /// committed place stays where `next` has it.
+    /// Returns `next`, the tree to be written to this disk, with colliding names replaced by temporary ones. An entry
+    /// whose move is delayed still has its old name in `next`, and is not renamed.
     folder::tree next_tree(folder::tree next, const folder::tree& committed) {
         for (auto at = items_.begin(); at != items_.end();) {
             const folder::entry* const wanted = committed.find(at->first);
@@ -73,7 +73,7 @@ public:
 
 private:
     struct item {
-        folder::placement where;  ///< the committed place
+        folder::placement where;  ///< the committed parent and name
         std::string taken_by;
         std::size_t refused = 0;  ///< number of temporary names that were taken, too
     };
@@ -87,7 +87,8 @@ private:
         }
     }
 
-    /// A user may have given the usual temporary name to another file. `next` shows that only if the case is the same.
+    /// A user's file may already have the usual temporary name, so prepend dots until the name is free in `next`. That
+    /// lookup misses names that differ only in case, so also prepend a dot for each attempt that the disk refused.
     static std::string temporary_name(const folder::tree& next, const folder::entry& wanted, std::size_t refused) {
         std::string name = std::string(refused, '.') + sync::temporary_name(wanted.where.name, wanted.id);
         while (next.child(wanted.where.parent, name)) name = "." + name;

@@ -1,6 +1,6 @@
-// Finds entries that kept a temporary name in the cluster. When two directories swap names, one of them has a temporary
-// name for a moment. It keeps that name if the node that proposed the swap stops in between, or if a file that was to
-// be removed was edited. Does no I/O.
+// Finds entries that are stuck with a temporary name in the committed tree, and schedules renaming them back. When two
+// directories swap names, one gets a temporary name for a moment. That name stays if the proposing node stops halfway,
+// or if a concurrent edit prevents a removal that the final rename needs. Does no I/O.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -24,7 +24,8 @@ public:
     /// Nodes with higher ids wait longer, so that normally only one node renames the entry.
     static constexpr duration wait_by_number = std::chrono::seconds(2);
 
-    /// Call after each change of an entry of the cluster. `now_there` is null if it was removed.
+    /// Call after each change of an entry in the committed tree. `now_there` is the entry, or null if it was removed.
+    /// `here` is this node's id.
     void changed(entry_id id, const folder::entry* now_there, node_id here, time_point now) {
         if (!now_there || !sync::name_before_temporary(now_there->where.name)) {
             due_.erase(id);
@@ -32,7 +33,8 @@ public:
         }
         due_.try_emplace(id, now + wait + wait_by_number * static_cast<int>(here.value % 16));
     }
-    /// Call after a command of this node that may have given the entry its name.
+    /// Call when a command of this node has changed the entry. If it has a temporary name, the shorter `own_wait`
+    /// applies.
     void changed_by_this_node(entry_id id, time_point now) {
         if (const auto at = due_.find(id); at != due_.end()) at->second = std::min(at->second, now + own_wait);
     }
@@ -43,7 +45,7 @@ public:
         for (const auto& [id, at] : due_) next = std::min(next, at);
         return next;
     }
-    /// The entries to rename now. Those that keep their names are returned again later.
+    /// The entries to rename now. An entry that still has its temporary name after `own_wait` is returned again.
     std::vector<entry_id> take_due(time_point now) {
         std::vector<entry_id> all;
         for (auto& [id, at] : due_) {

@@ -1,5 +1,5 @@
-// Committed edits of this disk that are not in the synced records yet. For each, a step syncs the file and writes the
-// record. Otherwise a crash could lose the edit, or the node would propose it again. Does no I/O.
+// Users' edits on this disk that are committed, but not in the journal yet. For each, a step fsyncs the file and writes
+// its journal record. Otherwise a crash could lose the edit, or the node would propose it again. Does no I/O.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -16,7 +16,7 @@ namespace lockstep {
 class unconfirmed_edits {
 public:
     void add(entry_id id) { ids_.insert(id); }
-    /// Call when a step failed. If its only purpose was to record an edit, the edit is added again.
+    /// Call when a step failed or was postponed. If the step came from take_step(), its edit is listed again.
     void add_again(const sync::disk_action& action) {
         using kind = sync::disk_action::kind;
         if (action.what == kind::confirm || action.what == kind::forget) ids_.insert(action.entry);
@@ -24,8 +24,8 @@ public:
     bool contains(entry_id id) const { return ids_.contains(id); }
     bool empty() const noexcept { return ids_.empty(); }
 
-    /// Call when the disk holds the committed state of the entry. Returns the step that records this, if the state
-    /// comes from an edit on this disk.
+    /// Call when the disk holds the committed state of the entry. If a user made that edit here, takes it off the list
+    /// and returns the step that writes it to the journal.
     std::optional<sync::disk_action> take_step(entry_id id, const folder::tree& committed,
                                                const sync::local_tree& local) {
         const sync::local_record* const record = local.find(id);
@@ -47,9 +47,9 @@ public:
         return step;
     }
 
-    /// Call when a file to be synced was not at its path. Returns since when it has been missing.
+    /// Call when a file was not at its path for the fsync. Returns the time at which that first happened.
     time_point missed(entry_id id, time_point now) { return missed_.try_emplace(id, now).first->second; }
-    /// Call when the file was synced, or when there is nothing left to do for it.
+    /// Resets the time that missed() returns. Call when the file was fsynced, or no longer needs to be.
     void done(entry_id id) { missed_.erase(id); }
 
 private:

@@ -1,5 +1,5 @@
-// Lists committed entries that cannot be written to this disk, and finds out whether the disk itself is the cause.
-// Does no I/O: returns each message for the log once, and how long to wait before the next attempt.
+// Lists committed files and directories that cannot be written, and tracks whether the whole disk is the cause. Does no
+// I/O: returns each message for the operator once, and computes the back-off between attempts.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -15,8 +15,8 @@
 
 namespace lockstep {
 
-/// Whether the error is not the fault of a single path. The disk is full, failing or read-only, or this process has
-/// reached its limit of open files.
+/// Whether the error affects all paths: the disk is full, failing or read-only, or this process has reached its limit
+/// of open files.
 inline bool is_disk_trouble(error_code why) {
     return why == errc::no_space || why == errc::io_error || why == errc::read_only || why == errc::too_many_open_files;
 }
@@ -26,15 +26,15 @@ public:
     struct item {
         std::string path;
         error_code why;
-        bool by_disk = false;  ///< the node's own disk is the cause
+        bool by_disk = false;  ///< the error affects the root's whole file system, not only this path
     };
-    /// The log names at most this many unwritable paths at a time.
+    /// While more paths than this are unwritable, further ones get no error message.
     static constexpr std::size_t named_max = 100;
     /// The longest wait between two attempts, as a multiple of the first wait.
     static constexpr int pause_max = 4;
 
-    /// Call when an entry could not be written. Returns a message for the log, if there is a new one. `on_own_disk` is
-    /// false for disks that are mounted below the directory: their errors are reported for each path.
+    /// Call when an entry could not be written. Returns a message for the operator if the problem is new. `on_own_disk`
+    /// is false on a file system that is mounted below the root; there, even a full disk is reported for each path.
     std::optional<report> add(entry_id entry, const std::string& path, error_code why, bool on_own_disk = true) {
         const bool fresh = items_.find(entry) == items_.end();
         const bool by_disk = on_own_disk && is_disk_trouble(why);

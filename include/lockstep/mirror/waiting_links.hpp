@@ -1,5 +1,5 @@
-// Delays the proposal of a new link until new files at its target are proposed. The link then follows them in the log,
-// so no node has a link to missing files. Does no I/O.
+// Delays the proposal of a new or changed symlink until the new files at its target are proposed. The symlink then
+// follows these files in the Raft log, so no node gets a dangling link. Does no I/O.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -56,7 +56,8 @@ public:
         return false;
     }
 
-    /// Whether the removal of a path must wait, because a waiting link still leads there on the other nodes.
+    /// Whether the removal of `path` must wait for a delayed symlink. After `ln -sfn v2 current; rm -r v1`, the other
+    /// nodes' `current` still points to v1, so v1 must stay until the symlink is proposed.
     bool still_shows(const std::string& path, time_point now) {
         forget_old(now);
         return std::ranges::any_of(waiting_, [&](const auto& link) {
@@ -66,7 +67,8 @@ public:
     }
 
 private:
-    static constexpr std::size_t way_max = 8;  ///< a longer chain of new links is not followed
+    /// way_of() does not follow a waiting symlink that resolves through this many paths or more.
+    static constexpr std::size_t way_max = 8;
 
     struct waiting_link {
         time_point since;
@@ -80,7 +82,7 @@ private:
         if (link.content.empty()) return {};
         targets_.remember(as_text(link.content.view()));
         sync::link_way way = targets_.way(local_, link.path, link.hash);
-        // The records do not have the targets of waiting links yet.
+        // The target may lead through other waiting symlinks. The local tree lacks their new targets, so add them here.
         std::set<std::string> all(way.begin(), way.end());
         for (std::string path : way)
             for (; !path.empty(); path = sync::split_path(path).parent)

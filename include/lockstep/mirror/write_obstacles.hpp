@@ -1,6 +1,6 @@
-// Explains why committed entries are not on this disk yet, and which of them need a user to act. A path may be
-// unwritable, another file may have its name, its removal may be held, or something that is never replicated may be in
-// the way. Does no I/O.
+// Explains why committed files and directories are not on this disk yet, and which of them need a user to act. A path
+// may be unwritable, collide with another name, or be occupied by an unreplicated file such as a socket. It may also be
+// "held": missing on this disk without evidence of a removal. Does no I/O.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
@@ -25,7 +25,7 @@ public:
                     const unwritable_paths& unwritable, const taken_names& names)
         : committed_(committed), tracker_(tracker), backlog_(backlog), unwritable_(unwritable), names_(names) {}
 
-    /// Whether the entry or a directory above it cannot be written until a user acts.
+    /// Whether a user must act before the entry, or a directory above it, can be written.
     bool needs_person(entry_id id) const {
         const auto& skipped = tracker_.skipped();
         std::string path = skipped.empty() ? std::string{} : committed_.path_of(id).value_or("");
@@ -64,7 +64,8 @@ public:
         return needs_person(id) || is_left_over(id) ? sync::arrival::not_awaited : sync::arrival::expected;
     }
 
-    /// Whether the directory at the entry's path cannot be removed, because it holds a mount or a skipped path.
+    /// Whether the existing directory at the entry's committed path must stay. A mount point or an unreplicated file in
+    /// it prevents its removal.
     bool must_reuse_directory(entry_id id) const {
         const std::string path = committed_path(id);
         const auto inside = tracker_.skipped().lower_bound(path + "/");
@@ -74,8 +75,8 @@ public:
         return must;
     }
 
-    /// The first committed index that is not on the disk yet, or nothing if the disk holds everything. Directories that
-    /// are left over do not count.
+    /// The first committed log index whose changes are not all on this disk yet, if any. Ignores removed directories
+    /// that remain only because they contain unreplicated files.
     std::optional<log_index> first_behind() const {
         if (tracker_.skipped().empty()) return backlog_.first();
         std::optional<log_index> first;
@@ -86,8 +87,8 @@ public:
         return first;
     }
 
-    /// The paths that keep this disk behind `index` and need a user to act, each with its reason. Empty if there are
-    /// none.
+    /// Lists the paths that a user must fix before this disk can reach log index `index`, each with its reason. Empty
+    /// if there are none.
     std::string paths_at(log_index index) const {
         named_paths named;
         if (!may_need_person()) return {};
@@ -138,8 +139,8 @@ private:
                !tracker_.held().empty() || !tracker_.skipped().empty();
     }
 
-    /// Adds the path of an entry that needs a user to act, and the reason. Skips an entry if a directory above it
-    /// is named.
+    /// If a user must act before the entry can be written, adds its path and the reason to `named`. An unwritable
+    /// directory is listed without the files below it.
     void name(entry_id id, named_paths& named) const {
         const auto path = committed_.path_of(id);
         if (const auto at = unwritable_.items().find(id); at != unwritable_.items().end()) {
@@ -153,7 +154,7 @@ private:
         } else if (const std::string* const above = blocked_above(id); above && path) {
             named.add(*path, "the node cannot scan the directory " + *above);
         } else if (path && !tracker_.skipped().empty()) {
-            // Something without a record is at the entry's path.
+            // An unreplicated file such as a socket, or a directory that contains one, may occupy the path.
             if (tracker_.skipped().contains(*path) || is_taken_by_left_over(id, *path))
                 named.add(*path, in_the_way(*path));
         }
@@ -162,8 +163,8 @@ private:
     std::string committed_path(entry_id id) const { return committed_.path_of(id).value_or(""); }
     static std::string name_is_taken() { return make_error_code(errc::name_taken).message(); }
 
-    /// The entry or a directory above it whose removal is held. Checks both the place on this disk and the committed
-    /// place, since another node may have renamed the entry.
+    /// Returns the entry or its nearest ancestor that is missing without evidence of a removal, or nullptr. Searches
+    /// both the local and the committed tree, since another node may have moved the entry.
     const sync::held_entry* held_above(entry_id id) const {
         const auto& held = tracker_.held();
         const auto in = [&](const auto& tree) -> const sync::held_entry* {
@@ -176,7 +177,8 @@ private:
         return here ? here : in(committed_);
     }
 
-    /// The path of a directory above the entry that scans cannot enter, unless that directory is named itself.
+    /// The path of a directory above the entry that scans cannot enter, or nullptr. Also nullptr if that directory is
+    /// in the backlog, since name() then reports the directory itself.
     const std::string* blocked_above(entry_id id) const {
         for (const folder::entry* at = committed_.find(id); at; at = committed_.find(at->where.parent))
             if (const auto found = tracker_.blocked().find(at->id); found != tracker_.blocked().end())
@@ -184,7 +186,8 @@ private:
         return nullptr;
     }
 
-    /// Whether a left-over directory is at the path of another entry.
+    /// Whether `path`, which entry `id` needs, is occupied by a removed directory that still contains unreplicated
+    /// files.
     bool is_taken_by_left_over(entry_id id, const std::string& path) const {
         const auto there = tracker_.local().resolve(path);
         return there && *there != id && is_left_over(*there);

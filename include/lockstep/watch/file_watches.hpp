@@ -35,7 +35,7 @@ public:
         by_watch_[watch].insert(path);
     }
 
-    /// Removes a watch that has reported its event, and returns its paths. Empty if the watch is not of a file.
+    /// Removes a one-shot file watch that has fired, and returns its paths. Empty for any other watch.
     std::set<std::string> take(watch_id watch) {
         auto node = by_watch_.extract(watch);
         if (node.empty()) return {};

@@ -1,11 +1,12 @@
-// Converts inotify events to hints. It maps watches to paths, and never checks what is on the disk.
+// Converts inotify events to hints, which are paths to scan. Finding out what changed there is left to the caller.
 //
 // After a directory is renamed, its watch reports the old path until the caller adds the directory again. No change is
 // lost: the rename itself causes hints for both parents. The caller then scans the new path, and adds each directory
-// below it before listing it. A hint with an outdated path only causes an unnecessary scan. If a directory returns to a
-// path where the caller knows it, only the result of add() shows that it was away.
+// below it before listing it. A hint with an outdated path only causes an unnecessary scan. After `mv a b; mv b a`, the
+// caller may see no difference at a. If the directory was watched as b in between, add() returns true, which tells the
+// caller to list it again.
 //
-// The kernel has one watch for a directory that is mounted at several paths. Its changes are reported for each of them.
+// A directory that is mounted at several paths has only one kernel watch. Each event yields a hint for every path.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -26,7 +27,7 @@
 namespace lockstep {
 
 struct inotify_watcher_options {
-    duration poll_interval = std::chrono::seconds(2);   ///< used when there are no watches left
+    duration poll_interval = std::chrono::seconds(2);   ///< used when the watcher falls back to polling
     duration flush_deadline = std::chrono::seconds(2);  ///< how long flush() waits for the event of its marker file
     bool polls_shared = true;  ///< also poll if other machines can change the directory without causing events here
 };
@@ -81,7 +82,7 @@ public:
         return true;
     }
 
-    /// Files are only watched while there are enough watches for all directories.
+    /// Watches a single file for one event. Refused once the kernel has run out of watches for directories.
     file_watch add_file(const std::string& path, const directory& parent, std::string_view name, std::uint64_t inode) {
         if constexpr (file_events<KernelEvents, directory>) {
             if (broken_ || counters_.polling || no_files_) return file_watch::refused;
@@ -175,7 +176,8 @@ private:
         return found && wanted && found->inode == wanted->inode && found->device == wanted->device;
     }
 
-    /// Removes a watch. Requests scans of bind mounts of the directory, which add the watch again.
+    /// Removes a watch. Bind mounts of the directory share that watch, so request scans of their paths; the caller then
+    /// watches them again.
     void forget(watch_id id) {
         auto path = paths_.find(id);
         if (path == paths_.end()) return;
@@ -194,7 +196,7 @@ private:
         std::vector<hint> hints;
         std::map<std::pair<std::string, hint::kind>, std::size_t> positions;  // positions in `hints`
         std::vector<std::uint64_t> reached;
-        // Merges hints of the same path and kind. The last event decides `open_for_write`.
+        // Merges hints of the same path and kind. `open_for_write` is taken from the last event.
         const auto add_hint = [&](hint h) {
             const auto [at, fresh] = positions.try_emplace({h.path, h.what}, hints.size());
             if (fresh) return hints.push_back(std::move(h));
@@ -213,10 +215,10 @@ private:
                 }
                 if (event.kind == event_kind::broken) give_up_watching();
                 for (const auto& file : files_.take_all())
-                    add_hint(from_file_watch(file));  // the single event of this file's watch may be lost
+                    add_hint(from_file_watch(file));  // this one-shot watch may have fired unnoticed
                 add_hint(hint{});
-                // The events of marker files may be lost too. The full scan that starts now covers
-                // all changes before it.
+                // The marker events that flush() waits for may be lost too. Complete all flushes: the full scan
+                // requested above covers every earlier change.
                 for (const auto& [number, waits] : flushes_) reached.push_back(number);
             } else if (event.kind == event_kind::mounts) {
                 add_hint(hint{hint::kind::name, {}});
@@ -268,8 +270,8 @@ private:
         return h;
     }
 
-    /// Removes the watches of all files, because directories need them. The hints make the caller add the files again,
-    /// which is then refused.
+    /// Frees all file watches for use by directories, and returns whether there were any. Sends a hint for each file,
+    /// so that the caller tries add_file() again and learns that the file is no longer watched.
     bool give_up_files() {
         no_files_ = true;
         std::vector<hint> hints;
@@ -285,7 +287,7 @@ private:
         if (node.empty()) return;
         rt_.cancel(node.mapped().timer);
         const std::weak_ptr<int> alive = alive_;
-        // If not everything is watched, the event of the marker file proves nothing. Then request a full scan.
+        // If the marker event did not arrive, or some changes cause no events, only a full scan finds all edits.
         if (late || counters_.polling) callbacks_.hints({hint{}});
         if (!alive.expired()) node.mapped().done(error_code{});
     }
@@ -349,7 +351,7 @@ private:
     watch_id marks_watch_ = -1;
     std::optional<directory> root_;  ///< the replicated directory
     std::map<watch_id, std::string> paths_;
-    std::map<watch_id, std::set<std::string>> other_paths_;  ///< where the directory is mounted as well (mount --bind)
+    std::map<watch_id, std::set<std::string>> other_paths_;  ///< further paths of a watched directory (bind mounts)
     std::map<std::string, watch_id> watches_;
     file_watches files_;
     bool no_files_ = false;  ///< file watches are disabled, because directories need all available watches

@@ -60,7 +60,7 @@ public:
     }
 
 private:
-    /// With watcher_choice::inotify, network file systems are not polled as well, as long as kernel events work.
+    /// An explicit choice of inotify turns off the additional polling of network file systems.
     static inotify_watcher_options for_choice(inotify_watcher_options options, watcher_choice choice) {
         options.polls_shared = options.polls_shared && choice != watcher_choice::inotify;
         return options;
