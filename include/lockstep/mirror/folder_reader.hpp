@@ -213,7 +213,7 @@ public:
         open_more_at_ = rt_.now() + std::chrono::hours(1);
     }
 
-    // --- large files: see large_file_reader_callbacks -------------------------------------------------------------------
+    // --- large files: see large_file_reader_callbacks ---------------------------------------------------------------
 
     bool is_change(const sync::finding& found) const {
         const auto known = known_at(found.path);

@@ -58,8 +58,8 @@ public:
     large_file_reader(const large_file_reader&) = delete;
     large_file_reader& operator=(const large_file_reader&) = delete;
 
-    /// Reads a file that a scan found. If the file is already being read, callbacks.scan_again is called at the end, since
-    /// the part that was read before this call may have changed.
+    /// Reads a file that a scan found. If the file is already being read, callbacks.scan_again is called at the end,
+    /// since the part that was read before this call may have changed.
     void read(sync::finding found, std::uint64_t generation, std::optional<sync::local_record> known,
               std::string staged = {}) {
         const key k{staged, found.path};
