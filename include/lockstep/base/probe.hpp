@@ -1,6 +1,6 @@
-// Probes mark rare situations that tests must reach. The simulator counts them and lists those never reached,
-// which shows that a fault or workload is missing. Probes do not change behaviour. Without a handler, a probe
-// costs a load and a branch.
+// Probes mark rare situations that tests must reach. The simulator counts them and lists those never reached: for
+// these, the simulation lacks a fault or a workload. Probes do not change behaviour. Without a handler, a probe costs a
+// load and a branch.
 #pragma once
 
 #include <atomic>

@@ -31,7 +31,7 @@ struct chunking {
     std::uint32_t min = 16 << 10;
     std::uint32_t average = 64 << 10;
     std::uint32_t max = chunk_bytes_max;
-    std::uint32_t listed_max = 64;  ///< a list of more chunks than this is itself stored as chunks
+    std::uint32_t listed_max = 64;  ///< a manifest lists up to this many chunks itself; see manifest::level
     friend constexpr bool operator==(const chunking&, const chunking&) = default;
 };
 

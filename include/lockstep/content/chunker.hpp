@@ -1,6 +1,7 @@
-// Cuts contents into chunks at positions that depend on the nearby bytes, so that an edit changes only the chunks
-// around it. Gear hash with normalised chunking (Xia et al., "FastCDC", USENIX ATC 2016, sections 3.2 to 3.4). The
-// positions are part of the format (docs/formats/contents.md): nodes that cut alike share chunks.
+// Cuts contents into chunks at positions that depend on the nearby bytes, so that an edit changes only the
+// chunks around it. Gear hash with normalised chunking (Xia et al., "FastCDC", USENIX ATC 2016, sections 3.2 to
+// 3.4). The positions are part of the format (docs/formats/contents.md): nodes share chunks only if they cut at
+// the same positions.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -34,10 +35,11 @@ constexpr std::uint64_t highest_bits(int count) noexcept { return ~std::uint64_t
 
 /// Returns the size of the first chunk in `bytes`: from sizes.min to sizes.max, or less at the end of the content.
 ///
-/// Preconditions: the sizes are valid, and `bytes` is not empty. It has sizes.max bytes, or all that is left of the
-/// content. Complexity: linear in the result; the first sizes.min bytes are not read.
+/// Preconditions: the sizes are valid, and `bytes` is not empty. `bytes` has at least sizes.max bytes, or all that is
+/// left of the content. Complexity: linear in the result; the first sizes.min bytes are not read.
 inline std::size_t next_cut(byte_view bytes, const chunking& sizes = {}) noexcept {
-    // A cut is less likely before the average size than after it. This keeps chunk sizes close to the average.
+    // A cut needs all masked bits of the hash to be zero. Two more bits make a cut four times less likely before the
+    // average size, and two fewer make it four times more likely after. This keeps chunk sizes near the average.
     const int bits = static_cast<int>(std::bit_width(sizes.average)) - 1;
     const std::uint64_t mask_below = detail::highest_bits(bits + 2);
     const std::uint64_t mask_above = detail::highest_bits(bits - 2);

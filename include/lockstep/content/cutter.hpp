@@ -92,8 +92,8 @@ private:
         return chunk.size();
     }
 
-    /// All chunks in a long run of zeros are equal, so they are cut and hashed only once. Files with holes
-    /// have many of them.
+    /// All chunks in a long run of zeros are equal, so they are cut and hashed only once. Sparse files have many
+    /// such chunks.
     template <class Sink>
     std::size_t emit_zeros(byte_view rest, Sink& sink) {
         if (!zeros_) zeros_ = chunk_of_zeros(sizes_);

@@ -1,6 +1,5 @@
 // A manifest lists the chunks of a content. If there are too many, the list itself is stored as chunks, and the
-// manifest lists those. So its size is limited for any content, and it fits into a chunk. Format:
-// docs/formats/contents.md.
+// manifest lists those. So a manifest always fits into one chunk. Format: docs/formats/contents.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -21,10 +20,11 @@ struct manifest {
     friend bool operator==(const manifest&, const manifest&) = default;
 };
 
-/// The most chunks that a manifest of level 1 can list.
+/// The most chunks that a manifest can list directly. A longer list is split into pieces, which are stored as chunks.
 inline constexpr std::size_t refs_direct_max = 64;
 static_assert(chunking{}.listed_max == refs_direct_max);
-/// Limits on the references in one piece of a chunk list. Within them, the chunk hashes decide where a piece ends.
+/// The minimum and maximum number of chunks that one piece of a chunk list names. Between these limits, the chunk
+/// hashes decide where the piece ends.
 inline constexpr std::size_t piece_refs_min = 256;
 inline constexpr std::size_t piece_refs_max = 4096;
 inline constexpr std::size_t pieces_max = 4096;
@@ -44,12 +44,12 @@ struct list_piece {
 
 struct built_manifest {
     manifest what;
-    std::vector<list_piece> pieces;  ///< for level 2: the pieces to store
+    std::vector<list_piece> pieces;  ///< empty if the manifest lists the content's chunks directly
 };
 
-/// Builds the manifest of a content with these chunks. The list is cut by its contents, so that an edit creates few new
-/// pieces. Uses level 2 if there are more than `direct_max` chunks, which is at most refs_direct_max. Fails with
-/// errc::too_large if there are more than pieces_max pieces.
+/// Builds the manifest of a content with these chunks. Lists up to `direct_max` chunks directly, but never more than
+/// refs_direct_max. Splits a longer list into pieces at positions that depend on the hashes, so that an edit creates
+/// few new pieces. Fails with errc::too_large if there are more than pieces_max pieces.
 LOCKSTEP_DECL result<built_manifest> build_manifest(std::span<const chunk_ref> chunks,
                                                     std::size_t direct_max = refs_direct_max);
 
@@ -58,14 +58,14 @@ LOCKSTEP_DECL byte_buffer encode_piece(std::span<const chunk_ref> chunks);
 /// Fails with errc::corrupt if the bytes are not a list of chunks with valid sizes.
 LOCKSTEP_DECL result<std::vector<chunk_ref>> decode_piece(byte_view bytes);
 
-/// Whether build_manifest() could have returned this manifest. Checks the level, count and sizes, and for
-/// level 1 also their sum.
+/// Whether build_manifest() could have returned this manifest. Checks `level`, and the number and sizes of `refs`. If
+/// `refs` are the content's own chunks, their sizes must add up to `bytes`.
 LOCKSTEP_DECL bool well_formed(const manifest& m) noexcept;
 
 /// Precondition: well_formed(m).
 LOCKSTEP_DECL byte_buffer encode(const manifest& m);
 /// Accepts only what encode() returns. Errors: newer_format; corrupt if the manifest is invalid, truncated or has extra
-/// bytes. Allocates no more than a manifest of this size needs.
+/// bytes. A damaged chunk count cannot cause a large allocation: it is first checked against the input size.
 LOCKSTEP_DECL result<manifest> decode_manifest(byte_view bytes);
 
 }  // namespace lockstep::content

@@ -40,7 +40,8 @@ class pull_plan {
 public:
     explicit pull_plan(pull_options o = {}) : options_(o) {}
 
-    /// Adds a reference to a wanted chunk. `source` probably has it and is asked first.
+    /// Marks a chunk as wanted, and increments its reference count. Node `source` probably has the chunk and is
+    /// asked first.
     void want(const chunk_ref& chunk, node_id source) {
         auto [at, fresh] = wanted_.try_emplace(chunk.hash);
         item& wanted = at->second;
@@ -52,22 +53,22 @@ public:
         open_.emplace(wanted.order, chunk.hash);
         bytes_ += chunk.bytes;
     }
-    /// Removes a reference. Without references, the chunk is no longer wanted and a late answer is ignored.
+    /// Undoes one want(). When the reference count reaches 0, the chunk is forgotten and a late answer is ignored.
     void release(const content_hash& hash) {
         const auto at = wanted_.find(hash);
         if (at != wanted_.end() && --at->second.reasons == 0) erase(at);
     }
-    /// The chunk is stored. Removes all references to it.
+    /// Call when the chunk has been stored. Forgets the chunk, however many callers wanted it.
     void stored(const content_hash& hash) {
         const auto at = wanted_.find(hash);
         if (at != wanted_.end()) erase(at);
     }
-    /// The chunk arrived but could not be stored. Requests it again.
+    /// Call when the chunk arrived but could not be stored. Requests it again.
     void not_stored(const content_hash& hash) {
         const auto at = wanted_.find(hash);
         if (at != wanted_.end() && at->second.state == progress::arrived) reopen(at->second);
     }
-    /// The peer sent data that do not match the hash. Asks other peers first, as if this one did not have the chunk.
+    /// Call when peer `from` sent data that do not match the hash. Requests the chunk again, from other peers first.
     void refused(const content_hash& hash, node_id from, time_point now) {
         const auto at = wanted_.find(hash);
         if (at != wanted_.end()) mark_absent(at->second, from, now);
@@ -128,7 +129,7 @@ public:
             if (!query.chunks.empty() &&
                 (bytes > options_.query_bytes_max || query.chunks.size() >= options_.query_chunks_max)) {
                 send(to, std::exchange(query, {}), now, out);
-                continue;  // try the same chunk again: this peer may have no room for another query
+                continue;  // choose a peer for this chunk again: `to` may have reached queries_per_peer
             }
             query.chunks.push_back(wanted.chunk);
             wanted.state = progress::asked;
@@ -153,7 +154,7 @@ private:
     enum class progress : std::uint8_t { open, asked, arrived };
     struct absence {
         time_point until{};  ///< when the peer can be asked again
-        unsigned times = 0;  ///< how often it lacked the chunk
+        unsigned times = 0;  ///< how often the peer lacked the chunk
     };
     struct item {
         chunk_ref chunk;
@@ -174,7 +175,8 @@ private:
         time_point at;
         time_point until;
     };
-    /// The longest timeout, as a multiple of answer_within. So even a peer that never answers is asked again sometimes.
+    /// The longest timeout, as a multiple of answer_within. The timeout doubles whenever a query expires. Without this
+    /// limit, a silent peer would delay the chunks requested from it ever longer.
     static constexpr int timeout_max = 64;
     using filling_queries = std::map<node_id, pull_query>;
 

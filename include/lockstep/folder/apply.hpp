@@ -1,9 +1,9 @@
 // The conflict rules: how commands change the tree. Pure: the same commands in the same order give the same tree.
 //
-// A write checks the content version that it was made from, a move the placement version, and a removal both. If the
-// versions match, the command is applied. Identical contents are merged. Otherwise the first command in the log keeps
-// the name, and the later one gets a conflict copy. An edit wins against a concurrent removal. See
-// docs/architecture.md.
+// Each command names the versions that its author saw: a write the content version, a move the placement version (name
+// and parent), and a removal both. If those versions are still current, the command is applied. Identical contents are
+// merged. Otherwise the first command in the log keeps the name, and the later one gets a conflict copy. An edit wins
+// against a concurrent removal. See docs/architecture.md.
 #pragma once
 
 #include <lockstep/folder/command.hpp>
@@ -39,11 +39,11 @@ struct outcome {
     friend bool operator==(const outcome&, const outcome&) = default;
 };
 
-/// Permission bits of parent directories that are recreated for an entry.
+/// The mode of a directory that apply() recreates, because a command puts a file into it after its removal.
 inline constexpr std::uint32_t made_directory_mode = 0755;
 
-/// Id of the k-th directory that the command at `index` created for its path. Node 0 never sends commands, so these ids
-/// cannot collide with those of other entries.
+/// The id of the k-th missing parent directory that the command at `index` recreates. The id uses node 0, which never
+/// sends commands, so it cannot collide with an id that a node chose.
 inline entry_id made_entry(log_index index, std::uint64_t k) noexcept {
     return {session_id{no_node, index.value}, k + 1};
 }

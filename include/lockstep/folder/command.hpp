@@ -15,7 +15,7 @@ enum class operation : std::uint8_t {
     move = 3,          ///< rename or move
     remove = 4,
     set_attributes = 5,  ///< only mode and mtime
-    replace = 6,  ///< the entry at a path changed its type: removes `entry` and creates {session, sequence} there
+    replace = 6,         ///< a change of type (`rm a; mkdir a`): removes `entry`, then acts like `create`
 };
 
 /// `where` is the parent and name that the proposing node saw on its disk. `path` is the same place as a full
@@ -28,8 +28,8 @@ struct command {
     entry_id entry;  ///< the edited entry; for create: {session, sequence}
     placement where;
     std::string path;
-    version content_base;    ///< used by write, remove, replace
-    version placement_base;  ///< used by move, remove, replace and write (0: unknown)
+    version content_base;    ///< the content version that the author saw; for write, remove and replace
+    version placement_base;  ///< the placement version seen; for move, remove, replace and write (0: unknown)
     entry_type type = entry_type::file;
     std::uint32_t mode = 0;
     std::int64_t mtime_ns = 0;
@@ -37,9 +37,9 @@ struct command {
     std::uint64_t size = 0;
     bool chunked = false;  ///< `content` is the manifest of a file that is stored as chunks
     shared_bytes content;  ///< bytes of the file, target of the symlink, or the encoded manifest
-    // Used by write and set_attributes: false if the proposing node did not change the attribute, which then
-    // keeps its replicated value. A conflict copy and a removed file that a write restores always take both
-    // attributes from the command.
+    // For write and set_attributes: false if the user did not change this attribute, so that a concurrent change on
+    // another node survives. Ignored if a write creates a conflict copy or restores a removed file: such a file takes
+    // both attributes from the command.
     bool sets_mode = true;
     bool sets_mtime = true;
     friend bool operator==(const command&, const command&) = default;

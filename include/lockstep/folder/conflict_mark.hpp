@@ -17,8 +17,8 @@ struct conflict_mark {
     friend bool operator==(const conflict_mark&, const conflict_mark&) = default;
 };
 
-/// Parses the name of a conflict copy; returns nothing for other names. If the name has several marks, as a conflict
-/// copy of a conflict copy does, returns the last.
+/// Parses the name of a conflict copy; returns nothing for other names. A conflict copy of a conflict copy has
+/// ".conflict-n" in its name more than once; the last occurrence counts.
 inline std::optional<conflict_mark> conflict_mark_of(std::string_view name) noexcept {
     static constexpr std::string_view begin = ".conflict-n";
     const auto at = name.rfind(begin);

@@ -14,8 +14,8 @@ enum class entry_type : std::uint8_t { file = 1, directory = 2, symlink = 3 };
 /// Longest target of a symlink.
 inline constexpr std::uint64_t link_bytes_max = 4095;
 
-/// The log index of the command that last changed an entry's content or placement; 0 if there is none. Each edit
-/// carries the version that it is based on.
+/// The log index of the command that last changed an entry's content or placement (name and parent); 0 if there is
+/// none. Each edit carries the version that it is based on.
 using version = log_index;
 
 /// A name in a directory. Names are bytes.
@@ -25,9 +25,9 @@ struct placement {
     friend auto operator<=>(const placement&, const placement&) = default;
 };
 
-/// A file, directory or symlink. The bytes of a file or the target of a symlink are in the command at
-/// `content_version`. For a chunked file, that command holds the manifest; the manifest and the file's bytes
-/// are stored as chunks.
+/// A file, directory or symlink. The bytes of a file or the target of a symlink are in the command at log index
+/// `content_version`. For a chunked file, that command holds the manifest; the manifest and the file's bytes are stored
+/// as chunks.
 struct entry {
     entry_id id;
     placement where;

@@ -32,12 +32,12 @@ struct action {
 
 struct plan {
     std::vector<action> actions;
-    std::vector<entry_id> deferred;  ///< entries blocked by an uncommitted edit; plan them again once it is decided
-    std::vector<entry_id> rest;      ///< entries that exceeded plan_limits; plan them again after these actions
+    std::vector<entry_id> deferred;  ///< entries blocked by a local edit; retry once that edit is committed
+    std::vector<entry_id> rest;      ///< entries left out because of plan_limits; retry after these actions
     friend bool operator==(const plan&, const plan&) = default;
 };
 
-/// Limits of one plan. They are checked between entries, so one entry may exceed them.
+/// Limits of one plan. They are checked between entries, so the steps of the last entry may exceed them.
 struct plan_limits {
     std::size_t actions_max = 256;
     std::uint64_t bytes_max = 32u << 20;

@@ -13,14 +13,14 @@
 
 namespace lockstep::folder {
 
-/// Plans the steps that bring the entries `entries` from their state on the disk (`local`) to that in the tree
-/// (`committed`). Also plans steps for entries that occupy their names, and for the directories above them. All other
-/// entries are ignored.
+/// Plans the steps that bring `entries` from their state on the disk (`local`) to their state in `committed`. Also
+/// plans steps for entries that occupy their names, and for the directories above them. All other entries are ignored.
 ///
 /// `is_busy(entry_id)` returns true if the disk has a user's edit of the entry that is not committed yet. Such entries,
 /// and everything below them, are left alone.
 ///
-/// Precondition: all other local content is committed or stored elsewhere, so it may be overwritten or removed.
+/// Precondition: the content of every local file that is not busy is committed or stored elsewhere. The plan may
+/// overwrite or remove such files.
 template <disk_view View, class Busy>
 requires std::predicate<Busy&, entry_id> plan make_plan(const tree& committed, const View& local,
                                                         const std::vector<entry_id>& entries, Busy is_busy,

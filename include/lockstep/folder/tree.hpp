@@ -1,5 +1,5 @@
-// The replicated directory as a value: entries by id and by place, the sessions, and a digest. It enforces
-// the structure of a tree, not the rules for commands (see apply.hpp).
+// The replicated directory as a value: entries by id and by name, each node's session, and a digest. It enforces the
+// structure of a tree, not the rules for commands (see apply.hpp).
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -24,7 +24,7 @@ struct session_state {
     friend bool operator==(const session_state&, const session_state&) = default;
 };
 
-/// A placement with a borrowed name, for lookups.
+/// Like `placement`, but does not own the name. For lookups.
 struct placement_view {
     entry_id parent;
     std::string_view name;
@@ -120,8 +120,8 @@ public:
         for (const auto& item : sessions_) f(item.first, item.second);
     }
 
-    /// Adds or replaces an entry. Precondition: no other entry has its place. The caller must ensure that in the end
-    /// all parents are directories and that there are no cycles.
+    /// Adds or replaces an entry. Precondition: no other entry has the same parent and name. The caller must ensure
+    /// that in the end all parents are directories and that there are no cycles.
     LOCKSTEP_DECL void put(const entry& e);
     /// Precondition: the entry exists.
     LOCKSTEP_DECL void erase(entry_id id);
@@ -156,8 +156,8 @@ private:
     std::uint64_t files_ = 0;
     std::uint64_t links_ = 0;
     std::uint64_t bytes_ = 0;
-    /// Sums of two independent hashes over all entries and sessions. Sums do not depend on order, and
-    /// removal subtracts.
+    /// The basis of digest(): two sums of independent hashes over all entries and sessions. A sum does not depend on
+    /// the order of changes, and removing an entry just subtracts its hashes.
     std::uint64_t sum_[2] = {0, 0};
 };
 

@@ -21,8 +21,8 @@ public:
     /// Returns false and ignores the session if it is invalid or out of order.
     [[nodiscard]] LOCKSTEP_DECL bool add_session(node_id node, session_state state);
 
-    /// Returns the tree and clears the builder. Fails with errc::corrupt if two entries have the same place, if a
-    /// parent is missing or not a directory, or if an entry is deeper than depth_max (as in a cycle).
+    /// Returns the tree and clears the builder. Fails with errc::corrupt if two entries have the same parent and name,
+    /// if a parent is missing or not a directory, or if an entry is deeper than depth_max (as in a cycle).
     LOCKSTEP_DECL result<tree> finish();
 
 private:

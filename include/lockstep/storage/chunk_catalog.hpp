@@ -1,5 +1,5 @@
 // The in-memory state of a chunk store: the place of each chunk, the packs and their readers, and the chunks that a
-// collection must keep. Pure: no files and no background jobs.
+// garbage collection must keep. Pure: no files and no background jobs.
 #pragma once
 
 #include <lockstep/storage/chunk_reader.hpp>
@@ -32,8 +32,8 @@ public:
     std::uint64_t chunk_bytes() const noexcept { return chunk_bytes_; }
     bool knows(const content_hash& hash) const noexcept { return table_.find(hash) != nullptr; }
 
-    /// Returns the place of a chunk, or nullptr. The caller may now rely on the chunk, so a running
-    /// collection keeps it.
+    /// Returns the place of a chunk, or nullptr. The caller may now rely on the chunk, so a running garbage collection
+    /// will not remove it.
     const chunk_place* use(const content_hash& hash) {
         const chunk_place* place = table_.find(hash);
         if (place != nullptr && collecting_ && is_candidate(place->pack)) used_.insert(hash);
@@ -87,8 +87,8 @@ public:
 
     // --- collection ---
 
-    /// Starts to record which chunks are used. All packs that are sealed now become candidates for removal. Has no
-    /// effect if already started.
+    /// Starts a garbage collection: from now on, use() remembers the chunks that it finds. All existing packs except
+    /// the one open for appends become candidates for removal. Has no effect if already started.
     void begin_collection() {
         if (collecting_) return;
         collecting_ = true;
@@ -108,23 +108,23 @@ public:
         return place != nullptr && place->pack == pack && place->offset == offset;
     }
 
-    /// Marks a pack for removal. Precondition: the catalog has none of its chunks any more. removable() returns it once
-    /// no reader needs it.
+    /// Schedules a pack for removal, and returns its size. removable() returns the pack once no reader needs it.
+    /// Precondition: the catalog lists no chunk in this pack.
     std::uint64_t mark_for_removal(std::uint32_t pack) {
         auto node = packs_.extract(pack);
         const std::uint64_t bytes = node.mapped().bytes;
         marked_.insert(std::move(node));
         return bytes;
     }
-    /// Returns a marked pack that no reader needs, or 0. Only located_chunks hold pins, and chunks of a marked pack
-    /// cannot be located any more, so the pack stays removable.
+    /// Returns a pack that is scheduled for removal and has no readers, or 0. Each reader holds a copy of the pack's
+    /// `pin`. No new reader can appear, because locate() finds no chunk in such a pack.
     std::uint32_t removable() const noexcept {
         for (const auto& [number, pack] : marked_)
             if (pack.pin.use_count() == 1) return number;
         return 0;
     }
-    /// Forgets a marked pack. If its files could not be deleted (`gone` is false), bytes() keeps counting them until
-    /// the next start.
+    /// Call after trying to delete the files of a pack that removable() returned. If the deletion failed (`gone` is
+    /// false), bytes() keeps counting the pack until the next start.
     void removed(std::uint32_t pack, bool gone) {
         const auto at = marked_.find(pack);
         if (gone) bytes_ -= at->second.bytes;
@@ -149,7 +149,7 @@ private:
     std::uint64_t chunk_bytes_ = 0;
     bool collecting_ = false;
     std::vector<std::uint32_t> candidates_;
-    std::set<content_hash> used_;  ///< chunks in candidates that were used since the collection began
+    std::set<content_hash> used_;  ///< chunks in `candidates_` that use() found during this collection
 };
 
 }  // namespace lockstep::storage

@@ -1,5 +1,5 @@
 // The background jobs of garbage collection: find the live chunks of a pack, and copy them if most of the pack is
-// garbage. The chunk_store decides when. Blocking: runs on the chunks lane.
+// garbage. The chunk_store schedules these jobs. Blocking: runs on the chunks lane.
 #pragma once
 
 #include <lockstep/storage/pack_writer.hpp>
@@ -27,8 +27,8 @@ struct copied_chunks {
     std::vector<pack_entry> damaged;  ///< not copied, because the content does not match the hash
 };
 
-/// Whether the records fill the pack without a gap. If not, and the index is missing, a damaged record may look like
-/// an unfinished write.
+/// Whether the readable records fill the pack without a gap. In a pack without an index, a gap is ambiguous: it may be
+/// an unfinished write, or a damaged record of a live chunk.
 inline bool is_whole(const pack_format::pack_index& pack, std::uint64_t file_bytes) {
     std::uint64_t at = pack_format::header_size;
     for (const pack_entry& entry : pack.entries) {
@@ -47,7 +47,7 @@ examined_pack examine_pack(FileSystem& fs, pack_writer<FileSystem>& writer, std:
         result.error = {contents.error(), pack_format::pack_name(pack) + ": cannot read"};
         return result;
     }
-    // Do not collect the pack: unreadable chunks may still be live.
+    // Part of the pack is unreadable, and no index says which chunks were there. They may be live, so keep the pack.
     if (contents->index.pack_bytes < contents->file_bytes ||
         (!contents->indexed && !is_whole(contents->index, contents->file_bytes))) {
         const std::string name = pack_format::pack_name(pack);
@@ -61,7 +61,7 @@ examined_pack examine_pack(FileSystem& fs, pack_writer<FileSystem>& writer, std:
     return result;
 }
 
-/// Appends copies of these chunks to the active pack and makes them durable.
+/// Appends copies of these chunks to the newest pack and makes them durable.
 template <file_system FileSystem>
 copied_chunks copy_chunks(FileSystem& fs, pack_writer<FileSystem>& writer, std::uint32_t pack,
                           const std::vector<pack_entry>& chunks) {

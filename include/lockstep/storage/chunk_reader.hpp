@@ -1,4 +1,5 @@
-// Reads chunks from any lane while the store is in use. Located chunks stay readable, because their packs are kept.
+// Reads chunks in background jobs while the store is in use. A chunk that chunk_store::locate() found stays readable,
+// because garbage collection does not delete a pack that has readers.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
@@ -40,7 +41,8 @@ class chunk_reader {
 public:
     chunk_reader(FileSystem& fs, located_chunks where) : fs_(fs), where_(std::move(where)) {}
 
-    /// Returns the bytes of item i. They are verified with the checksum of their record, or else with the hash.
+    /// Returns the bytes of the i-th chunk. Verifies them with the record's checksum. If that fails, the SHA-256
+    /// decides, since only a header may be damaged.
     ///
     /// Errors: not_found if the store did not have the chunk; corrupt if it is damaged (then call chunk_store::forget()
     /// and fetch it from a peer); and errors of the file system.
@@ -96,7 +98,7 @@ private:
     std::optional<typename FileSystem::directory> dir_;
     std::optional<typename FileSystem::file> pack_;
     std::uint32_t open_ = 0;
-    std::optional<std::uint64_t> seed_;  ///< seed of the open pack, if its header is intact
+    std::optional<std::uint64_t> seed_;  ///< checksum seed of the open pack; empty if its header is damaged
 };
 
 }  // namespace lockstep::storage

@@ -1,5 +1,5 @@
 // Stores chunks in packs, by their SHA-256. This class runs on the event loop: it groups put() calls and schedules
-// collections. Its state is in chunk_catalog. The I/O runs on the chunks lane (pack_recovery, pack_writer,
+// garbage collections. Its state is in chunk_catalog. The I/O runs on the chunks lane (pack_recovery, pack_writer,
 // chunk_collector); chunk_reader reads on any lane. Format and recovery: docs/formats/packs.md.
 #pragma once
 
@@ -21,12 +21,12 @@ namespace lockstep::storage {
 /// Keeps its files in <state_directory>/chunks/. Callbacks run on the event loop, never inside a call, and may close or
 /// destroy the store. The runtime and the file system must outlive the store and its jobs.
 ///
-/// After a failed write or sync, except for a full disk, all later calls fail with the same error, and
-/// the caller must stop.
+/// After a failed write or fsync, except for a full disk, all later calls fail with the same error, and the caller
+/// must stop.
 ///
 /// Garbage collection: call begin_collection(), determine the live chunks, then call collect(). The collection also
-/// keeps every chunk that was put, found by has() or located since begin_collection(). So a chunk is safe if the caller
-/// makes it live as soon as its put() is answered or has() finds it.
+/// keeps every chunk that was put, found by has() or located since begin_collection(). So a chunk is never lost if the
+/// caller counts it as live from the moment that put() completes or has() returns true.
 template <runtime Runtime, file_system FileSystem>
 class chunk_store {
 public:
@@ -67,7 +67,7 @@ public:
         }));
     }
 
-    /// Whether the chunk is durable in this store. A running collection then keeps it.
+    /// Whether the chunk is durable in this store. If so, a running garbage collection will not remove it.
     bool has(const content_hash& hash) { return works() && catalog_.use(hash) != nullptr; }
 
     /// Whether the chunk is durable in this store. Unlike has(), does not protect the chunk from a running collection.
@@ -96,12 +96,13 @@ public:
         work();
     }
 
-    /// Returns the places of the chunks for a chunk_reader. A running collection keeps them.
+    /// Returns the places of the chunks for a chunk_reader. A running garbage collection will not remove them.
     located_chunks locate(std::span<const content_hash> hashes) {
         return {state_directory_, works() ? catalog_.locate(hashes) : chunk_catalog().locate(hashes)};
     }
 
-    /// A reader found item i damaged. Removes the chunk, unless it has been stored again since.
+    /// Call when a reader found the i-th chunk of `where` damaged. The chunk then counts as missing, unless a new copy
+    /// has been stored meanwhile.
     void forget(const located_chunks& where, std::size_t i) {
         const auto& item = where.items.at(i);
         if (!item.pack || !catalog_.erase({item.hash, item.place})) return;
@@ -109,8 +110,8 @@ public:
         ++damaged_;
     }
 
-    /// Starts to protect the chunks that are used, until the collection ends. Has no effect if repeated before
-    /// collect(). Returns false if a collection is running or the store has stopped.
+    /// Prepares a garbage collection, which will keep every chunk passed to put(), has() or locate() from now on. Has
+    /// no effect if repeated before collect(). Returns false if a collection is running or the store has stopped.
     bool begin_collection() {
         if (!works() || collection_) return false;
         catalog_.begin_collection();
@@ -183,15 +184,15 @@ private:
         storage_error error;
     };
     struct put_call {
-        std::vector<named_chunk> chunks;  ///< kept until all are durable
+        std::vector<named_chunk> chunks;  ///< all chunks of the call, in case it must be retried
         std::size_t bytes = 0;
         put_handler done;
     };
     struct collection {
         live_chunks live;
         collected_handler done;
-        std::size_t next = 0;                   ///< position in the list of candidates
-        std::optional<examined_pack> examined;  ///< the current pack
+        std::size_t next = 0;                   ///< index of the current pack in catalog_.candidates()
+        std::optional<examined_pack> examined;  ///< the chunks of the current pack, once they are listed
         collection_report report;
         storage_error error;
     };
@@ -302,7 +303,8 @@ private:
         next_pack();
     }
 
-    /// The chunks of the pack that must be copied: those that are live or used, and have no newer copy elsewhere.
+    /// The chunks to copy before the pack can be removed: those that are live or were used during this collection, and
+    /// have no newer copy elsewhere.
     std::vector<pack_entry> survivors(std::uint32_t pack) const {
         std::vector<pack_entry> kept;
         for (const auto& [entry, live] : collection_->examined->chunks) {
@@ -312,8 +314,8 @@ private:
         return kept;
     }
 
-    /// Removes the pack's chunks from the catalog. Must run in the same event-loop task in which survivors() found
-    /// none, so that no caller can start to use a chunk in between.
+    /// Removes the pack's chunks from the catalog. Must run in the same event-loop task in which survivors() found no
+    /// chunk to keep, so that no caller can start to use a chunk in between.
     void drop(std::uint32_t pack) {
         for (const auto& [entry, live] : collection_->examined->chunks) {
             catalog_.erase({entry.hash, {pack, entry.offset, entry.length}});
@@ -347,7 +349,8 @@ private:
         }));
     }
 
-    /// Copies chunks, then checks the pack again: more of its chunks may have been used meanwhile.
+    /// Copies chunks out of `pack`. collect_step() then checks the pack again, because callers may have started to use
+    /// more of its chunks during the copy.
     void copy(std::uint32_t pack, std::vector<pack_entry> chunks) {
         busy_ = true;
         auto job = [&fs = fs_, store = writer_, pack, chunks = std::move(chunks)] {

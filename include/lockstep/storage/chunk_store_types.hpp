@@ -11,10 +11,9 @@
 namespace lockstep::storage {
 
 struct chunk_store_options {
-    /// A pack is sealed before it would exceed this size, which must be at least 4 KiB. A larger chunk
-    /// gets its own pack.
+    /// The maximum size of a pack file; at least 4 KiB. A larger chunk gets its own pack.
     std::uint64_t pack_bytes = std::uint64_t{64} << 20;
-    /// The maximum number of bytes that are combined into one write and one sync.
+    /// The maximum number of bytes that are combined into one write and one fsync.
     std::size_t group_bytes_max = std::size_t{8} << 20;
     /// The maximum total size of the chunks in one put().
     std::size_t put_bytes_max = std::size_t{16} << 20;
@@ -27,7 +26,7 @@ struct chunk_store_status {
     std::uint64_t chunk_bytes = 0;  ///< total size of the stored chunks, live or not
     std::size_t chunks = 0;
     std::size_t packs = 0;
-    std::size_t queued_bytes = 0;  ///< in pending put() calls
+    std::size_t queued_bytes = 0;  ///< total size of the chunks in pending put() calls
     std::uint64_t damaged = 0;     ///< chunks found damaged since the start, while reading or copying them
 };
 

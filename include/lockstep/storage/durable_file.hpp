@@ -1,5 +1,5 @@
 // Small files that are replaced atomically and checked with a checksum: after a crash, the file has either the old or
-// the new content. Used for identity and founding records. Format: docs/formats/journal.md.
+// the new content. Used for the identity file, among others. Format: docs/formats/journal.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -25,8 +25,8 @@ inline constexpr std::size_t content_max = std::size_t{1} << 20;
 inline constexpr std::size_t first_read = 4096;
 }  // namespace durable_file_format
 
-/// Reads a file that replace_file_durably wrote. Blocking. Errors: not_found; corrupt (not such a file, damaged, or
-/// truncated); newer_format; and errors of the file system.
+/// Reads a file that replace_file_durably wrote. Blocking. Errors: not_found; corrupt (another kind of file, damaged,
+/// or truncated); newer_format; and errors of the file system.
 template <file_system FileSystem>
 result<byte_buffer> read_file(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name) {
     namespace format = durable_file_format;
@@ -70,8 +70,8 @@ inline byte_buffer framed(byte_view content) {
     return bytes;
 }
 
-/// Returns an mtime for the file that replaces `name`, so that no earlier version has an mtime in the same second.
-/// Returns nothing if the new file can keep `now_ns`.
+/// Chooses the mtime of the file that will replace `name`. It must be at least a second after the old file's mtime, so
+/// that rsync can tell the two apart. Returns nothing if the new file can keep its own mtime, `now_ns`.
 template <file_system FileSystem>
 std::optional<std::int64_t> distinct_mtime(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name,
                                            std::int64_t now_ns) {
@@ -116,8 +116,9 @@ result<> replace_file_durably(FileSystem& fs, typename FileSystem::directory& di
 /// Like replace_file_durably(), for content that depends on the new file itself, such as its inode number.
 /// `content_of(file, status)` returns the bytes.
 ///
-/// Such content can reveal that a backup was restored, but only if the restore overwrites this file. rsync skips a file
-/// whose size and mtime in seconds are unchanged, so each version gets an mtime in a different second.
+/// A file that stores its own inode number reveals a restore from a backup, because the restored copy has a new inode.
+/// That works only if the restore replaces the file. rsync skips a file whose size and mtime in seconds are unchanged,
+/// so each version gets an mtime in a different second.
 template <file_system FileSystem, class ContentOf>
 result<> replace_file_durably_with(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name,
                                    ContentOf content_of) {

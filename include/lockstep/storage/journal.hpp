@@ -40,8 +40,8 @@ struct journal_compaction {
 /// The kind of failure that the records must survive.
 enum class journal_safety : std::uint8_t {
     power_failure,
-    /// Failed syncs are ignored when opening or rewriting the file, and a failed write may be retried. A power failure
-    /// may damage the file.
+    /// Only a crash of the process. Failed fsyncs are ignored when opening or rewriting the file, and a failed write
+    /// may be retried. A power failure may damage the file.
     end_of_process,
 };
 
@@ -101,14 +101,14 @@ public:
     }
 
     /// Enables compaction. An append then rewrites a file that is larger than `bytes_min` and more than twice the size
-    /// of its useful records. Until the directory is synced, a crash leaves the old file, which has the same meaning.
+    /// of its useful records. A crash during the rewrite leaves the old or the new file, and the two are equivalent.
     void compact_with(journal_compaction how) {
         compaction_ = std::move(how);
         measure_at_ = compaction_.bytes_min;
     }
 
     /// Appends records. With `sync`, these and all earlier records are durable on success. Without it, a power failure
-    /// may lose the last records that were not synced.
+    /// may lose the last records that were not fsynced.
     ///
     /// Errors: too_large; no_space (nothing was appended, and a later call may succeed). After any other error, all
     /// later calls fail with the same error.
@@ -155,8 +155,8 @@ public:
         return {};
     }
 
-    /// Removes all records without a sync. A power failure may bring them back or leave a damaged file.
-    /// Errors: as for append().
+    /// Removes all records without an fsync. A power failure may bring them back or leave a damaged file. Errors: as
+    /// for append().
     result<> clear() {
         if (failed_) return failed_;
         LOCKSTEP_ASSERT(file_.has_value());
@@ -183,7 +183,7 @@ private:
 
     std::string unfinished() const { return name_ + ".new"; }
 
-    /// Returns the result of a sync step, or success if the journal need not survive a power failure.
+    /// Returns the result of an fsync step, or success if the journal need not survive a power failure.
     result<> as_needed(result<> synced) const { return safety_ == journal_safety::power_failure ? synced : result<>(); }
 
     storage_error failure(const error_code& code, const std::string& what) const { return {code, path_ + ": " + what}; }
@@ -200,8 +200,8 @@ private:
         return fail(error);
     }
 
-    /// Tries to shorten the file. The appended records stay, whether this succeeds or not. Only a failure after
-    /// the rename is fatal.
+    /// Tries to shorten the file. The appended records stay, whether this succeeds or not. A failure is fatal only
+    /// during or after the rename that installs the shorter file.
     void compact() {
         measure_at_ = 2 * size_;  // retry later if the file cannot be shortened now
         byte_buffer bytes(static_cast<std::size_t>(size_));
@@ -230,7 +230,8 @@ private:
         if (!made) return made.error();
         const auto status = fs_.status(*made);
         if (!status) return status.error();
-        // The salt need not be random, only different from that of any other file.
+        // The salt makes records of other journal files fail their checksums here. It must be unique, but need not
+        // be random.
         byte_buffer seed;
         append_le(seed, static_cast<std::uint64_t>(fs_.clock_ns()));
         append_le(seed, status->inode);
@@ -290,8 +291,8 @@ private:
         return failure(errc::corrupt, "at offset " + std::to_string(size_) + ": " + what);
     }
 
-    /// Whether a record follows that was written after the missing one had been synced. Then the missing one is
-    /// damaged, not an unfinished write.
+    /// Tells damage from an unfinished write, after recovery stopped at an invalid record. Returns true if a later
+    /// record says that the invalid record had been fsynced. Then that record was once complete, so it is damaged.
     bool has_later_record(byte_view bytes) const {
         for (std::uint64_t at = size_; at < bytes.size(); at += journal_format::alignment) {
             const auto record = journal_format::read_record(bytes, at, salt_);
@@ -305,8 +306,8 @@ private:
             if (auto resized = fs_.resize(f, size_); !resized)
                 return failure(resized.error(), "cannot truncate its incomplete last record");
         }
-        // An earlier process may have ended before its sync, or its sync failed. Its records may exist
-        // only in the page cache.
+        // An earlier process may have ended before its fsync, or its fsync failed. The last records may then exist only
+        // in the page cache, so write and fsync them again.
         if (auto written = as_needed(write_again(fs_, f, unsynced, size_)); !written)
             return failure(written.error(), "cannot rewrite its last records");
         if (auto synced = as_needed(fs_.sync_file(f)); !synced) return failure(synced.error(), "cannot sync");
@@ -324,7 +325,7 @@ private:
     std::uint64_t salt_ = 0;
     std::uint64_t size_ = 0;
     std::uint64_t records_ = 0;  ///< number of records in the file
-    std::uint64_t durable_ = 0;  ///< number of records known to be synced
+    std::uint64_t durable_ = 0;  ///< number of records known to be fsynced
     journal_compaction compaction_;
     std::uint64_t measure_at_ = 0;  ///< compaction is tried when the file is larger than this
     error_code failed_;

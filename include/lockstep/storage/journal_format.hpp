@@ -31,7 +31,7 @@ constexpr std::size_t record_size(std::size_t data_bytes) noexcept {
 
 struct record_view {
     std::uint64_t number = 0;   ///< 1, 2, 3 … within the file
-    std::uint64_t durable = 0;  ///< the records up to this number were synced before this one was written
+    std::uint64_t durable = 0;  ///< the records up to this number were fsynced before this one was written
     byte_view data;
     std::uint64_t size = 0;  ///< total size in the file
 };

@@ -1,5 +1,5 @@
-// A `log_storage` in memory, for tests and for clusters that rely on replication alone. Its contents outlive the object
-// if memory_log_contents is kept, but not the process.
+// A `log_storage` in memory, for tests and for clusters that rely on replication alone. The log is lost when the
+// process ends. Within a process, a new memory_log can take over the memory_log_contents of an old one.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -34,7 +34,7 @@ public:
     explicit memory_log(Runtime& rt,
                         std::shared_ptr<memory_log_contents> kept = std::make_shared<memory_log_contents>())
         : rt_(rt), kept_(std::move(kept)) {}
-    /// The constructor that nodes use for this policy. Stores nothing in the directory.
+    /// Takes the same arguments as `wal`, so that a node can construct either. Ignores the file system and directory.
     template <class FileSystem>
     memory_log(Runtime& rt, FileSystem&, const std::string&) : memory_log(rt) {}
     memory_log(const memory_log&) = delete;
@@ -106,7 +106,7 @@ public:
 private:
     struct append_call {
         log_batch batch;
-        std::optional<log_position> anew;  ///< set for a reset
+        std::optional<log_position> anew;  ///< for reset(): the position after which the emptied log starts
         appended_handler done;
     };
 

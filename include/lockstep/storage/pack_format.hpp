@@ -66,7 +66,7 @@ constexpr std::uint64_t record_size(std::uint64_t length) noexcept {
 struct record_header {
     content_hash hash;
     std::uint32_t length = 0;
-    std::uint64_t durable = 0;  ///< the pack was synced up to this offset when the record was written
+    std::uint64_t durable = 0;  ///< the pack was fsynced up to this offset when the record was written
     std::uint64_t data_checksum = 0;
 };
 
@@ -82,7 +82,7 @@ LOCKSTEP_DECL std::optional<record_header> read_record_header(byte_view bytes, s
 LOCKSTEP_DECL bool is_data_of(const record_header& header, byte_view data, std::uint64_t offset,
                               std::uint64_t seed) noexcept;
 
-/// The contents of a sealed pack.
+/// The list of a pack's chunks. It is written to an index file when the pack is sealed (closed for appends).
 struct pack_index {
     pack_header pack;
     std::uint64_t pack_bytes = 0;     ///< size of the pack, with all records

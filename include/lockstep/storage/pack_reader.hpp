@@ -11,16 +11,16 @@
 
 namespace lockstep::storage {
 
-/// A damaged part of a pack that was durable before.
+/// A part of a pack that was fsynced but is invalid, so it cannot be just an unfinished write.
 struct pack_damage {
     std::uint64_t offset = 0;
     content_hash hash;  ///< the chunk that was there, if its record header is readable
 };
 
 struct pack_contents {
-    pack_format::pack_index index;    ///< for an unsealed pack: all complete records
+    pack_format::pack_index index;    ///< without an index file: all complete records found in the pack
     bool indexed = false;             ///< read from the index file; false: the whole pack was read and verified
-    std::uint64_t durable_bytes = 0;  ///< for an unsealed pack: the part that is known to be synced
+    std::uint64_t durable_bytes = 0;  ///< without an index file: the pack is known to be fsynced up to here
     std::uint64_t file_bytes = 0;     ///< may be larger than index.pack_bytes, after an unfinished write
     std::vector<pack_damage> damage;
     bool has_gap = false;  ///< there is an unfinished write before the last complete record
@@ -49,8 +49,8 @@ public:
         if (index) {
             if (index->pack.number == number && index->pack_bytes <= status->size) {
                 auto header = read_header(*opened);
-                // If the header names another pack, the index is obsolete. If the header is unreadable, the
-                // index is still valid.
+                // Use the index unless the pack's header has a different number or salt: then the index belongs to
+                // another file. An unreadable header is no reason to distrust the index.
                 if (!header && !is_damage(header.error())) return header.error();
                 if (!header || *header == index->pack) {
                     contents.index = std::move(*index);
@@ -79,7 +79,7 @@ private:
         return code == errc::corrupt || code == errc::truncated || code == errc::io_error || code == errc::too_large;
     }
 
-    /// Like read_at(), but an I/O error affects only the pages that fail a second time. Their part of `out` is zero.
+    /// Like read_at(), but after an I/O error reads again page by page. Pages that still fail are returned as zeros.
     result<std::size_t> read_around_errors(file& from, std::uint64_t at, std::span<std::byte> out) {
         const auto whole = fs_.read_at(from, at, out);
         if (whole || whole.error() != errc::io_error) return whole;
@@ -159,9 +159,9 @@ private:
             at = next;
         }
         contents.index.pack_bytes = whole;
-        // If there are no records, even the header may not be synced.
+        // Only records tell how far the pack was fsynced. Without any, this is 0: even the header may not be durable.
         contents.durable_bytes = std::min(whole, durable);
-        // Damage after the synced part is an unfinished write.
+        // Invalid bytes beyond the fsynced part count as an unfinished write, not as damage.
         const auto is_gap = [&](const pack_damage& d) { return d.offset >= durable && d.offset < whole; };
         contents.has_gap = std::any_of(contents.damage.begin(), contents.damage.end(), is_gap);
         std::erase_if(contents.damage, [&](const pack_damage& d) { return d.offset >= durable; });

@@ -23,7 +23,7 @@ public:
     using directory = typename FileSystem::directory;
     using writer = pack_writer<FileSystem>;
 
-    /// `state` is a native path. Creates the directory `chunks` in it if necessary.
+    /// `state` is the path of the state directory. Creates the directory `chunks` in it if necessary.
     pack_recovery(FileSystem& fs, std::string state, std::uint64_t pack_bytes, std::uint64_t salt)
         : fs_(fs), state_(std::move(state)), path_(state_ + "/chunks"), pack_bytes_(pack_bytes), salt_(salt) {
         found_.catalog = chunk_catalog(mix64(salt));
@@ -47,7 +47,7 @@ public:
             if (auto error = read(*dir, number); error.code) return error;
         for (const std::uint64_t number : indexes)
             if (!packs.contains(number)) unwanted_.push_back(pack_format::index_name(number));
-        // The names of packs may exist only in the page cache, if the process ended before it synced the directory.
+        // The names of packs may exist only in the page cache, if the process ended before it fsynced the directory.
         if (auto synced = fs_.sync_directory(*dir); !synced) return {synced.error(), "cannot sync " + path_};
         return finish(std::move(*dir), packs.empty() ? 1 : static_cast<std::uint32_t>(*packs.rbegin() + 1));
     }
@@ -116,8 +116,8 @@ private:
         return {};
     }
 
-    /// Cuts off an unfinished write. Rewrites and syncs records that may exist only in the page cache, because an
-    /// earlier process ended before its sync or its sync failed.
+    /// Cuts off an unfinished write. Rewrites and fsyncs records that may exist only in the page cache, because an
+    /// earlier process ended before its fsync or its fsync failed.
     storage_error repair(directory& dir, std::uint64_t number, const pack_contents& contents) {
         const std::string name = pack_format::pack_name(number);
         auto file = fs_.open_file(dir, name, open_mode::read_write, 0);
@@ -134,8 +134,9 @@ private:
         return {};
     }
 
-    /// Creates the writer and writes the missing indexes. The last pack stays open for appends if it has no index and
-    /// no gap. A pack with a gap is sealed: a later record would mark the gap as synced, making it look like damage.
+    /// Creates the writer and writes the missing indexes. If the last pack has no index, appends continue in it, unless
+    /// an unfinished write left a gap between its records. A new record would declare everything before it fsynced, and
+    /// the next recovery would report the gap as damage.
     storage_error finish(directory dir, std::uint32_t next) {
         std::optional<pack_format::pack_index> active;
         if (const auto last = unsealed_.find(last_); last != unsealed_.end() && !last_has_gap_) {

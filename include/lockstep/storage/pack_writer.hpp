@@ -1,5 +1,5 @@
-// Appends chunks to packs, seals full packs and removes old ones. Blocking: runs on the chunks lane, one call at a
-// time. Must not be used again after a fatal error.
+// Appends chunks to packs, seals a full pack by writing its index, and removes old packs. Blocking: runs on the chunks
+// lane, one call at a time. Must not be used again after a fatal error.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
@@ -18,7 +18,7 @@ namespace lockstep::storage {
 struct chunks_written {
     std::vector<placed_chunk> durable;
     std::vector<pack_size> packs;  ///< packs that grew
-    storage_error error;           ///< why some chunks are not durable
+    storage_error error;           ///< set if some chunks could not be made durable
     bool final = false;            ///< fatal: the state of the disk is unknown, and nothing more may be written
 };
 
@@ -28,8 +28,9 @@ public:
     using directory = typename FileSystem::directory;
     using file = typename FileSystem::file;
 
-    /// `path` is the directory's name in error messages. `next` is greater than the numbers of all packs. `active` has
-    /// the contents of the unsealed pack to continue, if any; its file must be synced and end where `active` ends.
+    /// `path` is the directory's name in error messages. `next` is greater than the numbers of all packs.
+    /// `active` describes an existing pack to append to, if any. That pack must be fsynced, and its size must
+    /// be `active->pack_bytes`.
     pack_writer(FileSystem& fs, directory dir, std::string path, std::uint64_t pack_bytes, std::uint64_t salt,
                 std::uint32_t next, std::optional<pack_format::pack_index> active)
         : fs_(fs), dir_(std::move(dir)), path_(std::move(path)), pack_bytes_(pack_bytes), salt_(salt), next_(next),
@@ -86,7 +87,7 @@ public:
         return {};
     }
 
-    /// Whether the error may go away: the disk is full, or too many files are open. Synced data is not affected.
+    /// Whether the error may go away: the disk is full, or too many files are open. Durable data is not affected.
     static bool is_temporary(const error_code& code) noexcept {
         return code == errc::no_space || code == errc::too_many_open_files;
     }
@@ -103,7 +104,8 @@ private:
     bool fail(storage_error error, bool final) {
         written_.error = std::move(error);
         written_.final = final;
-        // Callers that see "no space" wait for free space. After a fatal error that would not help.
+        // Callers that see "no space" wait for free space. That would not help after a fatal error, so report an I/O
+        // error instead.
         if (final && is_temporary(written_.error.code)) written_.error.code = make_error_code(errc::io_error);
         return false;
     }
@@ -128,7 +130,7 @@ private:
         return buffer_.size() < buffer_max || flush();
     }
 
-    /// Opens the unsealed pack of the previous run.
+    /// Opens the pack that the previous process was appending to, unless a pack is open already.
     bool open_active() {
         if (file_) return true;
         auto opened = fs_.open_file(dir_, pack_format::pack_name(sealing_->pack.number), open_mode::read_write, 0);
@@ -204,7 +206,7 @@ private:
         return true;
     }
 
-    /// Truncates the pack to its synced part. The next chunks are written there.
+    /// Truncates the pack to its fsynced part. The next chunks are written there.
     void discard_unsynced() {
         buffer_.clear();
         unsynced_.clear();
@@ -224,7 +226,7 @@ private:
     std::optional<pack_format::pack_index> sealing_;
     std::optional<file> file_;
     std::uint64_t seed_ = 0;
-    std::uint64_t offset_ = 0;  ///< where the buffer will be written
+    std::uint64_t offset_ = 0;  ///< offset in the pack at which `buffer_` will be written
     std::uint64_t synced_ = 0;
     byte_buffer buffer_;
     std::vector<pack_entry> unsynced_;

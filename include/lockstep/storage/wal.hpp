@@ -24,7 +24,7 @@ namespace lockstep::storage {
 struct wal_options {
     /// Size of a segment; at least 64 KiB. A larger batch gets a segment of its own size.
     std::uint64_t segment_size = std::uint64_t{16} << 20;
-    /// The maximum number of bytes that are combined into one write and one sync.
+    /// The maximum number of bytes that are combined into one write and one fsync.
     std::size_t group_bytes_max = std::size_t{8} << 20;
 };
 
@@ -45,7 +45,7 @@ public:
     wal& operator=(const wal&) = delete;
 
     /// Whether a state directory has a log. Returns true if this cannot be determined. open() would silently create a
-    /// new log, so callers that must notice a lost one ask first. Blocking; only valid while no log is open there.
+    /// new log, so call this first to detect a lost log. Blocking; only valid while no log is open there.
     static bool exists(FileSystem& fs, const std::string& state_directory) {
         const auto gone = [](error_code why) { return why == errc::not_found; };
         auto state = fs.open_directory(state_directory);
@@ -226,7 +226,7 @@ private:
     }
 
     log_index last_index() const noexcept { return base_ + index_.size(); }
-    /// Position in index_. `at` must be after the base.
+    /// The position of record `at` in index_. Precondition: at > base_.
     std::size_t place_of(log_index at) const noexcept { return static_cast<std::size_t>(at - base_ - 1); }
 
     /// Runs one job at a time. Appends that arrive meanwhile are written by the next job. Old segments are removed one
@@ -302,14 +302,15 @@ private:
         }
     }
 
-    /// The rest of the group and all waiting appends fail with this error.
+    /// Stops the log after a failed write. Moves all waiting appends into `group`, whose callbacks the caller runs.
     void fail(const storage_error& error, std::deque<append_wait>& group) {
         failed_ = error;
         for (auto& call : waiting_) group.push_back({log_index(), 0, {}, std::move(call.done)});
         waiting_.clear();
     }
 
-    /// Runs maintenance. Nobody waits for its result, so an error is reported by the next append.
+    /// Runs `f`, which removes an old segment or preallocates the next one. Nobody waits for its result, so an error is
+    /// reported by the next append.
     template <class F>
     void run_maintenance(F f) {
         busy_ = true;
@@ -352,11 +353,12 @@ private:
         }));
     }
 
-    /// Returns only the records that were not truncated during the read.
+    /// Completes a read. An append may have replaced records while the read was running, so `done` gets only those that
+    /// are still in the log.
     void finish_read(log_index from, log_index to, std::size_t bytes_max, const std::vector<record_location>& places,
                      wal_read result, records_handler done) {
         std::size_t valid = 0;
-        // The records were dropped during the read. Retry, so that read() reports not_found.
+        // drop_prefix() or reset() removed record `from` during the read. Retry, so that read() reports not_found.
         if (from <= base_) return read(from, to, bytes_max, std::move(done));
         const std::size_t first = place_of(from);
         while (valid < places.size() && first + valid < index_.size() && index_[first + valid] == places[valid])
@@ -374,9 +376,9 @@ private:
     std::shared_ptr<log_writer> writer_;  ///< used only by jobs on the log lane
     std::shared_ptr<log_reader> reader_;  ///< used only by jobs on the reads lane
     log_index base_;
-    std::vector<record_location> index_;  ///< places of the records after the base
-    std::optional<log_position> drop_;    ///< the log is to be removed up to here
-    std::optional<log_index> appended_;   ///< the last index after all pending appends; empty before the first one
+    std::vector<record_location> index_;  ///< locations of the records, starting at log index base_ + 1
+    std::optional<log_position> drop_;    ///< a pending drop_prefix(): remove the log up to this position
+    std::optional<log_index> appended_;   ///< the last index, counting pending appends; empty before any append
     std::deque<append_call> waiting_;
     std::deque<append_wait> writing_;
     std::uint64_t bytes_ = 0;
@@ -384,7 +386,7 @@ private:
     bool asked_to_open_ = false;
     bool busy_ = false;
     bool wrote_last_ = false;  ///< the last job wrote appends
-    bool prepare_ = false;     ///< the writer wants to prepare the next segment
+    bool prepare_ = false;     ///< the next segment should be preallocated
     bool remove_ = false;
     std::uint64_t first_segment_ = 0;  ///< the oldest existing segment; the reader is told to close earlier ones
     bool closed_ = false;

@@ -17,7 +17,7 @@ namespace lockstep::storage::wal_format {
 
 inline constexpr std::string_view magic = "LSTEPWAL";
 inline constexpr std::uint32_t version = 2;
-/// The first version whose segments may contain base records.
+/// The first format version whose segments may contain a base_record.
 inline constexpr std::uint32_t version_with_base = 2;
 inline constexpr std::uint32_t batch_magic = 0x48435442;  // "BTCH"
 /// The segment header fills a page, so that appends never rewrite its sectors.
@@ -49,7 +49,7 @@ LOCKSTEP_DECL std::optional<std::uint64_t> sequence_of(std::string_view name);
 
 struct batch_header {
     std::uint64_t number = 0;   ///< 1, 2, 3 … across all segments
-    std::uint64_t durable = 0;  ///< the batches up to this number were synced before this one was written
+    std::uint64_t durable = 0;  ///< the batches up to this number were fsynced before this one was written
     lockstep::term term;
     node_id voted_for;
     log_index first;          ///< index of the first record; 0 if there are none
@@ -68,13 +68,13 @@ constexpr std::uint64_t record_size(std::uint64_t length) noexcept {
     return (record_header_size + length + alignment - 1) / alignment * alignment;
 }
 
-/// Records the position after which the log starts. A base record is written as a batch of its own.
+/// Says that the log starts after position `at`, called the base. Each base record is written as a batch of its own.
 struct base_record {
     log_position at;
     std::uint64_t first_segment = 0;  ///< the first segment that is still needed; earlier ones can be removed
     bool anew = false;                ///< the whole log was cleared, including the records after the base
 };
-/// Kinds of records that the log itself writes.
+/// The record kinds of a base_record, without and with `anew`. Kinds below 256 belong to the user of the log.
 inline constexpr std::uint32_t kind_base = 256;
 inline constexpr std::uint32_t kind_anew = 257;
 inline constexpr std::uint64_t base_batch_size = batch_header_size + record_size(8);
@@ -98,7 +98,7 @@ LOCKSTEP_DECL std::optional<batch_header> read_batch_header(byte_view segment, s
 struct record_view {
     log_index index;
     lockstep::term term;
-    std::uint32_t kind = 0;  ///< chosen by the user of the log, or one of the kinds above
+    std::uint32_t kind = 0;  ///< below 256: chosen by the user of the log; else kind_base or kind_anew
     byte_view data;
 };
 
@@ -106,7 +106,7 @@ struct record_view {
 /// if it is not valid.
 LOCKSTEP_DECL std::optional<record_view> read_record(byte_view bytes, std::uint64_t offset, std::uint64_t seed);
 
-/// Returns the base if the record is a base record.
+/// Decodes `record` as a base_record. Returns nothing if it is of another kind.
 LOCKSTEP_DECL std::optional<base_record> read_base(const record_view& record) noexcept;
 
 }  // namespace lockstep::storage::wal_format

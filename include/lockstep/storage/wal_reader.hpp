@@ -45,8 +45,8 @@ public:
     }
 
 private:
-    /// Records that are closer than this are read with one call. Batch headers and truncated records
-    /// may be between them.
+    /// Records that are at most this many bytes apart are read with one call. Batch headers and truncated records may
+    /// be between them.
     static constexpr std::uint64_t gap_max = 4096;
     static constexpr std::size_t open_max = 4;
 
@@ -65,7 +65,7 @@ private:
 
     std::string name_of(std::uint32_t sequence) const { return path_ + "/" + wal_format::segment_name(sequence); }
 
-    /// Reads the places [from, to) with one call. The records share its buffer.
+    /// Reads the records at places[from] to places[to - 1] with one read_at(). The records share one buffer.
     storage_error read_extent(log_index index, const std::vector<record_location>& places, std::size_t from,
                               std::size_t to, std::vector<log_record>& records) {
         const std::uint32_t sequence = places[from].segment;

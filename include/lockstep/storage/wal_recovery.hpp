@@ -35,7 +35,7 @@ struct wal_segment {
 
 struct recovered_wal {
     recovered_log log;
-    std::vector<record_location> index;  ///< places of the records after the base
+    std::vector<record_location> index;  ///< locations of the records, starting at log.base.index + 1
     std::uint64_t batches = 0;           ///< number of the last batch
     std::vector<wal_segment> segments;   ///< all segments found; their sequence numbers are consecutive
     std::uint64_t first_needed = 1;      ///< earlier segments can be removed
@@ -115,7 +115,7 @@ private:
         for (std::size_t i = 0; i < sequences.size(); ++i) {
             if (sequences[i] != first_segment_ + i) return missing(first_segment_ + i);
         }
-        // If the first segments were removed, the first index is not known yet.
+        // Compaction removed the oldest segments, so the log does not start at index 1. The replay finds its start.
         if (first_segment_ > 1) first_ = log_index();
         return {};
     }
@@ -149,18 +149,19 @@ private:
         const std::uint64_t seed = wal_format::segment_seed(header);
         std::uint64_t unread = wal_format::header_size;
         if (stop_.clean) {
-            // The log continues in this segment, unless it is empty. An empty segment was prepared in advance, or its
-            // format version is too old for the next batch, which is then in a later segment.
+            // The log continues in this segment, unless the segment is empty. Skip an empty one: either it is
+            // preallocated and still unused, or the writer skipped it because its format is too old for a base record.
             const bool empty = end_of_data(bytes, unread) == unread;
             if (empty && stop_.segment != 0) return {};
             stop_ = {s, unread, unread, true};
-            unsynced_.clear();  // all of the previous segment was synced before this one was written
+            unsynced_.clear();  // all of the previous segment was fsynced before this one was written
             if (auto error = replay(bytes, header); error.code) return error;
             unread = stop_.offset;
             stop_.clean = end_of_data(bytes, unread) == unread;
             if (stop_.clean) return {};
         } else if (const auto found = find_batch(bytes, seed, unread, 0)) {
-            // The previous segment was synced before this one was written, so the damage cannot be an unfinished write.
+            // An earlier segment ends in invalid bytes, yet this segment has a batch. The writer fsyncs a segment
+            // before it starts the next, so those bytes are damage and not an unfinished write.
             return corruption(stop_.segment, stop_.bad, damage(s, *found));
         }
         if (const auto found = find_batch(bytes, seed, unread, wal_.batches + 1)) {
@@ -240,8 +241,9 @@ private:
         return true;
     }
 
-    /// Moves the start of the log to `base`. Returns false if that contradicts the records seen so far. They may be
-    /// incomplete if a segment that the base needed has been removed since; then a later base record follows.
+    /// Moves the start of the log to `base`. Returns false if that contradicts the records replayed so far. If
+    /// `base.first_segment` has been removed since, records are missing and cannot be checked. A later base record must
+    /// then supersede this one, which find_beginning() verifies.
     bool take(const wal_format::base_record& base) {
         if (base.at.index.value == 0 || base.first_segment > stop_.segment) return false;
         if (base.anew) {
@@ -259,7 +261,7 @@ private:
         return true;
     }
 
-    /// Removes the records up to the base from the index.
+    /// Checks that the oldest needed segment exists, and removes the records before the log's start from wal_.index.
     storage_error find_beginning() {
         if (first_segment_ > wal_.first_needed) return missing(wal_.first_needed);
         const log_index base = wal_.log.base.index;
@@ -272,7 +274,7 @@ private:
         return {};
     }
 
-    /// Returns the offset of a batch at or after `from` that was written after batch `durable` had been synced.
+    /// Returns the offset of a batch at or after `from` that was written after batch `durable` had been fsynced.
     static std::optional<std::uint64_t> find_batch(byte_view bytes, std::uint64_t seed, std::uint64_t from,
                                                    std::uint64_t durable) {
         for (std::uint64_t at = from; at + wal_format::batch_header_size <= bytes.size(); at += wal_format::alignment) {
@@ -284,7 +286,7 @@ private:
 
     /// The offset after the last nonzero byte, or `from` if there is none.
     static std::uint64_t end_of_data(byte_view bytes, std::uint64_t from) {
-        static constexpr std::array<std::byte, 512> zeros{};  // prepared segments consist mostly of zeros
+        static constexpr std::array<std::byte, 512> zeros{};  // the unused part of a segment is all zeros
         std::uint64_t end = std::max<std::uint64_t>(bytes.size(), from);
         while (end - from >= zeros.size() &&
                equal(bytes.subspan(static_cast<std::size_t>(end - zeros.size()), zeros.size()), zeros))
@@ -315,8 +317,8 @@ private:
         return {};
     }
 
-    /// Rewrites and syncs the last batches. They may exist only in the page cache, if an earlier process ended before
-    /// its sync or the sync failed.
+    /// Rewrites and fsyncs the last batches. They may exist only in the page cache, if an earlier process ended before
+    /// its fsync or the fsync failed.
     storage_error make_durable() {
         if (stop_.segment != 0) {
             auto file = fs_.open_file(dir_, wal_format::segment_name(stop_.segment), open_mode::read_write, 0);
@@ -336,14 +338,14 @@ private:
     std::string path_;
     std::uint64_t first_segment_ = 1;  ///< the first segment found
     std::uint64_t segment_count_ = 0;
-    log_index first_ = log_index(1);  ///< index of the first record in wal_.index; 0 if unknown
+    log_index first_ = log_index(1);  ///< log index of the first record in wal_.index; 0 if unknown
     recovered_wal wal_;
     stop stop_;
     struct batch_start {
         std::uint64_t number;
         std::uint64_t offset;
     };
-    std::deque<batch_start> unsynced_;  ///< batches of the last segment that may not be synced
+    std::deque<batch_start> unsynced_;  ///< batches of the last segment that may not be fsynced
     std::vector<extent> torn_;
 };
 

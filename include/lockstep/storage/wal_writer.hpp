@@ -1,5 +1,5 @@
-// Writes batches to the segments of a write-ahead log, prepares segments in advance, and removes old ones. Blocking:
-// runs on the log lane, one call at a time. Must not be used again after an error.
+// Writes batches to the segments of a write-ahead log, preallocates segments, and removes old ones. Blocking: runs on
+// the log lane, one call at a time. Must not be used again after an error.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -15,7 +15,8 @@
 
 namespace lockstep::storage {
 
-/// An append, or a reset if `anew` is set; then the batch has no records.
+/// One write to the log. If `anew` is set, the log is emptied and restarts after that position; `batch` then
+/// has no records.
 struct wal_append {
     log_batch batch;
     std::optional<log_position> anew;
@@ -27,7 +28,7 @@ struct wal_append {
 struct wal_written {
     std::vector<record_location> places;  ///< places of the records in the durable appends, in order
     std::size_t durable = 0;              ///< number of durable appends; they are the first ones of the group
-    storage_error error;                  ///< why the others are not durable
+    storage_error error;                  ///< why the remaining appends failed
 };
 
 template <file_system FileSystem>
@@ -58,7 +59,7 @@ public:
         return sum;
     }
 
-    /// Makes the appends durable, in order. Uses one write and one sync per segment.
+    /// Makes the appends durable, in order. Uses one write and one fsync per segment.
     wal_written write(const std::vector<wal_append>& appends) {
         wal_written result;
         for (const auto& append : appends) {
@@ -86,9 +87,9 @@ public:
         return result;
     }
 
-    /// Makes the new start of the log durable: it starts after `base`, and segments before `needed` may be removed
-    /// (0: before the current one). Sets `dropped` to false if there was nothing to remove or the disk is full,
-    /// which is not an error.
+    /// Durably notes that the log starts after `base`, and that segments before number `needed` may be removed. If
+    /// `needed` is 0, the current segment is meant. If no segment can be removed or the disk is full, sets `dropped` to
+    /// false and returns no error.
     storage_error drop(log_position base, std::uint64_t needed, bool& dropped) {
         dropped = false;
         if (needed == 0) needed = current_;
@@ -119,16 +120,17 @@ public:
     /// The first existing segment.
     std::uint64_t first_segment() const noexcept { return segments_.front().header.sequence; }
 
-    /// Whether to prepare the next segment now, before it is needed.
+    /// Whether to preallocate the next segment, which is due once the last segment is half full.
     bool wants_preparation() const noexcept {
         return current_ == last_segment() && !preparation_failed_ && offset_ > current().size / 2;
     }
 
-    /// Performs one small step of preparing the next segment. A full disk is an error only once the segment is needed.
+    /// Performs one small step of preallocating the next segment. A full disk is an error only once the segment
+    /// is needed.
     storage_error prepare() { return ignore_full_disk(step()); }
 
 private:
-    /// Bytes of zeros written and synced per preallocation step. The size is small, so that a step barely
+    /// Bytes of zeros written and fsynced per preallocation step. The size is small, so that a step barely
     /// delays appends.
     static constexpr std::size_t step_size = std::size_t{1} << 18;
     /// The write buffer is freed after use if it has grown beyond this size.
@@ -212,7 +214,7 @@ private:
         return {};
     }
 
-    /// Extends the file by step_size zero bytes, but not beyond `end`, and syncs it.
+    /// Extends the file by step_size zero bytes, but not beyond `end`, and fsyncs it.
     storage_error extend(file& handle, std::uint64_t& size, std::uint64_t end, std::string_view name) {
         const byte_buffer zeros(static_cast<std::size_t>(std::min<std::uint64_t>(step_size, end - size)));
         if (auto written = fs_.write_at(handle, size, zeros); !written) {
@@ -223,8 +225,8 @@ private:
         return {};
     }
 
-    /// Prepares the next segment. It gets its final name only when it is completely durable, so recovery never
-    /// finds half a segment.
+    /// Performs one step of creating the next segment. The file gets its final name only when it is completely durable,
+    /// so recovery never finds half a segment.
     storage_error step() {
         if (!unfinished_) {
             auto made = fs_.open_file(dir_, wal_unfinished_name, open_mode::create_new, 0600);
@@ -258,17 +260,17 @@ private:
     std::uint64_t segment_size_;
     std::uint64_t salt_;
     std::uint64_t batches_;  ///< number of the last batch
-    std::uint64_t durable_;  ///< number of the last synced batch
+    std::uint64_t durable_;  ///< number of the last fsynced batch
     std::uint64_t current_;  ///< number of the segment to append to; 0 if there is none yet
     std::uint64_t offset_;
     lockstep::term term_;  ///< term of the last append
     node_id voted_for_;
-    std::uint64_t first_needed_;                     ///< oldest segment needed by the last durable base record
-    std::uint64_t unsynced_needed_ = first_needed_;  ///< the value of first_needed_ once the buffer is synced
+    std::uint64_t first_needed_;                     ///< segments before this one may be removed
+    std::uint64_t unsynced_needed_ = first_needed_;  ///< the value of first_needed_ once the buffer is fsynced
     std::vector<wal_segment> segments_;              ///< existing segments, with consecutive sequence numbers
     std::optional<file> file_;
     std::optional<unfinished> unfinished_;
-    bool preparation_failed_ = false;  ///< could not prepare a segment, and will not retry before it is needed
+    bool preparation_failed_ = false;  ///< the disk was full; create the next segment only when it is needed
     byte_buffer buffer_;
     std::vector<wal_format::record_place> unsynced_;  ///< places of the records in the buffer
     std::size_t unsynced_appends_ = 0;

@@ -1,9 +1,9 @@
-// Rewrites data that an earlier process may not have synced. Blocking.
+// Rewrites data that an earlier process may not have fsynced. Blocking.
 //
-// After a failed sync, Linux marks the pages as clean, although the device may lack them. A restarted process reads
-// them from the page cache, and its own sync succeeds because nothing is dirty. Then a power failure loses the data. So
-// data that may not be synced must be written again before the sync. See Rebello et al., "Can Applications Recover from
-// fsync Failures?", 2020.
+// After a failed fsync, Linux marks the pages as clean, although the device may lack them. A restarted process reads
+// them from the page cache, and its own fsync succeeds because nothing is dirty. Then a power failure loses the data.
+// So data that may not be fsynced must be written again before the fsync. See Rebello et al., "Can Applications Recover
+// from fsync Failures?", 2020.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -16,8 +16,8 @@
 
 namespace lockstep::storage {
 
-/// Reads the bytes [from, to) of a file and writes them back, without a sync. Errors: truncated if the file is shorter;
-/// and errors of the file system.
+/// Reads the bytes [from, to) of a file and writes them back, without an fsync. Errors: truncated if the file is
+/// shorter; and errors of the file system.
 template <file_system FileSystem>
 result<> write_again(FileSystem& fs, typename FileSystem::file& file, std::uint64_t from, std::uint64_t to) {
     constexpr std::uint64_t piece_max = std::uint64_t{1} << 20;

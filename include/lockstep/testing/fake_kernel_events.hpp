@@ -1,5 +1,4 @@
-// A `kernel_events` for tests, whose events are given by the test. Watches are identified by the inode
-// in the file system.
+// A `kernel_events` whose events are supplied by the test. As with inotify, each inode has at most one watch.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>

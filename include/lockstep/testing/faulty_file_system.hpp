@@ -1,5 +1,5 @@
-// A wrapper around a `file_system` for tests, whose calls fail as the test requires. Syncs are counted but not carried
-// out. It simulates crashes of the process and disk errors, but not power failures.
+// A wrapper around a `file_system` for tests, whose calls fail as the test requires. Calls of fsync are counted but not
+// carried out. It simulates crashes of the process and disk errors, but not power failures.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
@@ -50,10 +50,10 @@ public:
     }
     /// Makes all later writes and resizes fail with `error`. Pass an empty error code to let them succeed again.
     void fail_writes(error_code error) noexcept { write_error_ = error; }
-    /// Makes all later syncs fail with `error`. Pass an empty error code to let them succeed again.
+    /// Makes all later fsyncs fail with `error`. Pass an empty error code to let them succeed again.
     void fail_syncs(error_code error) noexcept { sync_error_ = error; }
 
-    /// has_writers() fails with `unsupported`, as in most containers.
+    /// Makes has_writers() fail with `unsupported`, as if file leases were unavailable (as in most containers).
     void refuse_leases(bool on) noexcept { refuses_leases_ = on; }
 
     // --- the concept ---

@@ -104,7 +104,7 @@ private:
         for (const std::string_view path : {"..", ".", "a/..", "a/./b", "/a", "a/", "a//b", "/"}) {
             fails(fs().open_directory_at(root(), path), errc::invalid_argument, "the path " + std::string(path));
         }
-        // This path is too long for a single system call.
+        // 30 names of 200 bytes exceed PATH_MAX (4096), so a single system call cannot open this path.
         const std::string name(200, 'p');
         std::string path;
         auto at = fs().open_directory_at(root(), "");

@@ -64,7 +64,7 @@ struct check_limits {
 struct check_result {
     verdict what = verdict::linearizable;
     std::uint64_t steps = 0;
-    std::size_t bytes = 0;  ///< the most memory that a single part used
+    std::size_t bytes = 0;  ///< peak memory of the search for any one part of the state (Model::part)
     /// After a violation: the longest sequence of operations of one part that could be executed, as
     /// indices into the history.
     std::vector<std::size_t> longest;
@@ -74,7 +74,7 @@ struct check_result {
 
 namespace detail {
 
-/// A set of unanswered operations, which may or may not have been executed.
+/// A bit set of unanswered operations (calls that never returned), with 64 operations per word.
 class unanswered_set {
 public:
     bool contains(std::size_t i) const noexcept {
@@ -87,17 +87,19 @@ public:
     const std::vector<std::uint64_t>& words() const noexcept { return words_; }
 
 private:
-    std::vector<std::uint64_t> words_;  ///< without zeros at the end
+    std::vector<std::uint64_t> words_;  ///< the last word is never 0
 };
 
-/// The visited states of the search. A key is a hash of the executed answered operations and the resulting state. Each
-/// entry also stores the executed unanswered operations, and how many of them follow the last answered one.
+/// The positions that the search has visited. A key hashes the model's state and the set of answered operations
+/// executed so far. For each visit, the table stores which unanswered operations were executed, and how many of those
+/// came after the last answered operation (`chain`).
 class tried_positions {
 public:
     using key = std::pair<std::uint64_t, std::uint64_t>;
 
-    /// Returns true if the same state was visited with a subset of these unanswered operations. That visit covered
-    /// every continuation of this one. Adds the number of compared entries to `steps`.
+    /// Whether an earlier visit to `k` makes this one redundant, because it executed only a subset of `done` and its
+    /// chain was no longer. Unanswered operations are optional, so that visit had every choice that this one has. Adds
+    /// the number of compared visits to `steps`.
     bool covers(key k, const unanswered_set& done, std::size_t chain, std::uint64_t& steps) const {
         if (slots_.empty()) return false;
         std::size_t at = slots_[place_of(k)].first;
@@ -113,7 +115,8 @@ public:
         words_.insert(words_.end(), done.words().begin(), done.words().end());
         s.first = entries_.size();
     }
-    /// Includes the memory for the next insert(): while a vector grows, its old and new buffers exist at the same time.
+    /// The memory in use, plus the memory for the next insert(): while a vector grows, its old and new buffers exist at
+    /// the same time.
     std::size_t bytes() const noexcept {
         const std::size_t slots = slots_.size() * sizeof(slot), entries = entries_.capacity() * sizeof(entry),
                           words = words_.capacity() * sizeof(std::uint64_t);
@@ -162,10 +165,10 @@ private:
 
 /// The search for one part of the state. It can be interrupted after any number of steps and continued later.
 ///
-/// Answered operations are tried first. Unanswered ones are only tried if no answered one fits or all have failed. They
-/// form chains: first single operations are tried, then sequences of two, and so on. The limit for the length of all
-/// chains grows by one when everything else has failed. So solutions with few unanswered operations are found without
-/// trying all subsets.
+/// The search tries answered operations first. If none leads to a solution, it inserts a chain: a sequence of
+/// unanswered operations. Shorter chains come first. If the whole search fails, it restarts with a length limit
+/// that is higher by one (iterative deepening). So it finds solutions with few unanswered operations without trying
+/// all subsets.
 template <sequential_model Model>
 class part_search {
     using operation_type = operation<typename Model::input, typename Model::output>;
@@ -220,17 +223,17 @@ private:
         state last;
         unanswered_set done;  ///< all executed unanswered operations
         std::size_t length = 0;
-        std::size_t from = none;  ///< the chain of the same point that this one extends
-        std::size_t with = none;  ///< the operation that it adds
+        std::size_t from = none;  ///< index in point::chains of the chain that this one extends
+        std::size_t with = none;  ///< index in unanswered_ of this chain's last operation
     };
     /// The state of the search after an answered operation. Its chains are in order of length.
     struct point {
-        std::size_t call;  ///< the call of that operation; none at the start
+        std::size_t call;  ///< index in nodes_ of that operation's call; `none` for the initial point
         std::vector<chain> chains;
         std::size_t now = 0;    ///< index of the current chain
         std::size_t at;         ///< the next operation to try
-        bool others = false;    ///< second pass: tries the operations that are not marked in is_choosy_
-        bool has_read = false;  ///< a read-only operation was executed, so no other needs to be tried first
+        bool others = false;    ///< false: trying the operations with is_choosy_ set; true: trying the rest
+        bool has_read = false;  ///< a read-only operation fits here, so no alternative needs to be tried
     };
 
     void link() {
@@ -245,7 +248,7 @@ private:
             moments.push_back({op.called, false, m});
             if (op.returned) moments.push_back({*op.returned, true, m});
         }
-        // An operation that was called in the same moment in which another returned may have been executed before it.
+        // At equal times, calls sort before returns, so that the two operations count as concurrent.
         std::sort(moments.begin(), moments.end(), [](const moment& a, const moment& b) {
             return std::tuple(a.at, a.is_return, a.member) < std::tuple(b.at, b.is_return, b.member);
         });
@@ -312,15 +315,16 @@ private:
             return Model::only_reads(in);
         else return false;
     }
-    /// Call when a read-only operation fits. Skips the other candidates at this point, which need not be tried.
+    /// Call when a read-only operation returns its recorded result in the current state. Executing it first changes no
+    /// state and so rules out no solution. Therefore the other candidates at this point are skipped.
     void note_read(point& here) {
         here.has_read = true;
         while (!nodes_[here.at].is_return) here.at = nodes_[here.at].after;
     }
 
-    /// The next operation was called after one that had returned, so the search cannot continue here. Tries
-    /// another chain, then another previous operation, then everything again with longer chains. Returns false
-    /// if nothing is left.
+    /// Backtracks at a dead end: the search reached the return of an operation that it has not executed. Tries the next
+    /// chain of unanswered operations, else undoes the last answered operation, else restarts with longer chains.
+    /// Returns false if no alternative is left.
     bool go_back() {
         if (!longest_done_ || answered_ - open_ > *longest_done_) keep_longest();
         point& here = points_.back();
@@ -342,7 +346,7 @@ private:
         return true;
     }
 
-    /// Extends the current chain by each unanswered operation that was called by now.
+    /// Adds new chains: the current chain plus one unanswered operation that was called before the return at `here.at`.
     void lengthen() {
         point& here = points_.back();
         const std::size_t length = here.chains[here.now].length + 1;
@@ -414,7 +418,7 @@ private:
     std::vector<node> nodes_;
     std::vector<std::size_t> unanswered_;  ///< calls of unanswered operations, in order of time
     std::vector<tried_positions::key> marks_;
-    std::vector<bool> is_choosy_;  ///< by member: whether the operation fits only some states; these are tried first
+    std::vector<bool> is_choosy_;  ///< per operation: its result is impossible in the initial state; try it first
     std::size_t first_ = none;
     std::size_t open_ = 0;        ///< number of answered operations that are not executed yet
     std::size_t answered_ = 0;    ///< number of answered operations
@@ -423,7 +427,7 @@ private:
     std::vector<point> points_;
     std::size_t chains_ = 0;  ///< number of chains in all points
     std::size_t chain_max_ = 1;
-    bool cut_ = false;  ///< a chain reached the length limit
+    bool cut_ = false;  ///< chain_max_ excluded a chain, so a higher limit may still find a solution
     std::optional<std::size_t> longest_done_;
     std::vector<std::size_t> longest_;
     std::size_t misfit_ = none;

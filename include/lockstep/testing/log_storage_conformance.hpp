@@ -51,7 +51,7 @@ private:
     struct model {
         lockstep::term term;
         node_id voted_for;
-        log_position base;                ///< the log may start at this position or at an earlier one
+        log_position base;                ///< set by drop() and reset(); the real log may keep older records
         std::vector<log_record> records;  ///< the records after `base`
         std::vector<log_position> past;   ///< earlier values of `base`, where the log may still start
 

@@ -72,7 +72,7 @@ private:
         std::array<end, 2> ends;
         bool cut = false;
         bool stranded = false;
-        bool awake = false;  ///< an event for this connection is scheduled
+        bool awake = false;  ///< a call of move() is posted for this connection
     };
 
     void cut(const connection_ptr& c) {
@@ -102,7 +102,8 @@ private:
         });
     }
 
-    /// Runs at most one callback per event. Reads come first, so that a busy writer does not delay them.
+    /// Transfers data, and completes at most one read or write. Reads come first, so that a busy writer does not
+    /// delay them.
     void move(const connection_ptr& c) {
         for (std::size_t i = 0; i < 2; ++i)
             if (finish_read(c, c->ends[i], c->ends[1 - i])) return;

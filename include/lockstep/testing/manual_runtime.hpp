@@ -12,8 +12,8 @@
 
 namespace lockstep::testing {
 
-/// Posted tasks run first, in order. Then jobs run one at a time, each followed by its `done`, unless their lane is
-/// held. Timers run only when the test advances the time. Not thread-safe.
+/// Posted tasks run first, in order. Then jobs run one at a time, each followed by its `done`, unless hold() has paused
+/// their lane. Timers run only when the test advances the time. Not thread-safe.
 class manual_runtime {
 public:
     explicit manual_runtime(std::uint64_t seed = 1) : random_(seed) {}
@@ -61,7 +61,7 @@ public:
         return false;
     }
 
-    /// Runs one job of a lane, even if the lane is held. Precondition: a job is waiting.
+    /// Runs one job of a lane, even if hold() has paused the lane. Precondition: a job is waiting.
     void run_one_job(lane l) { run_job(at(l)); }
 
     /// Runs everything that can run without advancing the time. Throws if that never ends, because of an

@@ -144,7 +144,7 @@ private:
     }
 
     void stopped() {
-        const auto held = std::make_shared<int>(0);  // owned by the callbacks that have not run
+        const auto held = std::make_shared<int>(0);  // its use_count() shows how many tasks still exist
         bool ran = false;
         const auto callback = [&ran, held] { ran = true; };
         rt().post(callback);
@@ -153,7 +153,7 @@ private:
             lane::log, [held] {}, callback);
         fixture_ = nullptr;
         expect(!ran, "a task ran after the runtime stopped");
-        expect(held.use_count() == 2, "a task was not destroyed");  // `callback` has the other reference
+        expect(held.use_count() == 2, "a task was not destroyed");  // only `held` and `callback` remain
     }
 
     fixture_maker<Fixture> make_;

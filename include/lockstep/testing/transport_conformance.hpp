@@ -56,7 +56,7 @@ private:
     /// A transport and everything that it has reported.
     struct machine {
         std::unique_ptr<transport_type> link;
-        std::vector<std::pair<node_id, shared_bytes>> frames;  ///< received on control
+        std::vector<std::pair<node_id, shared_bytes>> frames;  ///< received on the control channel
         std::vector<std::pair<node_id, shared_bytes>> bulk;
         std::size_t drained = 0;
         std::function<void(node_id)> on_drained;

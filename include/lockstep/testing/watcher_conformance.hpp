@@ -1,7 +1,7 @@
 // Tests whether a type fulfils the requirements of `watcher` (docs/concepts/watcher.md).
 //
-// A Fixture provides a started watcher. The root "" and an empty directory "d" are added to it. A new one is created
-// for each test:
+// A Fixture provides a started watcher. The root "" and an empty directory "d" are being watched. A new fixture is
+// created for each test:
 //     auto& watch();                              the watcher to test
 //     auto& fs();  directory root();              the file system and the open root directory
 //     const std::vector<hint>& hints();           all hints so far

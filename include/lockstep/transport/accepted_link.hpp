@@ -19,7 +19,7 @@ namespace lockstep::framing {
 template <class Runtime, class Stream>
 class accepted_link;
 
-/// The accepted connections. After its handshake, a connection is the only one for its peer and channel.
+/// Owns the accepted connections. Of those that passed the handshake, it keeps one per peer and channel.
 template <class Runtime, class Stream>
 class acceptor : public std::enable_shared_from_this<acceptor<Runtime, Stream>> {
 public:
@@ -29,7 +29,7 @@ public:
         : hub_(std::move(h)), peers_(std::move(peers)) {}
 
     void accept(std::shared_ptr<Stream> stream) {
-        // Close further connections while too many have not identified themselves. Connections of members are not
+        // Refuse the connection if too many others are still in their handshake. Established connections are not
         // affected. Dropping the stream closes it.
         if (unidentified_.size() >= hub_->options.strangers_max) {
             ++hub_->counters.rejected;
@@ -42,8 +42,8 @@ public:
 
     bool knows(node_id peer) const { return std::find(peers_.begin(), peers_.end(), peer) != peers_.end(); }
 
-    /// Whether the peer's latest control connection named the same disk. Bulk connections are refused until then: the
-    /// node may have restarted with a new disk, and its data must not be attributed to the old one.
+    /// Whether `who` has the disk id that the peer sent on its latest control connection. If not, a bulk connection is
+    /// refused: the peer may have restarted with a new disk, and its data must not be attributed to the old disk.
     bool has_control_from(const hello& who) const {
         const auto known = control_disks_.find(who.node);
         return known != control_disks_.end() && known->second == who.disk;
@@ -89,7 +89,7 @@ private:
     std::map<node_id, disk_id> control_disks_;  ///< the disk id that each peer sent on its latest control connection
 };
 
-/// One accepted connection. Held by shared_ptr. Runs on the event loop.
+/// One accepted connection. Must be owned by a shared_ptr. Runs on the event loop.
 template <class Runtime, class Stream>
 class accepted_link : public std::enable_shared_from_this<accepted_link<Runtime, Stream>> {
 public:
@@ -149,7 +149,8 @@ private:
         if (!m || !from_owner) return broken(errc::corrupt);
         if (const auto why = reason_to_refuse(*m, *from_owner)) return refuse(*m, *why);
         if (m->on == channel::bulk && !from_owner->has_control_from(m->from)) {
-            // Not an error: this node restarted, and the peer has not noticed yet that its control connection broke.
+            // A bulk connection arrived before the control connection. This is normal after this node restarts: the
+            // peer has not yet noticed that its control connection broke. Close without a report; the peer will retry.
             ++hub_->counters.rejected;
             return end();
         }
@@ -184,7 +185,8 @@ private:
         batch b;
         b.add(frame_type::refusal, encode(refusal_message{protocol_version, why, hub_->self}));
         connection_->write(std::move(b));
-        // The dialling node reports the other reasons, since the mistake is in its configuration.
+        // Report only the three reasons below, which may be mistakes in this node's configuration. The dialling node
+        // reports every refusal.
         const std::string who = "node " + std::to_string(m.from.node.value);
         if (why == refusal_reason::unknown_node)
             hub_->problem("refused a connection from " + who +

@@ -46,7 +46,8 @@ public:
         start();
     }
 
-    /// Queues a frame. Returns false if there is no connection or no room. The first frame on bulk starts the dialling.
+    /// Queues a frame. Returns false if there is no connection or no room. The bulk channel connects on demand: its
+    /// first frame is refused, and starts the connection.
     bool send(shared_bytes payload) {
         if (payload.size() > hub_->options.frame_bytes_max) return drop();
         if (!is_up()) {
@@ -69,7 +70,7 @@ public:
 private:
     enum class state { waiting, connecting, greeting, up, stopped };
 
-    /// Wraps a callback that does nothing once this link is gone or has started another attempt.
+    /// Wraps a callback, so that it is ignored once this link is destroyed or has started another connection attempt.
     template <class F>
     auto guarded(F f) {
         return [weak = this->weak_from_this(), attempt = attempt_, f](auto... args) mutable {
@@ -95,7 +96,8 @@ private:
         if (control_ && !control_->is_up()) return;
         state_ = state::connecting;
         ++attempt_;
-        // The timeout includes the handshake. A connection that completes after the timeout has no owner, so it closes.
+        // The timeout includes the handshake. If connect() succeeds after the timeout, guarded() drops the stream,
+        // which closes it.
         set_timer(hub_->runtime.now() + hub_->options.handshake_timeout, [](dialled_link& l) { l.retry(); });
         streams_.connect(peer_.address, guarded([](dialled_link& l, result<std::shared_ptr<stream>> connected) {
                              if (connected) return l.send_hello(std::move(*connected));
@@ -190,8 +192,8 @@ private:
     void written(std::size_t bytes) {
         hub_->count_sent(channel_, bytes);
         if (state_ != state::up) return;
-        // A ping waits behind the data that is being written. Progress with a large write also shows that the peer is
-        // alive: if it were not, the socket buffers would soon be full.
+        // A ping queues behind the data being written, so on a slow link the pong may come too late. Therefore a large
+        // completed write also counts as a sign of life: with a dead peer, the socket buffers would soon be full.
         if (bytes >= progress_bytes) silent_since_ = hub_->runtime.now();
         if (connection_->writing()) return;
         queue_.written();

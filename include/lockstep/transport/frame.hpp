@@ -63,7 +63,7 @@ public:
     LOCKSTEP_DECL result<std::optional<frame>> next();
 
 private:
-    /// Payloads up to this size are copied out of the shared buffer, so that a small frame does not keep all 64 KiB
+    /// Payloads up to this size are copied out of the read buffer, so that a small frame does not keep all 64 KiB
     /// alive. Longer ones are read into their own buffer, which becomes the payload.
     static constexpr std::size_t copied_max = 16 * 1024;
     static constexpr std::size_t buffer_bytes = 64 * 1024;

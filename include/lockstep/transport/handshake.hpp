@@ -50,12 +50,13 @@ LOCKSTEP_DECL shared_bytes encode(const welcome_message& m);
 LOCKSTEP_DECL shared_bytes encode(const refusal_message& m);
 
 // Errors: corrupt (not a Lockstep handshake), truncated. Bytes after the known fields are ignored. Fields that an older
-// version lacks keep their defaults, so that the node can be refused with a clear reason.
+// version lacks keep their defaults, so that an older peer can be refused with a clear reason.
 LOCKSTEP_DECL result<hello_message> decode_hello(byte_view bytes);
 LOCKSTEP_DECL result<welcome_message> decode_welcome(byte_view bytes);
 LOCKSTEP_DECL result<refusal_message> decode_refusal(byte_view bytes);
 
-/// Nodes may connect unless they belong to different clusters. A node without a cluster may connect to any other.
+/// Nodes may connect unless they belong to different clusters. A node that has no cluster id yet may connect to
+/// any node.
 inline bool same_cluster(cluster_id a, cluster_id b) noexcept { return a.empty() || b.empty() || a == b; }
 
 /// Explains a refusal to the operator in one line. `peer` is the node that the dialler `self` tried to reach.

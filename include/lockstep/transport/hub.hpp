@@ -22,9 +22,9 @@ struct hub {
     hello self;
     transport_callbacks callbacks;
     transport_counters counters;
-    /// A peer has connected to this node, so the peer can be dialled now.
+    /// Called when a peer has connected to this node, so the peer can be dialled now.
     unique_function<void(node_id)> reachable;
-    /// The control connection to a peer is up, so the bulk connection can be dialled.
+    /// Called when the control connection to a peer is up, so the bulk connection can be dialled.
     unique_function<void(node_id)> control_up;
     bool stopped = false;
 

@@ -16,8 +16,8 @@ struct stream_transport_options {
     duration handshake_timeout = std::chrono::seconds(4);
     /// Interval between pings on connections that this node dialled.
     duration ping_interval = std::chrono::seconds(1);
-    /// A dialled connection is closed after this time without an answer, and an accepted one after this
-    /// time without data.
+    /// An outgoing connection is closed if a ping stays unanswered for this long. An incoming connection is closed if
+    /// no data arrives for this long.
     duration silence_max = std::chrono::seconds(5);
 
     std::size_t frame_bytes_max = 65u << 20;  ///< longer frames are not sent, and close the connection if received

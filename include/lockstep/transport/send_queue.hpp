@@ -1,5 +1,5 @@
-// The bounded queue of frames for one peer and channel. It remembers refused frames, so that the sender can be told
-// when there is room again. No I/O.
+// The bounded queue of frames for one peer and channel. It remembers that it refused a frame, so that the sender can be
+// told when there is room again. No I/O.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -27,7 +27,7 @@ public:
         frames_.push_back(std::move(frame));
         return true;
     }
-    /// Records a refused frame, as a push() without room does.
+    /// Notes that a frame was refused, so that take_drained() reports when there is room again.
     void refuse() noexcept { refused_ = true; }
 
     bool empty() const noexcept { return frames_.empty(); }
@@ -45,13 +45,14 @@ public:
     /// Records that all frames returned by pop() have been written.
     void written() { bytes_ -= std::exchange(writing_, 0); }
 
-    /// Removes all frames, and returns how many were still queued. A refusal is still remembered.
+    /// Removes all frames, and returns how many were still queued. take_drained() still reports an earlier refusal.
     std::size_t clear() {
         bytes_ = writing_ = 0;
         return std::exchange(frames_, {}).size();
     }
 
-    /// Returns true once after a refusal, when the queue is at most half full again.
+    /// Whether to tell the sender that there is room again: a frame was refused, and the queue is at most half full.
+    /// Returns true only once, until another frame is refused.
     bool take_drained() {
         if (!refused_ || bytes_ > bytes_max_ / 2 || frames_.size() > frames_max_ / 2) return false;
         refused_ = false;

@@ -72,8 +72,8 @@ public:
     void set_cluster(cluster_id cluster) { hub_->self.cluster = cluster; }
 
     /// Queues a frame for a peer. Returns false and counts the frame as dropped if the peer is unknown or not
-    /// connected, if the queue is full, or if the frame is longer than frame_bytes_max. The first frame on bulk is also
-    /// dropped: it only starts the connection. Complexity: O(log peers); the frame is not copied.
+    /// connected, if the queue is full, or if the frame is longer than frame_bytes_max. The first frame on the bulk
+    /// channel is also dropped: it only starts the connection. Complexity: O(log peers); the frame is not copied.
     bool send(node_id to, channel on, shared_bytes frame) {
         const auto l = links_.find({to, on});
         if (l != links_.end()) return l->second->send(std::move(frame));

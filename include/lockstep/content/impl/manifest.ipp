@@ -10,8 +10,8 @@
 namespace lockstep::content {
 namespace detail {
 
-/// Whether a piece may end after this reference, which is true for one hash in 1024. Boundaries depend on the hashes,
-/// so a change to the list affects only nearby pieces.
+/// Whether a piece of a chunk list may end after `ref`. Ten bits of the hash must be zero, which is true for one chunk
+/// in 1024. Boundaries depend on hashes and not on positions, so inserting a chunk changes only nearby pieces.
 inline bool ends_piece(const chunk_ref& ref) noexcept {
     return ref.hash.bytes[0] == 0 && (ref.hash.bytes[1] & 3u) == 0;
 }

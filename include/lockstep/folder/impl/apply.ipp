@@ -173,8 +173,9 @@ private:
             return place_entry(new_entry(command_.entry, {*parent, command_.where.name}));
         }
         entry e = *known;
-        // Identical content still gets a new version. Another file may have been moved onto this one, and a node that
-        // has not seen the move must not remove that file's last copy.
+        // Even identical content gets a new version. Suppose `a` and `b` are equal, and this write stems from
+        // `mv b a`. A concurrent `rm a` on another node would delete the last copy of `b`. With the new version, that
+        // removal is refused.
         const bool same = e.type == command_.type && e.hash == command_.hash && e.size == command_.size;
         if (!same && (e.type != command_.type || e.content_version != command_.content_base || was_merged_unseen(e)))
             return make_conflict_copy(e);
@@ -184,8 +185,10 @@ private:
         return outcome_kind::applied;
     }
 
-    /// Whether a file with the same content was moved onto this entry after the writer saw it. The write must not
-    /// replace that content: it may be the last copy of the other file.
+    /// Whether another file may have been merged into `e` without the knowledge of the command's author. If one node
+    /// renames `b` to `a` while another creates an equal `a`, the two files are merged: `a` stays in place but gets a
+    /// new placement version. A write that is based on the older version must not overwrite `a`, which may be the last
+    /// copy of `b`.
     bool was_merged_unseen(const entry& e) const {
         const bool stood_there = e.where == command_.where && command_.placement_base.value != 0;
         return stood_there && e.placement_version != command_.placement_base;
@@ -233,7 +236,8 @@ private:
         if (tree_.find(own_id())) return outcome_kind::invalid;
         const auto parent = parent_of_place();
         if (!parent) return outcome_kind::invalid;
-        // If the old entry must stay, it keeps its name, and the new one gets a conflict name.
+        // The old entry stays if another node changed it, or if it is a non-empty directory. If it still occupies the
+        // name, place_entry() resolves the conflict.
         const entry* old = tree_.find(command_.entry);
         if (old && old->id != *parent && may_be_removed(*old)) erase(command_.entry);
         return place_entry(new_entry(own_id(), {*parent, command_.where.name}));
@@ -243,8 +247,8 @@ private:
 
     entry_id own_id() const noexcept { return {command_.session, command_.sequence}; }
 
-    /// The parent directory of the command's place. If it no longer exists, the directories of the command's path are
-    /// recreated. Empty if the path would exceed a limit.
+    /// Returns the directory that the command puts its entry in. If that directory was removed, recreates the missing
+    /// directories of the command's path. Returns nothing if the path would be too long or too deep.
     std::optional<entry_id> parent_of_place() {
         const entry_id parent = command_.where.parent;
         if (!tree_.is_directory(parent)) return make_parents();
@@ -278,7 +282,7 @@ private:
         return e.id;
     }
 
-    /// Whether all paths below a directory stay within the limits after the move.
+    /// Whether `e` and everything below it stay within path_bytes_max and depth_max if `e` moves to `target`.
     bool fits(const entry& e, const placement& target) const {
         const std::string to = join(*tree_.path_of(target.parent), target.name);
         if (!is_within_limits(to)) return false;
@@ -344,9 +348,11 @@ private:
         if (same_content(occupant, e)) {
             sometimes(probe::same_thing_merged);
             out_.entry = occupant.id;
-            // Advance the content version, so that a node that has not seen this edit cannot remove the file.
+            // Advance the content version, so that a node that has not seen this edit cannot remove the file. Nodes
+            // read a file's content from the command at that version, so take the manifest from this command too: equal
+            // bytes may be inline in one command and chunked in another.
             occupant.content_version = index_;
-            occupant.manifest = e.manifest;  // must match the command at the new content version
+            occupant.manifest = e.manifest;
             put_with_attributes(occupant);
             return outcome_kind::merged;
         }
@@ -377,7 +383,8 @@ private:
         const std::vector<entry_id> inside = tree_.children(from.id);
         erase(from.id);
         // Advance the placement version, so that a node that does not know of the merge cannot remove the entry. The
-        // content version stays: it names the command that has the content.
+        // content version must stay: nodes read the file's bytes from the command at that log index, and a move command
+        // has no bytes.
         entry merged = *tree_.find(into);
         merged.placement_version = index_;
         put(merged);
@@ -432,7 +439,8 @@ private:
         put(e);
     }
 
-    /// Sets mode and mtime if the command sets them and the type has them. The last command in the log wins.
+    /// Applies the command's mode and mtime, and returns whether `e` changed. Attributes never conflict: the last
+    /// command in the log wins.
     bool apply_attributes(entry e) {
         const entry old = e;
         set_attributes_of(e);

@@ -1,4 +1,4 @@
-// Predicts the state of the disk after the planned steps, by overlaying their changes on a view of its current state.
+// Predicts the state of the disk partway through a plan: overlays the effects of the steps so far on the current state.
 #pragma once
 
 #include <lockstep/folder/local_entry.hpp>
@@ -15,8 +15,9 @@
 
 namespace lockstep::folder {
 
-/// The known state of a disk: entries by id and by place. Parked entries have no place. children() returns the ids of
-/// the entries in a directory, in a stable order.
+/// The known state of a disk: entries by id, and by parent and name. A parked entry (one that was moved temporarily
+/// to the staging directory) is found only by id. children() returns the ids of the entries in a directory, in a
+/// stable order.
 template <class V>
 concept disk_view = requires(const V& view, entry_id id, std::string_view name) {
     { view.find(id) } -> std::convertible_to<const local_entry*>;
@@ -54,7 +55,7 @@ public:
         return ids;
     }
 
-    /// Returns the path of an entry, or nothing if the entry is unknown, parked, or inside a parked directory.
+    /// Returns the path of an entry, or nothing if the entry is unknown, or if it or an ancestor is parked in staging.
     std::optional<std::string> path_of(entry_id id) const {
         std::string path;
         while (id != root_entry) {
@@ -71,7 +72,7 @@ public:
         return path;
     }
 
-    /// Whether `id` is below `above`, at any depth. A parked entry has no ancestors.
+    /// Whether `id` is below `above`, at any depth. An entry that is parked in staging has no ancestors.
     bool is_below(entry_id above, entry_id id) const {
         while (id != root_entry) {
             const local_entry* e = find(id);

@@ -1,6 +1,6 @@
-// Searches for an order of steps, with a depth-first walk: each entry comes after the ones that it depends on. Entries
-// that depend on each other in a cycle are parked: moved temporarily to the staging directory. Described in
-// folder/planner.hpp.
+// Orders the steps of a plan with a depth-first walk: each entry comes after the ones that it depends on.
+// Entries that depend on each other in a cycle are parked: moved temporarily to the staging directory. The
+// interface is in folder/planner.hpp.
 #pragma once
 
 #include <lockstep/folder/apply.hpp>
@@ -26,7 +26,8 @@ public:
 
     plan run(const std::vector<entry_id>& entries) {
         std::vector<entry_id> todo = entries;
-        // Entries that had to wait may succeed in the next round. Stop after a round without new steps.
+        // An entry that had to wait for another entry's steps may succeed in the next round. Stop after a round without
+        // new steps.
         for (bool progress = true; !todo.empty() && progress;) {
             const std::size_t before = plan_.actions.size();
             std::vector<entry_id> again;
@@ -51,7 +52,7 @@ public:
 private:
     enum class verdict : std::uint8_t {
         done,
-        waits,    ///< depends on an entry in progress, or on the next plan
+        waits,    ///< try again later: another entry's steps must come first, or the plan is full
         blocked,  ///< blocked by a local edit that is not committed yet
     };
     struct state {
@@ -60,8 +61,8 @@ private:
     };
     using kind = action::kind;
 
-    /// Limits the recursion along entries that each occupy the name that the previous one needs. At the limit, the next
-    /// entry is parked.
+    /// Limits the recursion in a chain of renames: a needs the name of b, b needs the name of c, and so on. At this
+    /// depth, the entry in the way is moved to staging instead of to its final name.
     static constexpr int chain_max = 32;
 
     static void tidy(std::vector<entry_id>& ids) {
@@ -95,7 +96,8 @@ private:
         return is;
     }
 
-    /// Whether there is an uncommitted edit of the entry or of a directory above it, in the tree or on the disk.
+    /// Whether the entry or one of its ancestors has an uncommitted edit. Checks the ancestors both in the committed
+    /// tree and on the disk, which differ after a move.
     bool has_uncommitted_edit(entry_id id) const {
         if (is_busy_(id)) return true;
         const entry* wanted = committed_.find(id);
@@ -114,7 +116,8 @@ private:
     verdict place_entry(const entry& wanted) {
         const entry_id parent = wanted.where.parent;
         if (parent != root_entry) {
-            // Once all parent directories are in their final places, a directory cannot be moved into itself.
+            // Move the future ancestors to their final places first. One of them may still be inside this directory
+            // (a/b becomes b/a), and a directory cannot be moved into itself.
             if (const verdict v = plan_entry(parent); v != verdict::done) return v;
         }
         const local_entry* there = disk_.find(wanted.id);
@@ -136,7 +139,7 @@ private:
         open_directories(wanted.where.parent, true);
         const std::string path = *disk_.path_of(wanted.where);
         if (wanted.type == entry_type::directory) {
-            result.mode |= 0300u;  // writable until it is filled
+            result.mode |= 0300u;  // u+wx, to create the children; close_directories() sets the final mode
             if (result.mode != wanted.mode) opened_.insert(wanted.id);
             emit(kind::make_directory, path, {}, result);
         } else {
@@ -146,7 +149,7 @@ private:
         return verdict::done;
     }
 
-    /// The entry is in its place. Updates content, attributes and versions.
+    /// Updates the content, attributes and versions of an entry that already has the right name and parent.
     verdict update_entry(const entry& wanted) {
         const local_entry there = *disk_.find(wanted.id);
         const local_entry result = as_wanted(wanted);
@@ -188,7 +191,8 @@ private:
 
     // ---- occupied names
 
-    /// Frees the name `where` for `id`. Its current holder moves to its own target, or is parked if it cannot move yet.
+    /// Frees the name `where` for `id`. The entry that has this name is moved or removed as the committed tree
+    /// requires. If that is not possible yet, it is moved to staging.
     verdict free_place(const placement& where, entry_id id) {
         auto holder = disk_.child(where);
         if (!holder || *holder == id) return verdict::done;
@@ -203,8 +207,9 @@ private:
         return park(*holder);
     }
 
-    /// Moves an entry into staging. Entries inside a parked directory cannot be reached. So those that this plan still
-    /// needs, and the entry's own future parents, are parked first.
+    /// Moves `id` to the staging directory. No step can address the contents of a directory there. So descendants that
+    /// must move before `id` can return go to staging separately, and first. These are the entries whose plan_entry()
+    /// call is still running, and the future ancestors of `id`.
     verdict park(entry_id id) {
         if (!disk_.path_of(id)) return verdict::waits;
         std::vector<entry_id> out;
@@ -265,8 +270,8 @@ private:
         return disk_.children(directory).empty() ? verdict::done : verdict::waits;
     }
 
-    /// Makes an entry reachable: if it is in a directory that an earlier plan parked, that directory
-    /// is moved back first.
+    /// Ensures that steps can address `e`: if an ancestor is parked in staging, moves that ancestor back. Returns false
+    /// if an ancestor is unknown.
     bool make_reachable(const local_entry& e) {
         const local_entry* above = &e;
         if (e.parked) return true;
@@ -315,8 +320,8 @@ private:
         emit(kind::move, path, *disk_.path_of(where), result);
     }
 
-    /// Adds permissions to reach a directory and, with `write`, to change its contents. close_directories()
-    /// sets the final modes.
+    /// Adds chmod steps where the owner lacks search permission on `directory` or an ancestor. With `write`, also makes
+    /// `directory` writable. close_directories() sets the final modes.
     void open_directories(entry_id directory, bool write) {
         std::vector<entry_id> above;
         for (entry_id id = directory; id != root_entry;) {
@@ -337,7 +342,8 @@ private:
         }
     }
 
-    /// Sets the attributes of directories last, the deepest first.
+    /// Gives directories their final modes at the end of the plan. The deepest come first, because a parent's final
+    /// mode may deny access to its children.
     void close_directories() {
         std::vector<entry_id> ids(opened_.begin(), opened_.end());
         for (const entry_id id : ids) {
@@ -365,8 +371,9 @@ private:
 
     void emit(kind what, std::string path, std::string to_path, const local_entry& result) {
         if (what == kind::adopt) {
-            // If this plan already has a step for the entry, that step also sets the new versions. Adopting them
-            // separately would record them too early.
+            // The caller applies an `adopt` step to the local tree at once, before any step runs on the disk. If the
+            // entry has an earlier step, such as a move, the local tree would show that move before it happened. So let
+            // the earlier step set the new versions instead.
             const auto same = [&](const action& a) { return a.entry == result.id; };
             const auto step = std::find_if(plan_.actions.rbegin(), plan_.actions.rend(), same);
             if (step != plan_.actions.rend()) {
@@ -393,7 +400,7 @@ private:
     int chain_ = 0;
     std::map<entry_id, state> states_;
     std::vector<entry_id> working_;
-    std::set<entry_id> unfinished_;  ///< entries that are parked or in a temporary location
+    std::set<entry_id> unfinished_;  ///< entries that are in staging or at a temporary path
     std::set<entry_id> opened_;      ///< directories whose final mode must still be set
 };
 

@@ -11,7 +11,7 @@
 namespace lockstep::folder {
 namespace detail {
 
-/// Whether every entry is at most depth_max below the root. `parents` holds the position of each parent, or
+/// Whether every entry is at most depth_max below the root. `parents[i]` is the index of the parent of entry i, or
 /// `parents.size()` for the root. Takes linear time, because each walk stops at the first entry of known depth.
 inline bool all_end_at_the_root(const std::vector<std::size_t>& parents) {
     std::vector<std::uint8_t> depths(parents.size(), 0);  // 0: not known yet

@@ -13,8 +13,8 @@ namespace lockstep::framing {
 
 namespace detail {
 
-/// Checksum of the first six header bytes. It detects a damaged length at once, instead of waiting for data
-/// that never arrives.
+/// Checksum of the first six header bytes: length, version and type. Without it, a damaged length could make the reader
+/// wait for data that never arrives.
 inline std::uint16_t header_check(const header& h) noexcept {
     return static_cast<std::uint16_t>(checksum({h.data(), 6}));
 }
@@ -62,7 +62,7 @@ LOCKSTEP_DECL std::vector<shared_bytes> batch::take() {
 
 LOCKSTEP_DECL std::span<std::byte> frame_reader::space() {
     if (in_frame_ && length_ > copied_max) {
-        // The whole size is reserved at once, but memory is only touched as data arrives.
+        // next() reserved the whole payload. Resize in steps, so that memory is only touched as data arrives.
         body_.resize(std::min(length_, body_filled_ + growth_bytes));
         return std::span(body_).subspan(body_filled_);
     }

@@ -39,7 +39,8 @@ public:
         for (auto& b : h.cluster.bytes) b = number<std::uint8_t>();
         return h;
     }
-    /// The last field of hello and welcome. Release 0.1 does not send it.
+    /// Reads the newest log format that the peer supports, the last field of hello and welcome. Release 0.1 does not
+    /// send this field.
     std::uint8_t log_format() {
         return rest_.empty() ? first_log_format : std::max(first_log_format, number<std::uint8_t>());
     }
