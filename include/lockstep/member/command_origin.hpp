@@ -1,5 +1,5 @@
-// Tracks the commands that a node has proposed since it started: their session, their numbers, and which are undecided.
-// The class reads no clock: its owner, `replicated`, passes the time in.
+// Numbers the commands that a node proposes in one run, and tracks the undecided ones: those not yet committed and
+// applied. The class reads no clock: its owner, `replicated`, passes the time in.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -35,8 +35,8 @@ public:
     /// Queues a command, which is sent once the session is open. Errors: too_large, would_block.
     result<> add(shared_bytes command, applied_handler applied, time_point now) {
         if (command.size() > options_.command_bytes_max) return make_error_code(errc::too_large);
-        // A command larger than the limit is accepted if no other one is undecided. Otherwise it could never be
-        // proposed.
+        // A command larger than proposal_bytes_max is accepted if no other command is pending. Otherwise it could never
+        // be proposed.
         if (undecided_.size() >= options_.proposals_max ||
             (!undecided_.empty() && bytes_ + command.size() > options_.proposal_bytes_max))
             return make_error_code(errc::would_block);
@@ -47,7 +47,7 @@ public:
         return {};
     }
 
-    /// Proposes a session that replaces the session `replaced` of this node.
+    /// Proposes a new session for this node. `replaced` is the node's previous session, or 0 if none is known.
     void open(log_index replaced, time_point now) {
         outbox_.add(0, encode_numbered({numbered_command::what::open, options_.self, replaced, run_, {}}), now);
     }
@@ -61,7 +61,8 @@ public:
         if (opening.number != run_) return true;
         outbox_.decided(0, now);
         if (!opened) {
-            // The command named an older session than the one in the log. The log now shows which one to replace.
+            // The request was refused because it did not name this node's current session as the one to replace. That
+            // session is known by now, so try again.
             open(sessions.session_of(options_.self), now);
             return true;
         }
@@ -81,15 +82,14 @@ public:
         return std::move(mine.mapped().applied);
     }
 
-    /// Call when commands may be lost. All undecided ones are resent: after a delay by lost(), at once by
-    /// leader_came().
+    /// Both functions schedule a resend of all pending commands: lost() after a delay, leader_came() at once.
     void lost(time_point now) { outbox_.resend_by(now + options_.resend_lost_after); }
     void leader_came(time_point now) { outbox_.resend_by(now); }
 
     /// The commands to propose now, in order.
     std::vector<outbox::piece> take(time_point now) {
         auto pieces = outbox_.take_leaving();
-        // take_all() includes the new commands.
+        // If a resend is due, `pieces` can be discarded: take_all() returns the new commands too.
         if (!outbox_.resend_due(now)) return pieces;
         sometimes(probe::commands_said_again);
         return outbox_.take_all(now);

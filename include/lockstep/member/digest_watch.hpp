@@ -20,7 +20,8 @@ public:
         if (said_.size() > indexes_max) said_.erase(said_.begin());
     }
 
-    /// An index at which a majority of `members` agrees on a digest that differs from that of `self`, if there is one.
+    /// Returns a log index at which a majority agrees on one digest and node `self` has a different one, if any.
+    /// `members` is the size of the cluster.
     std::optional<log_index> outvoted(node_id self, std::size_t members) const {
         for (const auto& [index, digests] : said_) {
             const auto mine = digests.find(self);

@@ -1,8 +1,9 @@
 // Decides how the configured nodes form a cluster, which happens once in the cluster's life.
 //
-// Each node has a durable disk id. When all listed nodes have answered that they are empty, the one with the lowest id
-// draws the cluster id and writes the founding record. The others adopt the record if it lists them. A node whose disk
-// id the record does not list follows without voting: its disk was wiped or replaced.
+// Each state directory has a random "disk id". When all configured nodes report an empty state, the node with the
+// lowest id writes the founding record: a random cluster id, and each member's node id and disk id. The others adopt
+// the record if it lists them. A node whose state directory is later wiped or replaced has an unlisted disk id, and
+// follows without voting.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -20,7 +21,7 @@ namespace lockstep {
 enum class membership_standing : std::uint8_t {
     waiting,  ///< no founding record yet
     voter,
-    follower,  ///< the record omits this node, or lists a different disk under its id
+    follower,  ///< does not vote: the founding record omits this node, or lists another disk id for it
 };
 
 class formation {
@@ -38,7 +39,7 @@ public:
         return lists(self_, disk_) ? membership_standing::voter : membership_standing::follower;
     }
 
-    /// Whether the record lists this disk under this id. True while there is no record.
+    /// Whether the founding record lists `node` with this disk id. True while there is no founding record.
     bool lists(node_id node, disk_id disk) const {
         if (!record_) return true;
         return std::any_of(record_->members.begin(), record_->members.end(),
@@ -56,7 +57,8 @@ public:
         return false;
     }
 
-    /// The founding record, if this node must found the cluster now. Make it durable, and then adopt it.
+    /// Returns a new founding record if this node must found the cluster now. The caller must store the record durably,
+    /// and then call adopt().
     std::optional<founding_record> found(cluster_id fresh) const {
         if (record_ || !empty_ || *listed_.begin() != self_ || !missing().empty()) return std::nullopt;
         founding_record record{fresh, {}};
@@ -66,7 +68,7 @@ public:
 
     void adopt(founding_record record) { record_ = std::move(record); }
 
-    /// Listed nodes that have not reported an empty state yet.
+    /// Configured nodes that have not reported an empty state yet.
     std::vector<node_id> missing() const {
         std::vector<node_id> nodes;
         for (node_id node : listed_)

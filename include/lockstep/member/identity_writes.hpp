@@ -1,5 +1,5 @@
-// Writes the versions of a node's identity to disk, one at a time and in order. Retries while the disk is full. Runs on
-// the event loop.
+// Writes updates of a node's identity file, one at a time and in order. Retries while the disk is full. Runs on the
+// event loop.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -19,7 +19,7 @@ namespace lockstep {
 template <runtime Runtime>
 class identity_writes {
 public:
-    /// Blocking: makes an identity durable.
+    /// Replaces the identity file and fsyncs it. Blocking.
     using writer = std::function<result<>(const node_identity&)>;
 
     /// `waits` is called when writes begin to wait because the disk is full.
@@ -29,7 +29,7 @@ public:
     /// Stops writing. No `done` callback is called afterwards.
     void stop() {
         alive_.end();
-        write_ = {};  // the writer may keep the state directory open
+        write_ = {};  // releases the writer's reference to the open state directory
     }
 
     bool empty() const noexcept { return queue_.empty(); }

@@ -29,26 +29,26 @@ namespace lockstep {
 
 /// The arguments of member::start(), known once the state directory and the log are open.
 struct member_start {
-    /// Makes an identity durable. Blocking; runs on a lane.
+    /// Replaces the identity file and fsyncs it. Blocking; runs outside the event loop.
     using identity_writer = std::function<result<>(const node_identity&)>;
 
     node_identity identity;
     identity_writer write_identity;
-    bool copy_reported = false;  ///< the observer was told that the state is a copy, and whether the node votes
+    bool copy_reported = false;  ///< the caller has already warned that the state directory is a copy
     log_position snapshot;       ///< position of the snapshot that the log continues from
 };
 
 struct member_options {
     node_id id;
-    std::string directory;                        ///< holds the log and the identity
+    std::string directory;                        ///< holds the Raft log and the identity file
     std::string listen;                           ///< "host:port"
     std::vector<peer_address> peers;              ///< the other members
     group_id group;                               ///< the same on all members
     std::uint8_t log_format = newest_log_format;  ///< the newest log format that this member can read
     raft::options raft;
     duration turn_interval = std::chrono::milliseconds(200);
-    std::uint64_t digest_interval = 1024;  ///< entries between comparisons of state
-    /// Name of the option that declares a restored state the newest, for messages.
+    std::uint64_t digest_interval = 1024;  ///< log entries between checks that the members' states agree
+    /// For messages: the name of the option that declares a restored state directory up to date.
     std::string state_moved_option;
 };
 
@@ -71,7 +71,7 @@ struct member_callbacks {
     unique_function<void(raft::message)> intercept;
     unique_function<void(node_id)> peer_up;
     unique_function<void(node_id)> peer_down;
-    unique_function<void(node_id)> peer_drained;  ///< there is room for bulk messages again
+    unique_function<void(node_id)> peer_drained;  ///< the peer's send queue has room for bulk messages again
     unique_function<void()> leader_elected;
     unique_function<void()> proposals_lost;  ///< commands that were proposed may have to be proposed again
     /// Called every `turn_interval` once started. Also called after turn_soon(), even before start().
@@ -103,8 +103,8 @@ public:
     member& operator=(const member&) = delete;
     ~member() { stop(); }
 
-    /// Refuses a start if the node belongs to a cluster but its log is gone. The log held its votes and the entries
-    /// that it had acknowledged. Without them, it could vote twice in a term, and committed entries could be lost.
+    /// Returns an error if the node belongs to a cluster but its Raft log is gone. The log stored the node's votes and
+    /// acknowledged entries. Without the log, the node could vote twice in a term, and committed entries could be lost.
     /// Blocking.
     static start_result find_lost_log(typename P::file_system& fs, const std::string& directory,
                                       const node_identity& identity) {
@@ -202,7 +202,7 @@ public:
     void step(raft::input_value input) {
         if (replica_) replica_->step(std::move(input));
     }
-    /// Asks another member to become the leader.
+    /// Steps down as leader, so that another member can be elected. Does nothing in a cluster of one node.
     void yield_leadership() { step(raft::input::yield_leadership{}); }
     /// Precondition: `begun` was called.
     void propose(std::vector<shared_bytes> commands) { replica_->propose(std::move(commands)); }
@@ -232,9 +232,10 @@ public:
     const membership& members() const noexcept { return membership_; }
     /// The members that the founding record lists. Empty until the cluster is known.
     std::set<node_id> voters() const { return membership_.founded() ? membership_.voters() : std::set<node_id>{}; }
-    /// Whether a member is known to be on the disk that the cluster was founded with.
+    /// Whether `node` is known to vote: its disk id matches the founding record. False until a peer has connected.
     bool is_proven(node_id node) const { return membership_.proven(node); }
-    /// Call once this node has worked with its cluster. From then on, peers of another cluster do not stop it.
+    /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
+    /// meeting peers of another cluster does not stop the node.
     void worked() noexcept { membership_.worked(); }
 
     /// This node, and the peers that sent something within the last election timeout.
@@ -270,10 +271,10 @@ public:
 
     const node_identity& identity() const noexcept { return with_.identity; }
     bool is_writing_identity() const noexcept { return !identity_writes_.empty(); }
-    /// Whether the identity cannot be written, because the disk is full.
+    /// Whether a write of the identity file is waiting for free disk space.
     bool waits_for_room() const noexcept { return identity_writes_.is_waiting(); }
-    /// Makes an identity durable, and then calls `done`. Waits while the disk is full. After other errors, the member
-    /// fails.
+    /// Durably replaces the identity file, and then calls `done`. Waits while the disk is full. After other errors, the
+    /// member fails.
     void write_identity(node_identity identity, unique_function<void()> done) {
         identity_writes_.add(identity, [this, identity, done = std::move(done)](const result<>& written) mutable {
             if (!written) return fail_writing("identity", written.error());
@@ -284,7 +285,7 @@ public:
 
     // --- time -------------------------------------------------------------------------------------------------------
 
-    /// Calls `turn` once in the next round of the loop.
+    /// Schedules the `turn` callback for the next round of the event loop. Repeated requests are merged.
     void turn_soon() {
         if (std::exchange(turn_posted_, true)) return;
         rt_.post(alive_.guard([this] {

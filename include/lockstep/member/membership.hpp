@@ -1,5 +1,5 @@
-// Finds or founds this node's cluster, and tracks which members vote. `formation` decides; this class sends, receives
-// and stores.
+// Joins or founds this node's cluster, and tracks which members vote. The rules are in formation.hpp; this class
+// exchanges the messages and stores the result.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -37,11 +37,11 @@ std::string nodes_text(const Nodes& nodes) {
 
 struct membership_callbacks {
     unique_function<void(node_id to, const envelope_body&)> send;
-    /// Makes the founding record durable in this node's identity.
+    /// Writes the founding record (cluster id and members) to the identity file. Calls `done` after the fsync.
     unique_function<void(founding_record, unique_function<void()> done)> persist;
     /// The cluster is known. From now on, founded() is true.
     unique_function<void()> begin;
-    /// Tells the consensus core about a peer. Ignored before the core runs.
+    /// Tells the consensus core whether a peer counts in quorums. Ignored before the core runs.
     unique_function<void(raft::input::peer_standing)> tell;
     /// Called with the reason if this node cannot take part in the cluster.
     unique_function<void(std::string)> fail;
@@ -69,7 +69,7 @@ public:
     bool is_open() const noexcept { return formation_.has_value(); }
     const std::set<node_id>& peers() const noexcept { return peers_; }
 
-    /// Whether this node has a founding record. False before open().
+    /// Whether this node has joined or founded a cluster. False before open().
     bool founded() const { return formation_ && formation_->record().has_value(); }
 
     // Requires is_open().
@@ -83,16 +83,18 @@ public:
         return nodes;
     }
     std::size_t voter_count() const { return record().members.size(); }
-    /// Whether this node follows without voting, because its disk is not the one that the cluster was founded with.
+    /// Whether this node follows without voting, because its state directory was wiped or restored after the cluster
+    /// was founded.
     bool follows_only() const { return opened().standing() == membership_standing::follower; }
 
-    /// Whether a peer's disk is the one that the cluster was founded with. True while its disk is unknown.
+    /// Whether a peer counts in quorums: its disk id matches the founding record. Assumed true until the peer connects.
     bool counts(node_id peer) const {
         const auto disk = disks_.find(peer);
         return disk == disks_.end() || !formation_ || formation_->lists(peer, disk->second);
     }
 
-    /// Whether a node, possibly this one, is known to have the disk that the founding record lists.
+    /// Whether `node`, which may be this node, is known to vote: its disk id matches the founding record. False for a
+    /// peer that has not connected yet.
     bool proven(node_id node) const {
         if (!formation_) return false;
         if (node == self_) return formation_->standing() == membership_standing::voter;
@@ -100,8 +102,9 @@ public:
         return disk != disks_.end() && formation_->lists(node, disk->second);
     }
 
-    /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible. `option` names
-    /// the option with which an administrator declares a restored state the newest. The text follows "waits for".
+    /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible. The text
+    /// completes the sentence "this node waits for …". `option` names the option that declares a restored state
+    /// directory up to date.
     std::string without_majority(std::string_view option) const {
         std::set<node_id> non_voting;
         for (const node_id node : voters())
@@ -139,11 +142,12 @@ public:
         return initial;
     }
 
-    /// Call once the consensus core runs. Tells the core which peers' disks count in quorums.
+    /// Call once the consensus core runs. Tells the core which peers count in quorums.
     void tell_all() {
         for (const auto& [peer, disk] : disks_) callbacks_.tell({peer, opened().lists(peer, disk), false});
     }
-    /// Call once this node has worked with its cluster. From then on, peers of another cluster do not stop it.
+    /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
+    /// meeting peers of another cluster does not stop the node.
     void worked() noexcept { worked_ = true; }
 
     void connected(const hello& peer) {
@@ -174,7 +178,7 @@ public:
         found_if_possible();
     }
 
-    /// Call regularly. A node without a cluster asks its peers again.
+    /// Call regularly. Until this node belongs to a cluster, asks the peers whether they have founded one.
     void turn() {
         if (!formation_ || founded() || adopting_) return;
         for (const node_id peer : peers_) callbacks_.send(peer, founding_query{});

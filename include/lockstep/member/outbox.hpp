@@ -1,7 +1,7 @@
-// Holds the undecided commands that this process has proposed. New ones are sent at the end of the current turn of the
-// event loop. All are sent again if none was decided for some time, or if a new leader is elected. The pause doubles
-// until all are decided, because repeated commands cost bandwidth and log space in a cluster that may already be slow.
-// The class reads no clock: callers pass the time in.
+// Buffers proposed commands until they are decided, that is, committed and applied. New commands are sent at the end of
+// the current turn of the event loop. All are resent after a timeout without progress, or when a new leader is elected.
+// The timeout doubles with each resend, because duplicates cost bandwidth and log space in a cluster that may already
+// be slow. The class reads no clock: callers pass the time in.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -20,8 +20,8 @@ public:
     using piece = std::vector<shared_bytes>;
     static constexpr std::size_t piece_bytes = 8 << 20;  ///< approximate size of one message to the leader
 
-    /// The longest pause between resends, unless `resend_after` is longer. A leader that drops a command relies on its
-    /// being resent.
+    /// The longest pause between resends, unless `resend_after` is longer. The back-off is capped because a leader may
+    /// drop a command, which then waits for the next resend.
     static constexpr duration patience_max = std::chrono::seconds(5);
 
     explicit outbox(duration resend_after) : resend_after_(resend_after), patience_(resend_after) {}
@@ -40,7 +40,7 @@ public:
         heard(now);
     }
 
-    /// Call when all commands up to `last` are decided.
+    /// Call when all commands up to sequence number `last` are committed and applied.
     void decided_up_to(std::uint64_t last, time_point now) {
         undecided_.erase(undecided_.begin(), undecided_.upper_bound(last));
         heard(now);
@@ -55,7 +55,8 @@ public:
 
     std::vector<piece> take_leaving() { return cut(std::exchange(leaving_, {})); }
 
-    /// All undecided commands, in order. If a command is in the log twice, every node ignores the second one.
+    /// Returns all pending commands for a resend, in order. Resending is safe: if a command is in the log twice, every
+    /// node ignores the second copy.
     std::vector<piece> take_all(time_point now) {
         patience_ = std::min(2 * patience_, std::max(resend_after_, patience_max));
         heard(now);
@@ -88,7 +89,7 @@ private:
 
     duration resend_after_;
     duration patience_;                                ///< the current pause between resends
-    std::map<std::uint64_t, shared_bytes> undecided_;  // by sequence
+    std::map<std::uint64_t, shared_bytes> undecided_;  // by sequence number
     piece leaving_;
     time_point resend_at_ = never;
 };

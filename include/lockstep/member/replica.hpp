@@ -1,4 +1,4 @@
-// Drives the consensus core: steps it with inputs and carries out its output. It decides nothing and knows no folders.
+// Drives the consensus core: feeds it inputs, and performs the sends, log writes and callbacks that it requests.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -72,8 +72,9 @@ public:
     /// `keep_from`.
     void snapshot_saved(log_index index, log_index keep_from) { step(raft::input::snapshot_saved{index, keep_from}); }
 
-    /// Call once the requested snapshot is durable and has replaced the applied state. The next write to the log
-    /// truncates it, even if a crash comes first. Entries that the snapshot covers are no longer applied.
+    /// Call once the requested snapshot is durable and has replaced the applied state. Log entries that the snapshot
+    /// covers are no longer applied. A log that does not contain `at` is cleared by the next write or, after a crash,
+    /// at the next start.
     void snapshot_installed(log_position at) { step(raft::input::snapshot_installed{at}); }
     void install_failed(const raft::install_request& what) { step(raft::input::install_failed{what}); }
 
@@ -122,7 +123,7 @@ private:
         if (out.persist) persist(std::move(*out.persist));
         if (out.drop) log_.drop_prefix(*out.drop);
         for (const auto& e : out.commit) {
-            // The apply callback may install a state that covers later entries.
+            // Check each time: the apply callback may install a snapshot that covers the following log entries.
             if (e.index > core_.applied_index()) callbacks_.apply(e);
         }
         if (!out.commit.empty()) step(raft::input::applied{out.commit.back().index});

@@ -12,7 +12,8 @@ namespace lockstep {
 
 class rollback_watch {
 public:
-    /// Call with a follower's reply to an append, before the leader's core sees it. Returns true once for each loss.
+    /// Call with a follower's reply to an append, before the leader's core sees it. Returns true when the replies first
+    /// show that the follower has lost log entries.
     bool lost_entries(node_id peer, const raft::append_reply& answer, const raft::progress& known) {
         if (!known.counts || !answer.rejected) {
             refusals_.erase(peer);
@@ -27,10 +28,11 @@ public:
     }
 
 private:
-    /// The number of refusals that proves a loss. A single refusal may have been sent before the acknowledgement.
+    /// The number of rejected appends that proves a loss. One is not enough: it may be a delayed reply from before the
+    /// follower acknowledged the entries.
     static constexpr unsigned refusals_believed = 3;
 
-    std::map<node_id, unsigned> refusals_;  ///< consecutive refusals of acknowledged entries
+    std::map<node_id, unsigned> refusals_;  ///< consecutive rejections that contradict an earlier acknowledgement
 };
 
 }  // namespace lockstep

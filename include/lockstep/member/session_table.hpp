@@ -21,9 +21,9 @@ struct numbered_command {
     enum class what : std::uint8_t { open = 0, command = 1 };
     what kind = what::command;
     node_id origin;
-    log_index session;         ///< command: its session. open: the session that it replaces, 0 if there is none
-    std::uint64_t number = 0;  ///< command: 1, 2, … in its session. open: random, drawn by this run of the origin
-    shared_bytes payload;      ///< command: the bytes passed to the state machine
+    log_index session;         ///< the command's session; for `open`, the session to replace, or 0 if none
+    std::uint64_t number = 0;  ///< sequence number in the session, from 1; for `open`, a random id of the run
+    shared_bytes payload;      ///< the bytes passed to the state machine; empty for `open`
     friend bool operator==(const numbered_command&, const numbered_command&) = default;
 };
 
@@ -42,7 +42,7 @@ inline shared_bytes encode_numbered(const numbered_command& c) {
     return shared_bytes(std::move(bytes));
 }
 
-/// The payload shares the given bytes. Errors: newer_format, corrupt.
+/// Decodes a command. Its payload refers to `bytes` without copying them. Errors: newer_format, corrupt.
 inline result<numbered_command> decode_numbered(const shared_bytes& bytes) {
     byte_reader reader(bytes.view());
     const auto version = reader.number<std::uint8_t>();
@@ -61,13 +61,13 @@ inline result<numbered_command> decode_numbered(const shared_bytes& bytes) {
 
 /// The sessions of all members. Only log entries change them, so they are equal on every node at every index.
 ///
-/// A command that opens a session names the session that it replaces. If the command is late, a later run of its node
-/// may have opened another session. Then it is refused, as are all commands of replaced sessions. So a node need not
-/// store a number for each run.
+/// Opening a session works like compare-and-swap: the command names the session to replace, and is refused unless that
+/// session is current. So a delayed command from before a restart cannot replace the new run's session, and nodes need
+/// no durable run counter. Commands of replaced sessions are refused too.
 class session_table {
 public:
     enum class outcome : std::uint8_t {
-        opened,     ///< the node's session is now the one that this index opened
+        opened,     ///< the command opened a new session for its node
         refused,    ///< the command would replace a session that is not the node's current one
         next,       ///< the state machine must apply the command
         duplicate,  ///< the command was applied before

@@ -1,6 +1,5 @@
-// Tells a leader which commands are in its log and not applied yet, so that it does not append them again. Nodes send a
-// command again if it is not decided for some time. In a slow cluster, such repeated commands would fill most of the
-// log. The class reads no clock.
+// Tells a leader which commands are in its log and not applied yet, so that it does not append them again. Nodes resend
+// commands after a timeout. In a slow cluster, the duplicates would otherwise fill most of the log.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -15,7 +14,8 @@
 
 namespace lockstep {
 
-/// Compares checksums of the bytes. Two commands with the same checksum count as one until the first is applied.
+/// Compares commands by checksum. A collision only delays the second command: a resend succeeds once the first command
+/// is applied.
 class undecided_commands {
 public:
     /// Call after an append: the log now ends with these entries.

@@ -1,4 +1,5 @@
-// Lists the conflict copies of the last day, until a user renames or removes them. Does no I/O.
+// Lists the conflict copies of the last 24 hours for the node status. A copy leaves the list when a user renames or
+// removes it. Does no I/O.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -17,14 +18,15 @@ namespace lockstep {
 
 class conflict_copies {
 public:
-    static constexpr std::size_t kept_max = 1000;  ///< only the newest ones are listed
+    static constexpr std::size_t kept_max = 1000;  ///< maximum length of the list; the oldest copies are dropped
     static constexpr duration kept_for = std::chrono::hours(24);
 
-    /// Sets the end of the log at the start of the node. Conflicts up to there are not reported again.
+    /// Call at startup with the last index of the Raft log. The node applies the log entries up to that index again,
+    /// and must not warn about their conflicts a second time.
     void start(log_index log_end) { log_end_ = log_end; }
 
-    /// Call after the entry at `index` has changed the entries `touched` of `tree`. Returns one line for the log for
-    /// each new conflict copy.
+    /// Call after applying the log entry at `index`. `touched` lists the files and directories that it changed in
+    /// `tree`. Returns a warning for each new conflict copy.
     std::vector<std::string> applied(log_index index, const std::vector<entry_id>& touched, const folder::tree& tree,
                                      std::int64_t now_ns) {
         std::vector<std::string> lines;
@@ -39,8 +41,8 @@ public:
         return lines;
     }
 
-    /// Call after `tree` was loaded from a snapshot. A snapshot does not contain the times of conflicts, so the mtimes
-    /// of the files are used.
+    /// Rebuilds the list after `tree` was loaded from a snapshot. A snapshot does not say when a conflict happened, so
+    /// the mtime of the conflict copy is used instead.
     void find_in(const folder::tree& tree) {
         copies_.clear();
         tree.for_each([&](const folder::entry& entry) {

@@ -1,5 +1,6 @@
-// Recognises a copied state directory, and decides whether its node may still vote. The identity file contains its own
-// birth time, which only a snapshot preserves, and its Btrfs subvolume. Used by every kind of node.
+// Detects that a state directory is a copy, such as a restored backup, and decides whether its node may still vote. The
+// identity file stores its own birth time and Btrfs subvolume. An ordinary copy of the file has a different birth time,
+// and a Btrfs snapshot is a different subvolume.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -23,14 +24,15 @@ std::uint64_t subvolume_of(FileSystem& fs, typename FileSystem::directory& direc
     return 0;
 }
 
-/// A substitute for the birth time on file systems without one: the negated inode generation, or 0 if unknown.
+/// A substitute for the birth time on file systems that store none: the inode's generation number, or 0 if unknown. The
+/// number is negated to distinguish it from a real birth time.
 template <file_system FileSystem>
 std::int64_t birth_substitute(FileSystem& fs, const typename FileSystem::file& file) {
     if constexpr (tells_generations<FileSystem>) return -std::int64_t{fs.generation(file)};
     return 0;
 }
 
-/// The properties of a file that no copy preserves.
+/// Returns the inode number, birth time and Btrfs subvolume of a file. Together they distinguish it from its copies.
 template <file_system FileSystem>
 identity_file identify_file(FileSystem& fs, typename FileSystem::directory& directory,
                             const typename FileSystem::file& file, const file_status& status) {
@@ -38,7 +40,7 @@ identity_file identify_file(FileSystem& fs, typename FileSystem::directory& dire
             subvolume_of(fs, directory)};
 }
 
-/// Makes an identity durable. Blocking.
+/// Replaces the identity file and fsyncs it. Blocking.
 template <file_system FileSystem>
 result<> write_identity(FileSystem& fs, typename FileSystem::directory& state, const node_identity& identity) {
     return storage::replace_file_durably_with(fs, state, identity_file_name,
@@ -49,15 +51,15 @@ result<> write_identity(FileSystem& fs, typename FileSystem::directory& state, c
                                               });
 }
 
-/// Whether a file is a copy of the one that was written. `written_to` identifies the written file, and was read from
-/// the content. Blocking. Prefers birth times, since some file systems change inode numbers. On network and FUSE file
-/// systems, birth times may change with each mount, so no copy is recognised there.
+/// Whether the file `name` is a copy. `written_to` is the result of identify_file() for the original, as stored in the
+/// file's content. Compares birth times if possible, since some file systems renumber inodes. Always false on network
+/// and FUSE file systems, where birth times may change with each mount. Blocking.
 template <file_system FileSystem>
 bool is_copied_file(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name,
                     const identity_file& written_to) {
     if constexpr (tells_sharing<FileSystem>)
         if (!fs.sharing(directory).empty()) return false;
-    // A Btrfs snapshot preserves birth times.
+    // A Btrfs snapshot preserves birth times, so only the subvolume number reveals such a copy.
     const std::uint64_t subvolume = subvolume_of(fs, directory);
     if (written_to.subvolume != 0 && subvolume != 0 && subvolume != written_to.subvolume) return true;
     const auto file = fs.status_at(directory, name);
@@ -71,7 +73,7 @@ bool is_copied_file(FileSystem& fs, typename FileSystem::directory& directory, s
     return written_to.inode != 0 && written_to.inode != file->inode;
 }
 
-/// Whether `identity` was read from this directory but written to another one. Blocking.
+/// Whether the state directory is a copy. `identity` is the content of its identity file. Blocking.
 template <file_system FileSystem>
 bool is_copied_state(FileSystem& fs, typename FileSystem::directory& state, const node_identity& identity) {
     return is_copied_file(fs, state, identity_file_name, identity.written_to);
@@ -79,14 +81,14 @@ bool is_copied_state(FileSystem& fs, typename FileSystem::directory& state, cons
 
 enum class copied_state : std::uint8_t {
     none,    ///< not a copy, or a copy that was handled before
-    older,   ///< the node gets another disk id and does not vote
-    newest,  ///< the node keeps the disk id that the cluster knows
+    older,   ///< possibly outdated: the node gets a new disk id and does not vote
+    newest,  ///< up to date: the node keeps the disk id that the cluster knows, and with it its vote
 };
 
-/// Decides how a node continues with a copied state directory. An older copy lacks votes and acknowledgements that its
-/// node gave, so the node must not vote any more. Only an administrator knows whether a copy is older: `moved` says
-/// that it is not. `alone` means that the cluster has one node, so no other node has newer state. Unless the result is
-/// `none`, the caller must write the identity.
+/// Decides whether a node with a copied state directory may vote, and updates `identity`. An outdated copy lacks votes
+/// and acknowledgements that the node has already sent, so voting would be unsafe. A copy counts as outdated unless an
+/// administrator declares it up to date (`moved`) or the cluster has only one node (`alone`). Unless the result is
+/// `none`, the caller must write the identity file.
 inline copied_state adopt_copied_state(node_identity& identity, bool is_copy, bool moved, bool alone, disk_id fresh) {
     const bool returns = !is_copy && moved && !identity.copied_from.empty();
     if (!is_copy && !returns) return copied_state::none;
@@ -94,14 +96,15 @@ inline copied_state adopt_copied_state(node_identity& identity, bool is_copy, bo
         if (!identity.copied_from.empty()) identity.disk = std::exchange(identity.copied_from, {});
         return copied_state::newest;
     }
-    // Without a founding record, no cluster knows the old disk id.
+    // Save the old disk id, so that a later start with `moved` can restore it. A node that never joined a cluster has
+    // no vote to regain.
     if (identity.founding && identity.copied_from.empty()) identity.copied_from = identity.disk;
     identity.disk = fresh;
     return copied_state::older;
 }
 
-/// The warning for the log. `where` is the state directory, and `option` the way to set `moved`. Precondition: `what`
-/// is not `none`.
+/// The warning about a copied state directory at the path `where`. `option` names the option with which an
+/// administrator declares the copy up to date. Precondition: `what` is not `none`.
 inline std::string copied_state_text(copied_state what, const std::string& where, node_id node,
                                      std::string_view option) {
     const std::string id = "node " + std::to_string(node.value);

@@ -1,5 +1,5 @@
-// Recognises a replicated directory that was restored from a copy while its state was kept elsewhere. A file in
-// `.lockstep` contains its own birth time and Btrfs subvolume. No copy preserves both. Blocking.
+// Detects that the replicated directory was restored from a backup while its separate state directory was not. The file
+// `.lockstep/place` stores its own birth time and Btrfs subvolume. No copy preserves both. Blocking.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
@@ -15,7 +15,8 @@ namespace lockstep {
 
 inline constexpr std::string_view place_file_name = "place";
 
-/// Replaces the file `.lockstep/place`. From then on, earlier copies of the directory can be recognised.
+/// Replaces `.lockstep/place` with a new file. Earlier backups then contain an outdated birth time, so restoring one is
+/// detected even if it overwrites the file in place.
 template <file_system FileSystem>
 result<> write_place(FileSystem& fs, typename FileSystem::directory& control) {
     return storage::replace_file_durably_with(
@@ -26,8 +27,8 @@ result<> write_place(FileSystem& fs, typename FileSystem::directory& control) {
         });
 }
 
-/// Whether the directory was restored from a copy. Returns false if the file is missing, or if the file system has no
-/// stable birth times.
+/// Whether the replicated directory was restored from a copy. Returns false if `.lockstep/place` is missing, or if the
+/// file system has no stable birth times.
 template <file_system FileSystem>
 bool was_put_back(FileSystem& fs, typename FileSystem::directory& control) {
     const auto written = storage::read_file(fs, control, place_file_name);

@@ -1,4 +1,4 @@
-// One node of a cluster that keeps a directory identical. Connects the parts of the node, for a set of policies.
+// One node of a cluster that replicates a directory. Connects the node's parts, whose types the policies `P` select.
 //
 //   member ──► replicated_tree ──► folder_mirror ──► the disk
 //   watcher ──► hints ──► folder_mirror ──► folder_session ──► member
@@ -26,8 +26,8 @@
 
 namespace lockstep {
 
-/// Runs on the event loop of one runtime. The system models and the observer must outlive the node. Destroying the node
-/// is like a crash of the process, except that it closes its descriptors: nothing durable is lost.
+/// Runs on the event loop of one runtime. All objects passed to the constructor by reference must outlive the node.
+/// Destroying the node closes its descriptors, and is otherwise like a crash of the process: nothing durable is lost.
 template <policies P>
 class folder_node {
     using runtime_type = typename P::runtime;
@@ -53,8 +53,8 @@ public:
     folder_node& operator=(const folder_node&) = delete;
     ~folder_node() { stop(); }
 
-    /// Opens the state, the log and the port. Calls `started` once; after an error, nothing is left running. The node
-    /// starts to replicate by itself once its cluster has a leader.
+    /// Opens the state directory, the Raft log and the listening port. Calls `started` once; after an error, nothing is
+    /// left running. Replication starts automatically once the cluster has a leader.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
         // A separate statement, so that the order of the two random() calls does not depend on the compiler.
@@ -82,17 +82,18 @@ public:
         tree_.close();
     }
 
-    /// Calls `done` once every edit that was closed in this node's directory before the call is committed, and is on
-    /// the disk of every reachable node. After `timeout`, calls it with what is missing. Returns a number for
-    /// give_up_barrier().
+    /// Calls `done` once this node's edits are committed and on the disk of every reachable node. This covers all files
+    /// that were closed before the call. If `timeout` expires first, the result says what the barrier still waited for.
+    /// Returns a number for give_up_barrier().
     std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done) {
         return barriers_.add(rt_.now() + timeout, std::move(done));
     }
     /// Cancels a barrier. `done` is not called, unless the barrier has just ended.
     void give_up_barrier(std::uint64_t number) { barriers_.give_up(number); }
 
-    /// Decides about files at or below `path` that are missing without evidence of a removal. An empty path means all
-    /// of them. Returns the number of paths.
+    /// Resolves files that are missing on this node without evidence that a user removed them. Depending on `choice`,
+    /// removes them from the cluster or restores them here. Applies at and below `path`, or everywhere if `path` is
+    /// empty. Returns the number of paths affected.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
         return mirror_running_ ? mirror_->decide_removals(path, choice) : 0;
     }
@@ -102,7 +103,7 @@ public:
         return decide_removals(path, choice);
     }
 
-    /// Asks the other nodes how far their disks are. status() includes their latest answers.
+    /// Asks each peer up to which log index its directory is up to date. status() includes the latest answers.
     void ask_peers() {
         if (!member_.core()) return;
         peer_disks_.ask(options_.peers, member_.commit_index(), rt_.now(),
@@ -126,15 +127,15 @@ public:
         return s;
     }
 
-    // For checkers and tests.
+    // For tests and the simulator's invariant checks.
     const folder::tree& committed() const noexcept { return tree_.committed(); }
     const raft::core* core() const noexcept { return member_.core(); }
     const mirror_type* sync() const noexcept { return mirror_.get(); }
     const auto& chunks() const noexcept { return tree_.chunks(); }
     bool failed() const noexcept { return member_.failed(); }
-    /// Called with each applied entry, before any other part of the node sees it.
+    /// Test hook: called after each log entry is applied, with the resulting committed tree.
     std::function<void(const raft::entry&, const folder::tree&)> on_applied;
-    /// Called when a snapshot of another node has replaced the applied state.
+    /// Test hook: called after another node's snapshot has replaced the committed tree.
     std::function<void(log_position, const folder::tree&)> on_installed;
     const auto& gate() const noexcept { return tree_.gate(); }
     const content_cache& contents() const noexcept { return tree_.cache(); }
@@ -242,7 +243,7 @@ private:
         return {options_.directory, sync::marker_text(member_.identity().disk)};
     }
 
-    /// Called once the session is open in the log.
+    /// Starts recovery. Called once the command that opens this run's session is committed and applied.
     void session_opened() {
         if (mirror_) return;
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
@@ -301,8 +302,8 @@ private:
         }
     }
 
-    /// The tree of another node has replaced the applied one. It does not show how the commands of this run were
-    /// decided.
+    /// Called after another node's snapshot has replaced the committed tree. The snapshot shows how many of this
+    /// session's commands were applied, but not their outcomes.
     void installed(const std::vector<entry_id>& changed, log_position at) {
         conflict_copies_.find_in(committed());
         if (on_installed) on_installed(at, committed());
@@ -341,9 +342,9 @@ private:
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
         if (!member_.core()) return barriers_.expire(condition().waiting_for());
         renewal_.turn(now);
-        // While the node fetches a snapshot, it cannot learn what became of its commands, so it does not send them
-        // again. Otherwise they would fill the log, and the log would be cut behind a newer snapshot, which the node
-        // would have to fetch again.
+        // Do not resend commands while fetching a snapshot: the node cannot see whether they are already committed. The
+        // duplicates would fill the leader's log and trigger a compaction. This node would then have to start over with
+        // the newer snapshot.
         if (!tree_.is_catching_up()) session_.turn(now);
         tree_.turn(now);
         barriers_.turn();
@@ -355,7 +356,7 @@ private:
         return node_condition{options_, member_, tree_, recovery_, mirror_running_ ? mirror_.get() : nullptr};
     }
 
-    /// The members that `barriers` needs from the node.
+    /// The interface through which `barriers_` calls the node.
     struct barrier_host {
         folder_node& node;
 
@@ -394,13 +395,13 @@ private:
     member_type member_;
     tree_type tree_;
     typename P::watcher watcher_;
-    std::shared_ptr<state_type> directory_;  ///< set once it is open
+    std::shared_ptr<state_type> directory_;  ///< the state directory; null until it is open
 
     folder_session<member_type, runtime_type, file_system_type> session_;
     folder_recovery<runtime_type, file_system_type> recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     std::unique_ptr<mirror_type> mirror_;
-    bool mirror_running_ = false;  ///< the directory is being read and written
+    bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory
     barrier_host barrier_host_{*this};
     barriers<barrier_host> barriers_;
 

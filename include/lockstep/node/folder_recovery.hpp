@@ -1,5 +1,5 @@
-// Recovery after a start. Compares the records of the last run with the directory, and with the entries that were
-// committed since. Until this has succeeded, the node neither reads nor writes the directory.
+// Recovery at startup. Compares the previous run's journal with the replicated directory and the committed tree. Until
+// recovery has succeeded, the node neither proposes local edits nor writes other nodes' edits.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -22,7 +22,7 @@ namespace lockstep {
 struct folder_recovery_callbacks {
     unique_function<void(sync::recovered_disk)> recovered;
     unique_function<void(report)> observe;
-    unique_function<void(std::string)> fail;  ///< nobody knows what is durable: the node must stop
+    unique_function<void(std::string)> fail;  ///< a write failed, leaving durability unknown: the node must stop
 };
 
 /// Runs on the event loop.
@@ -36,7 +36,8 @@ public:
                     folder_recovery_callbacks callbacks)
         : rt_(rt), fs_(fs), where_(std::move(where)), retry_after_(retry_after), callbacks_(std::move(callbacks)) {}
 
-    /// Takes the records of the last run. `proposed` are edits that `recorded` does not include.
+    /// Sets the input of recovery. `recorded` is the replayed journal. `proposed` lists edits that earlier runs
+    /// proposed, but whose results are not in the journal.
     void open(std::shared_ptr<state_type> state, sync::journal_state recorded,
               std::vector<sync::proposed_edit> proposed) {
         state_ = std::move(state);
@@ -45,19 +46,20 @@ public:
         const node_identity& identity = state_->identity();
         records_are_older_ = identity.unmatched && !identity.copied_from.empty();
     }
-    /// The log that the last run left ends at `index`. Call before the first command is received.
+    /// Sets the last index of the Raft log as found at startup. Call before the first command is received.
     void log_ends_at(log_index index) { last_run_end_ = index; }
 
-    /// Call before applying a command to `committed`. Notes the last command of each earlier session of this node:
-    /// later proposals of that session were never committed.
+    /// Call before applying a command to `committed`. The committed tree tracks only a node's newest session. So if the
+    /// command replaces a session of this node, this function saves the old session's last applied sequence number.
+    /// Recovery then knows that proposals with higher numbers never took effect.
     void before(const folder::command& command, const folder::tree& committed) {
         if (command.what != folder::operation::open_session || command.session.node != state_->identity().node) return;
         const auto last = committed.session(command.session.node);
         if (last && command.session.number > last->number) ended_sessions_[last->number] = last->last;
     }
-    /// Call after applying a command. Notes this node's own edits, since the records may lack the last ones. If the
-    /// state was restored from a backup, notes the version that the command made: the directory may be newer than the
-    /// backup, and hold that version already.
+    /// Call after applying a command. Remembers this node's own edits, since a crash may have kept the last ones out of
+    /// the journal. After the state directory was restored from a backup, also remembers each file version: the
+    /// replicated directory may be newer than the backup, and already contain that version.
     void after(log_index index, const folder::command& command, const folder::outcome& outcome) {
         if (!is_done_ && command.what == folder::operation::write && command.session.node == state_->identity().node)
             own_edits_[command.entry] = index;
@@ -107,7 +109,8 @@ public:
     std::string explain() const { return explain(error_); }
 
 private:
-    /// The journal is written first, so this error also reports a full disk.
+    /// Names the cause of an error. A full or failing disk is attributed to the state directory, because recovery
+    /// writes the journal there.
     std::string explain(const error_code& why) const {
         return (is_disk_trouble(why) ? "the disk of " + where_ : "its directory") + ": " + why.message();
     }
@@ -145,9 +148,9 @@ private:
     std::vector<sync::proposed_edit> proposed_;
     sync::ended_sessions ended_sessions_;
     log_index last_run_end_;
-    std::map<entry_id, log_index> own_edits_;  ///< the last edit of each file by this node, as far as the log goes
-    sync::seen_versions seen_;        ///< for a restored state, until its records are matched with the directory
-    bool records_are_older_ = false;  ///< the state was restored, and its records are not matched yet
+    std::map<entry_id, log_index> own_edits_;  ///< for each file, the log index of this node's last applied write
+    sync::seen_versions seen_;                 ///< file versions seen in the log; collected only if records_are_older_
+    bool records_are_older_ = false;           ///< the journal comes from a backup, and may be older than the files
     bool is_done_ = false;
     error_code error_;
     time_point again_at_ = never;

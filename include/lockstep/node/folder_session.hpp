@@ -1,4 +1,5 @@
-// The session of this run, and its commands that are not decided yet. Sends them again when they may have been lost.
+// A session numbers the commands that a node proposes in one run. This class opens the session, and resends commands
+// that may have been lost. A command is "undecided" until it is committed and applied.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -37,7 +38,7 @@ struct folder_session_options {
 template <class Member, runtime Runtime, file_system FileSystem>
 class folder_session {
 public:
-    /// `committed` is the applied tree. It must outlive this object.
+    /// `committed` must outlive this object.
     folder_session(Member& member, Runtime& rt, FileSystem& fs, const folder::tree& committed,
                    const folder_session_options& options)
         : member_(member), rt_(rt), fs_(fs), committed_(committed), options_(options), outbox_(options.resend_after) {}
@@ -45,7 +46,7 @@ public:
     /// The id of the session. Its number is 0 until the session is proposed.
     session_id id() const noexcept { return id_; }
 
-    /// Opens a session, once all entries that were committed before this start are applied.
+    /// Opens a session, once this node has applied all log entries that were committed before it started.
     void begin() {
         member_.read_barrier([this](bool ok, log_index) {
             if (ok) return choose_number();
@@ -85,7 +86,8 @@ public:
         return command_standing::decided;
     }
 
-    /// Call after a snapshot of another node has replaced the applied tree. `newest` is this node's session in it.
+    /// Call after another node's snapshot has replaced the committed tree. `newest` is this node's latest session
+    /// according to the snapshot.
     command_standing installed(const folder::session_state& newest) {
         if (id_.number == 0 || newest.number < id_.number) return command_standing::foreign;
         if (newest.number > id_.number) return command_standing::superseded;
@@ -111,8 +113,9 @@ private:
         node_identity identity = member_.identity();
         const auto seen = committed_.session(member_.id());
         std::uint64_t last = std::max(identity.session, seen ? seen->number : 0);
-        // A replaced disk does not know the session numbers of earlier runs, and their commands may still arrive. The
-        // current time is larger than all these numbers.
+        // After the state directory was wiped, the session numbers of earlier runs are unknown. Their commands may
+        // still be in transit, and only a higher session number makes the cluster reject them. The current time in
+        // nanoseconds is higher than any earlier number.
         if (identity.session == 0 && member_.members().follows_only()) {
             sometimes(probe::session_numbers_lost);
             last = std::max(last, static_cast<std::uint64_t>(fs_.clock_ns()));
@@ -130,8 +133,8 @@ private:
         submit(command);
     }
 
-    /// Encodes commands in a format that every member can read. This is checked each time, because a member may have
-    /// returned with an older release.
+    /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,
+    /// because a member may have restarted with an older release.
     void propose(std::vector<outbox::piece> pieces) {
         const std::uint8_t newest = member_.members().log_format(options_.log_format);
         for (auto& piece : pieces) {

@@ -1,6 +1,6 @@
-// Rewrites the identity file regularly. The file records which file it was written to, so a node that starts on a
-// restored backup recognises the copy. If the node has neither voted nor acknowledged an entry since the last write,
-// the file is not written again.
+// Replaces the identity file regularly, so that a restored backup is detected (see copied_state.hpp). The file stores
+// its own birth time. `cp` can restore it in place, which keeps the birth time. The two times then differ only if the
+// file was replaced after the backup. No replacement is needed while the Raft term and log end are unchanged.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -22,7 +22,8 @@ class identity_renewal {
 public:
     identity_renewal(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
 
-    /// Call when the node begins to use its directory. It has just written its identity to open a session.
+    /// Call when replication starts. The node has just written its identity file to open a session, so the first
+    /// renewal is skipped.
     void begin(std::shared_ptr<State> state) {
         state_ = std::move(state);
         renew_at_ = {};
@@ -40,7 +41,7 @@ public:
             alive_.guard([this](const result<>&) { --writes_; }));
     }
 
-    /// Call when the node stops without an error. Blocking.
+    /// Replaces the identity file a last time, if needed. Call when the node stops without an error. Blocking.
     void finish() {
         if (state_ && writes_ == 0 && !member_.is_writing_identity() && has_moved_on())
             (void)state_->renew(member_.identity());
@@ -49,7 +50,8 @@ public:
 private:
     static constexpr duration interval = std::chrono::seconds(10);
 
-    /// The term and log end, which cover all votes and acknowledgements of the node.
+    /// The current term and last log index. If either changes, earlier backups may lack a vote or an acknowledged log
+    /// entry.
     std::pair<term, log_index> promised() const { return {member_.core()->current_term(), member_.log_end()}; }
     bool has_moved_on() const { return promised() != renewed_; }
 
@@ -57,7 +59,7 @@ private:
     Runtime& rt_;
     std::shared_ptr<State> state_;
     time_point renew_at_{};
-    std::pair<term, log_index> renewed_;  ///< promised() at the last write of the identity
+    std::pair<term, log_index> renewed_;  ///< promised() when the identity file was last written
     int writes_ = 0;                      ///< writes in progress
     lifetime alive_;
 };

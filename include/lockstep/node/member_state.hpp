@@ -1,6 +1,6 @@
-// All durable state of a member of a replicated state machine, except its log: its identity and its cluster. Locks the
-// directory against other processes. (state_directory.hpp does the same for a node that replicates a directory.)
-// Blocking: runs on a lane.
+// The state directory of a `replicated` state machine. Locks the directory against other processes, and reads and
+// writes the identity file. state_directory.hpp is the counterpart for folder_node. Blocking: runs outside the event
+// loop.
 #pragma once
 
 #include <lockstep/codec/state.hpp>
@@ -22,10 +22,11 @@ public:
     struct opened {
         start_result trouble;
         std::shared_ptr<member_state> state;
-        std::string copied;  ///< a warning if the state is a copy
+        std::string copied;  ///< a warning if the state directory is a copy; otherwise empty
     };
 
-    /// Precondition: the directory exists. `fresh` becomes the disk id if the directory has none or is an older copy.
+    /// Opens the state directory, which must exist. `fresh` becomes the disk id if the directory is new, or is a
+    /// possibly outdated copy.
     static opened open(FileSystem& fs, const replicated_options& options, disk_id fresh) {
         const std::string& path = options.directory;
         const node_id self = options.id;
@@ -57,7 +58,7 @@ public:
         const bool is_copy = is_copied_state(fs, state->directory_, state->identity_);
         const copied_state what =
             adopt_copied_state(state->identity_, is_copy, options.state_moved, options.peers.empty(), fresh);
-        // The first version of an identity does not contain the birth time of its file.
+        // Also upgrade an identity file of format version 1: it lacks the birth time by which copies are detected.
         if (what != copied_state::none || state->identity_.written_to == identity_file{})
             if (auto written = state->write(state->identity_); !written)
                 return failed(written.error(), "identity file: " + written.error().message());
@@ -71,7 +72,7 @@ public:
 
     const node_identity& identity() const noexcept { return identity_; }
 
-    /// Makes an identity durable. Blocking.
+    /// Replaces the identity file and fsyncs it. Blocking.
     result<> write(const node_identity& identity) { return write_identity(fs_, directory_, identity); }
 
 private:

@@ -18,9 +18,9 @@ struct node_condition {
     const Member& member;
     const Tree& tree;
     const Recovery& recovery;
-    const Mirror* mirror;  ///< null until the directory is being read and written
+    const Mirror* mirror;  ///< null until recovery has finished and replication runs
 
-    /// One word for the status.
+    /// The value of node_status::state.
     std::string state_text() const {
         if (member.stopped()) return "stopped";
         if (!member.core() && !member.waits_for_room()) return member.members().is_open() ? "waiting" : "starting";
@@ -33,7 +33,8 @@ struct node_condition {
         return member.members().follows_only() ? "following" : "ready";
     }
 
-    /// The error if one of this node's disks accepts no writes. Empty if they do, or if the whole directory is missing.
+    /// The error that prevents writes to one of this node's disks, if any. A missing replicated directory does not
+    /// count as a disk error.
     error_code disk_trouble() const {
         if (mirror && mirror->root_missing()) return {};
         if (member.waits_for_room()) return errc::no_space;
@@ -57,7 +58,7 @@ struct node_condition {
         return {};
     }
 
-    /// All edits up to this index are on the disk.
+    /// The log index up to which all edits have been written to this node's directory.
     log_index synced_index() const {
         if (!mirror) return {};
         const log_index applied = member.applied_index();
@@ -65,7 +66,8 @@ struct node_condition {
         return first && *first <= applied ? *first - 1 : applied;
     }
 
-    /// The paths of edits up to `index` that the node cannot write until a user acts. Empty if there are none.
+    /// Names the paths that this node cannot write without a user's help, for edits up to log index `index`. Empty if
+    /// there are none.
     std::string unwritable_at(log_index index) const {
         if (tree.is_full() && index > synced_index()) return tree.explain_full();
         if (mirror) return mirror->unwritable_at(index);
@@ -73,7 +75,7 @@ struct node_condition {
         const error_code why = recovery.error();
         return is_disk_trouble(why) ? state_path(options) + ": " + why.message() : std::string{};
     }
-    /// Like unwritable_at(), but empty while other edits up to `index` are still being written.
+    /// Names the paths that remain unwritable once all other edits up to `index` are written. Empty until then.
     std::string left_at(log_index index) const {
         return mirror && !tree.is_full() ? mirror->left_at(index) : unwritable_at(index);
     }

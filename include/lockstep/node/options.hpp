@@ -17,8 +17,8 @@ struct node_options {
     node_id id;
     std::string directory;        ///< the directory to replicate; must exist
     std::string state_directory;  ///< if empty: <directory>/.lockstep
-    /// The state was moved or restored, and no other node has newer state, so this node keeps its vote. Applies to one
-    /// start.
+    /// Declares that a moved or restored state directory is up to date, so that the node keeps its vote. Set it for one
+    /// start only, and only if no other node has newer state.
     bool state_moved = false;
     std::string listen;               ///< "host:port"
     std::vector<peer_address> peers;  ///< the other members, at most 8
@@ -26,7 +26,8 @@ struct node_options {
     raft::options raft;
     /// The newest log format that the node reads and writes. An older format keeps a downgrade possible.
     std::uint8_t log_format = newest_log_format;
-    /// Bytes, at most 256 KiB. Larger contents are stored as chunks, outside the log.
+    /// Size in bytes up to which a file's content is stored in the Raft log; at most 256 KiB. Larger files are stored
+    /// as chunks.
     std::uint64_t inline_max = 64 << 10;
     /// How files are cut into chunks; the same on all nodes, so that they can share chunks.
     content::chunking cuts;
@@ -36,38 +37,43 @@ struct node_options {
     /// Pause between reads of a file that is open for writing.
     duration open_file_interval = std::chrono::milliseconds(1000);
     std::uint64_t open_file_rate = 4 << 20;  ///< bytes a second; limits how often large open files are read
-    /// Space for replaced files that may still be open. If it is used up, replacing files waits.
+    /// When the node replaces a file that a program may still have open, it keeps the old file to catch late writes.
+    /// This option limits the total size of the old files. At the limit, further replacements wait.
     std::uint64_t kept_bytes_max = 1 << 30;
-    duration kept_for = std::chrono::hours(24);  ///< how long a replaced file is kept if it does not change
+    /// How long the node keeps a replaced, unchanged file to catch late writes by a program that may still have it open.
+    duration kept_for = std::chrono::hours(24);
     /// Pause between scans of the whole directory; 0 turns them off.
     duration rescan_interval = std::chrono::seconds(60);
-    /// Up to this number of entries, a barrier checks the status of each file, which takes microseconds. In larger
-    /// directories, it relies on events.
+    /// A barrier calls stat() on every file, to find changes that caused no watcher event. With more files and
+    /// directories than this limit, the barrier relies on events instead.
     std::size_t barrier_files_max = 50'000;
-    duration resend_after = std::chrono::milliseconds(1500);       ///< time before undecided commands are sent again
-    duration retry_after = std::chrono::milliseconds(1000);        ///< time before a failed write is tried again
-    duration formation_interval = std::chrono::milliseconds(200);  ///< time before peers are asked again
-    std::size_t proposals_max = 1024;                              ///< commands that may be undecided at a time
-    std::size_t proposal_bytes_max = 24 << 20;                     ///< total size of undecided commands
-    std::size_t content_cache_bytes = 64 << 20;                    ///< committed contents that are cached in memory
-    std::size_t batch_actions_max = 256;                           ///< entries written in one batch
+    duration resend_after = std::chrono::milliseconds(1500);  ///< time before uncommitted commands are resent
+    duration retry_after = std::chrono::milliseconds(1000);   ///< time before a failed write is tried again
+    /// Interval of the node's periodic work, such as querying peers while the cluster forms.
+    duration formation_interval = std::chrono::milliseconds(200);
+    std::size_t proposals_max = 1024;            ///< limit on commands proposed but not yet applied
+    std::size_t proposal_bytes_max = 24 << 20;   ///< limit on bytes proposed but not yet applied
+    std::size_t content_cache_bytes = 64 << 20;  ///< memory cache for recently committed contents
+    std::size_t batch_actions_max = 256;         ///< file operations in one batch of disk writes
     std::size_t batch_bytes_max = 16 << 20;
-    std::uint64_t log_bytes_max = 64 << 20;          ///< log size at which the tree is saved and the log is cut
-    std::uint64_t log_tail_bytes = 16 << 20;         ///< log entries that remain for slow followers
-    std::uint64_t pack_bytes = 64 << 20;             ///< size of a file of the chunk store
-    std::uint64_t collect_after_bytes = 256 << 20;   ///< bytes of new chunks that trigger a collection
-    std::uint64_t journal_bytes_min = 4 << 20;       ///< a journal below this size is not rewritten
-    std::uint64_t digest_interval = 1024;            ///< entries between comparisons of state digests
-    duration racy = std::chrono::milliseconds(60);   ///< minimum age of a trusted time stamp
+    std::uint64_t log_bytes_max = 64 << 20;         ///< Raft log size that triggers a snapshot and compaction
+    std::uint64_t log_tail_bytes = 16 << 20;        ///< bytes of log that a compaction keeps for slow followers
+    std::uint64_t pack_bytes = 64 << 20;            ///< size of a file of the chunk store
+    std::uint64_t collect_after_bytes = 256 << 20;  ///< bytes of new chunks that trigger a garbage collection
+    std::uint64_t journal_bytes_min = 4 << 20;      ///< a journal below this size is not compacted
+    std::uint64_t digest_interval = 1024;           ///< log entries between checks that the nodes' trees agree
+    /// A file's timestamps are trusted only once they are this old: a second write within one clock tick would not
+    /// change them.
+    duration racy = std::chrono::milliseconds(60);
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
-    unsigned unsettled_looks_max = 5;                ///< scans that wait for a file to stop changing
-    std::size_t large_files_at_once = 4;             ///< number of large files read at a time, and of those written
-    std::size_t store_group_bytes_max = 8 << 20;     ///< size of chunks that are written and synced together
+    unsigned unsettled_looks_max = 5;                ///< scans after which a still-changing file is read anyway
+    std::size_t large_files_at_once = 4;             ///< limit on large files being read; also on those being built
+    std::size_t store_group_bytes_max = 8 << 20;     ///< bytes of chunks that share one fsync
     content::pull_options pulls;                     ///< how chunks are fetched from other nodes
-    /// Pause between urgent snapshots, and between urgent collections.
+    /// Minimum time between snapshots, and between garbage collections, that a full disk or damaged chunks trigger.
     duration hurry_pause = std::chrono::seconds(10);
-    duration collect_again_after = std::chrono::seconds(30);  ///< time before a failed collection is tried again
-    /// Time from the start to the first collection (transfer/collection.hpp).
+    duration collect_again_after = std::chrono::seconds(30);  ///< retry delay after a failed garbage collection
+    /// Time from startup to the first garbage collection of chunks (transfer/collection.hpp).
     duration collect_first_after = std::chrono::seconds(60);
 };
 

@@ -1,4 +1,4 @@
-// Records the log index that each node reports for its disk, and how long that disk has lacked changes. Does no I/O.
+// Tracks up to which log index each node has written its directory, and how long it has lagged behind. Does no I/O.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -20,21 +20,21 @@ namespace lockstep {
 
 class peer_disks {
 public:
-    /// The numbers of the synced queries that this object sends; barriers count theirs from 1. The first query asks for
-    /// index 0. The node answers at once, with what it waits for. The second query asks for the commit index. The node
-    /// answers once its disk holds everything up to there, or with a path that it cannot write.
+    /// Ids that distinguish this class's synced_query messages from those of barriers. A progress query asks for index
+    /// 0, so the peer answers at once, with its progress and what it waits for. A trouble query asks for the commit
+    /// index. The peer answers when its directory reaches that index, or names a path that it cannot write.
     static constexpr std::uint64_t progress_query = 0;
     static constexpr std::uint64_t trouble_query = ~std::uint64_t{0};
     static constexpr std::size_t moments_max = 256;
 
-    /// Notes that the commit index was `commit` at `now`, when all nodes were asked.
+    /// Stores a sample of the commit index. behind_since() uses the samples to estimate when an edit was committed.
     void asked(log_index commit, time_point now) {
         if (!moments_.empty() && moments_.back().commit == commit) return;
         moments_.push_back({commit, now});
         if (moments_.size() > moments_max) thin_out();
     }
 
-    /// Asks the peers by send(node_id, synced_query).
+    /// Queries the progress of all peers. `send` is called as send(node_id, synced_query).
     template <class Send>
     void ask(const std::vector<peer_address>& peers, log_index commit, time_point now, Send send) {
         asked(commit, now);
@@ -44,7 +44,7 @@ public:
         }
     }
 
-    /// Takes an answer. Returns false if it belongs to a query of another object.
+    /// Handles a peer's answer. Returns false if the answer belongs to a barrier's query instead.
     bool answered(node_id peer, const synced_report& answer, time_point now) {
         if (answer.id != progress_query && answer.id != trouble_query) return false;
         disk& known = disks_[peer];
@@ -54,12 +54,12 @@ public:
         return true;
     }
 
-    /// The index up to which the disk of `peer` holds everything, or nothing before its first answer.
+    /// The log index up to which `peer` has written all edits to its directory; nullopt before its first answer.
     std::optional<log_index> synced(node_id peer) const {
         const auto at = disks_.find(peer);
         return at == disks_.end() ? std::nullopt : std::optional(at->second.synced);
     }
-    /// What the peer waits for, such as its directory; empty if it works.
+    /// What keeps the peer from replicating, such as a missing directory; empty if nothing does.
     std::string waiting_for(node_id peer) const {
         const auto at = disks_.find(peer);
         return at == disks_.end() ? std::string() : at->second.waiting_for;
@@ -69,8 +69,9 @@ public:
         return behind_since(peer) ? disks_.at(peer).unwritable : std::string();
     }
 
-    /// Since when the disk has lacked committed changes, or nothing if it lacks none. This is the time when the first
-    /// missing entry was committed, or later: a disk can also lose an old file, for example when it is unmounted.
+    /// When the peer's directory began to lag behind; nullopt if it is up to date. Usually this is the commit time of
+    /// the first missing edit. But old edits can go missing too, as when a volume is unmounted. So the result is never
+    /// earlier than the last time that the peer was up to date.
     std::optional<time_point> behind_since(node_id peer) const {
         const auto at = disks_.find(peer);
         if (at == disks_.end()) return std::nullopt;
@@ -79,7 +80,7 @@ public:
         return first == moments_.end() ? std::nullopt : std::optional(std::max(first->at, known.in_step_at));
     }
 
-    /// How long the disk has lacked committed changes; 0 if it lacks none.
+    /// How long the peer's directory has lacked committed edits; 0 if it is up to date.
     duration behind(node_id peer, time_point now) const {
         const auto since = behind_since(peer);
         return since ? now - *since : duration{};
@@ -88,7 +89,7 @@ public:
 private:
     struct disk {
         log_index synced;
-        time_point in_step_at{};  ///< the last time that it lacked no changes
+        time_point in_step_at{};  ///< when the node's directory was last known to be up to date
         std::string unwritable;
         std::string waiting_for;
     };
@@ -97,7 +98,7 @@ private:
         time_point at;
     };
 
-    /// Drops every second moment of the older half, so that older times become less exact.
+    /// Bounds memory by dropping every second sample in the older half. Long lags are then measured less exactly.
     void thin_out() {
         std::deque<moment> kept;
         for (std::size_t i = 0; i < moments_.size(); ++i)

@@ -20,10 +20,10 @@
 
 namespace lockstep {
 
-/// Runs on the event loop of one runtime. The machine, the system models and the observer must outlive this object.
-/// Callbacks never come from inside a call, and each may call this object again, stop it or destroy it. Destroying it
-/// is like a crash of the process: nothing durable is lost. After a restart the whole log is applied again, so start
-/// with a machine in its initial state.
+/// Runs on the event loop of one runtime. All objects passed to the constructor by reference must outlive this object.
+/// Callbacks are always asynchronous, and may call, stop or destroy this object. Destroying it is like a crash of the
+/// process: nothing durable is lost. After a restart the whole log is applied again, so start with a machine in its
+/// initial state.
 template <state_machine Machine, member_policies P>
 class replicated {
     using runtime_type = typename P::runtime;
@@ -40,8 +40,8 @@ public:
     replicated& operator=(const replicated&) = delete;
     ~replicated() { stop(); }
 
-    /// Opens the state, the log and the port. Calls `started` once; after an error, nothing is left running. The
-    /// cluster forms by itself once all its members were started. Precondition: called once.
+    /// Opens the state directory, the Raft log and the listening port. Calls `started` once; after an error, nothing is
+    /// left running. The cluster forms automatically once all its members have started. Call only once.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
         // A separate statement, so that the order of the two random() calls does not depend on the compiler.
@@ -89,10 +89,10 @@ public:
     /// Whether the member stopped because of an error. The observer has received the reason.
     bool failed() const noexcept { return member_.failed(); }
 
-    // For checkers and tests.
+    // For tests and the simulator's invariant checks.
     const raft::core* core() const noexcept { return member_.core(); }
     const typename P::transport& transport() const noexcept { return member_.transport(); }
-    /// For checkers: called after each applied entry, including the empty ones of new leaders.
+    /// Test hook: called after each applied log entry, including the empty entries that new leaders append.
     std::function<void(const raft::entry&)> on_applied;
 
 private:
@@ -152,8 +152,8 @@ private:
         member_.turn_soon();
     }
 
-    /// Ignores malformed commands, as every node does. Stops on commands of a newer format, since nodes with a newer
-    /// release understand them.
+    /// Applies a log entry. Skipping a malformed command is safe, because every node skips it. A command in a newer
+    /// format stops this node: newer releases apply it, so skipping it would make the states diverge.
     result<> apply(const raft::entry& e) {
         if (e.kind == raft::entry_kind::command) {
             const auto command = decode_numbered(e.data);
@@ -185,7 +185,7 @@ private:
         for (auto& read : std::exchange(reads_, {})) ask(std::move(read));
     }
 
-    /// A read that no leader confirmed is sent again in the next turn.
+    /// Sends a read barrier to the leader. If no leader confirms it, the next turn() sends it again.
     void ask(unique_function<void()> done) {
         ++reads_asked_;
         member_.read_barrier([this, done = std::move(done)](bool ok, log_index) mutable {
@@ -194,7 +194,7 @@ private:
                 return reads_.push_back(std::move(done));
             }
             rt_.post(alive_.guard([this, done = std::move(done)] {
-                --reads_asked_;  // until now, the read counts against reads_max
+                --reads_asked_;  // a read counts against reads_max until its callback runs
                 done();
             }));
         });

@@ -1,6 +1,5 @@
-// All durable state of a node except its log: its identity, its cluster, and the records of what its disk holds.
-// Opening it checks that all of it belongs to this node, and locks it against other processes. Blocking: runs on a
-// lane.
+// The state directory of a folder_node: identity file, journals and the reference to the newest snapshot. open() checks
+// that the directory belongs to this node, and locks it. Blocking: runs outside the event loop.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -36,12 +35,12 @@ public:
         start_result failure;
         std::optional<state_directory> state;
         sync::journal_state disk;
-        std::vector<sync::proposed_edit> proposed;  ///< edits that `disk` does not include
-        /// Set if something was damaged that the node can do without; for the log.
+        std::vector<sync::proposed_edit> proposed;  ///< proposed edits whose results are not in the journal
+        /// A warning if the journal was damaged and has been replaced.
         std::string warning;
-        std::string copied;                       ///< set if the state is a copy; for the log
-        std::string file_system;                  ///< set if the file system lacks a feature; for the log
-        std::string strays;                       ///< set if files of unknown origin were found; for the log
+        std::string copied;                       ///< a warning if a copied or restored directory was detected
+        std::string file_system;                  ///< a warning if the file system lacks a feature
+        std::string strays;                       ///< a warning if staging contains files of unknown origin
         std::optional<snapshot_record> snapshot;  ///< the snapshot that the log continues from, if any
     };
 
@@ -87,8 +86,8 @@ public:
         const bool put_back = !inside && s.find_place(*root);
         if (s.identity_.unmatched || put_back) s.relocate(*root, out.disk);
         if (put_back) {
-            // The files are older than the records. Files that differ from the cluster's are kept as conflict copies,
-            // and missing ones come back.
+            // The restored files are older than the journal, and must not be mistaken for new edits. Files that differ
+            // from the cluster's version become conflict copies, and missing files are written again.
             sync::doubt_contents(out.disk);
             if (out.copied.empty())
                 out.copied = options.directory + " was restored from a backup: files that differ from the cluster's "
@@ -101,29 +100,30 @@ public:
         return out;
     }
 
-    /// The identity from when the directory was opened.
+    /// The content of the identity file when open() returned. write() does not update this value.
     const node_identity& identity() const noexcept { return identity_; }
 
-    /// Makes an identity durable. Blocking.
+    /// Replaces the identity file and fsyncs it. Blocking.
     result<> write(const node_identity& identity) const { return write_identity(fs_, *home_, identity); }
-    /// Like write(), but creates new files. From then on, earlier copies of the state and of the directory can be
-    /// recognised. Blocking.
+    /// Replaces the identity file and, with a separate state directory, `.lockstep/place`. The new birth times let the
+    /// node detect a restore of any earlier backup (see identity_renewal.hpp). Blocking.
     result<> renew(const node_identity& identity) const {
         if (auto written = write(identity); !written || !control_) return written;
         return write_place(fs_, *control_);
     }
 
-    /// Records the snapshot that the next start uses. Blocking.
+    /// Durably replaces the file that names the snapshot to load at the next start. Blocking.
     result<> write(const snapshot_record& snapshot) const {
         return storage::replace_file_durably(fs_, *home_, snapshot_name, encode_snapshot_record(snapshot).view());
     }
 
-    /// Records the result of recovery. `recovered` was derived from `known`, and that from `synced`. Blocking.
+    /// Rewrites the journal with the result of recovery. `synced` is the local tree from the old journal. `known` is
+    /// `synced` plus this node's committed proposals, and was the input of recovery. Blocking.
     result<> record(sync::recovered_disk& recovered, const sync::local_tree& synced, sync::known_disk known) const {
         sync::journal_state durable = recovered.state;
         durable.synced = sync::durable_part(recovered.state.synced, synced, known);
         LOCKSTEP_TRY(journal_->rewrite(sync::compact_journal(durable)));
-        // If this fails, the next start finds the older proposals, which have the same meaning.
+        // An error can be ignored: the next start derives the same state from the old proposal journal.
         if (proposals_)
             (void)proposals_->rewrite(sync::encode_unsynced(recovered.state.synced, synced, known.unsynced));
         recovered.unsynced = std::move(known.unsynced);
@@ -133,13 +133,13 @@ public:
 
     directory& marks() const noexcept { return *marks_; }
     std::shared_ptr<journal_type> journal() const noexcept { return journal_; }
-    /// The journal of stored proposals, or null if its file cannot be used.
+    /// The journal of the edits that this node has proposed, or null if its file cannot be used.
     std::shared_ptr<journal_type> proposals() const noexcept { return proposals_; }
 
 private:
     static constexpr std::string_view journal_name = "synced";
     static constexpr std::string_view proposals_name = "proposed";
-    static constexpr std::uint64_t proposals_bytes_min = 1 << 20;  ///< a smaller file is not rewritten
+    static constexpr std::uint64_t proposals_bytes_min = 1 << 20;  ///< a smaller proposal journal is not compacted
     static constexpr std::string_view snapshot_name = "snapshot";
     static constexpr std::string_view boot_name = "boot";
 
@@ -166,7 +166,7 @@ private:
         return fs_.open_directory_at(parent, name);
     }
 
-    /// Opens a directory by its native path. Creates it if only its last name is missing.
+    /// Opens a directory by its operating-system path. Creates the directory if needed, but not its parents.
     result<directory> make_native(const std::string& path) {
         auto there = fs_.open_directory(path);
         if (there || there.error() != errc::not_found) return there;
@@ -179,8 +179,8 @@ private:
         return subdirectory(*above, slash == std::string::npos ? trimmed : trimmed.substr(slash + 1));
     }
 
-    /// Call only if the state is kept outside the replicated directory. Returns whether the replicated directory was
-    /// restored from a copy.
+    /// Returns whether the replicated directory was restored from a copy. Call only if the state directory is outside
+    /// the replicated directory.
     bool find_place(directory& root) {
         auto control = fs_.open_directory_at(root, sync::control_directory);
         if (!control) return false;
@@ -195,7 +195,7 @@ private:
         for (int depth = 0; wanted && depth < 4096; ++depth, path += "/..") {
             auto here = fs_.open_directory(path);
             const auto status = here ? fs_.status(*here) : result<file_status>(here.error());
-            if (!status || (depth > 0 && status->inode == below)) return false;  // the top directory
+            if (!status || (depth > 0 && status->inode == below)) return false;  // reached "/", or failed
             if (status->inode == wanted->inode && status->device == wanted->device) return true;
             below = status->inode;
         }
@@ -216,8 +216,8 @@ private:
         return {};
     }
 
-    /// Refuses a directory inside that of another running node. The two nodes would replicate each other's files
-    /// without end.
+    /// Refuses to start inside the replicated directory of another running node. The two nodes would replicate each
+    /// other's files endlessly.
     start_result refuse_if_nested() {
         if constexpr (tells_locks<FileSystem>) {
             std::string path = root_path_;
@@ -227,7 +227,7 @@ private:
                 auto here = fs_.open_directory(path);
                 const auto status = here ? fs_.status(*here) : result<file_status>(here.error());
                 if (!status || (status->inode == below.inode && status->device == below.device))
-                    break;  // the top directory
+                    break;  // reached "/", or cannot go higher
                 below = *status;
                 const auto control = fs_.open_directory_at(*here, sync::control_directory);
                 if (control && fs_.is_locked(*control, sync::lock_name))
@@ -241,7 +241,8 @@ private:
         return {};
     }
 
-    /// Refuses a file system on which the node could not write files, or would overwrite others.
+    /// Refuses a file system that lacks features needed to write files safely. Sets `told` to a warning if the file
+    /// system is usable with limitations.
     start_result try_file_system(directory& root, directory& staging, std::string& told) {
         if constexpr (tells_sharing<FileSystem>) {
             const std::string name = root_path_ + ": ";
@@ -256,7 +257,7 @@ private:
                                "because new files are renamed from there into place",
                         start_option::directory};
             const auto able = sync::probe_file_system(fs_, staging);
-            if (!able) return {};  // the disk may be full, which is reported later
+            if (!able) return {};  // the probe can fail on a full disk; a later write reports that
             const std::string_view why = sync::refusal(*able);
             sometimes(probe::file_system_refused, !why.empty());
             if (!why.empty())
@@ -284,7 +285,7 @@ private:
             return {};
         }
         if (bytes.error() != errc::not_found) return about_state(bytes.error(), "/identity: ");
-        // A node writes its identity first, so without an identity there can be no journal.
+        // The identity file is created before the journal. So if a journal exists, the identity file was lost.
         if (fs_.status_at(*home_, journal_name))
             return {errc::corrupt,
                     where_ + "/identity is missing, but the state directory contains a node's journal" +
@@ -297,18 +298,19 @@ private:
         return {};
     }
 
-    /// Handles a copied state. `told` is set to a message that says what the node does about it.
+    /// If the state directory is a copy, updates the identity file and the marker file, and sets `told` to a warning.
     start_result handle_copy(directory& root, const node_options& options, disk_id fresh, std::string& told) {
         const copied_state what =
             adopt_copied_state(identity_, is_copy_, options.state_moved, options.peers.empty(), fresh);
         if (what == copied_state::none) return {};
         if (what == copied_state::older && !identity_.founding)
-            identity_.marked = false;  // the directory has the old id
+            identity_.marked = false;  // lets mark() overwrite the marker file, which has the old disk id
         identity_.unmatched = identity_.unmatched || is_copy_;
-        // The original node may have opened later sessions, with higher numbers. The current time is larger than all of
-        // them.
+        // The node may have opened more sessions after the copy was made, and session numbers must increase. The
+        // current time in nanoseconds is higher than any earlier number.
         identity_.session = std::max(identity_.session, static_cast<std::uint64_t>(fs_.clock_ns()));
-        // Write the new id to the directory first: a start that ends in between must still recognise the directory.
+        // Add the new disk id to `.lockstep/former` first. After a crash between writing the identity file and the
+        // marker file, their ids differ. The next start then recognises the directory by that list.
         auto control = fs_.open_directory_at(root, sync::control_directory);
         auto known = control ? remember_marker(*control, identity_.disk.to_string()) : result<>(control.error());
         if (!known) return about_root(known.error(), "/.lockstep/former: ");
@@ -317,7 +319,8 @@ private:
         return mark(root);
     }
 
-    /// Returns nothing unless the identity has its first format, as the journal then has.
+    /// The journal's mtime if it has format version 1; otherwise nullopt. The version is inferred from the identity
+    /// file, which has no `written_to` in version 1.
     std::optional<std::int64_t> mtime_of_first_format_journal() {
         if (fresh_ || identity_.written_to != identity_file{}) return std::nullopt;
         const auto journal = fs_.status_at(*home_, journal_name);
@@ -331,8 +334,8 @@ private:
         if (staging) disk = sync::relocated_records<FileSystem>(fs_, root, *staging).run(std::move(disk));
     }
 
-    /// Preserves staged files that the journal does not account for, because it is new, older than the directory, or
-    /// damaged. Returns a warning if there are such files.
+    /// Preserves files in staging that the journal does not list, since they may contain users' edits. Such files occur
+    /// if the journal is new, restored from a backup, or damaged. Returns a warning if there are any.
     std::string keep_strays(directory& root, const sync::journal_state& disk) {
         std::string places;
         for (const std::string& path : sync::keep_stray_files(fs_, root, disk))
@@ -343,7 +346,8 @@ private:
                         "of them. Copy what you need, then remove them";
     }
 
-    /// Whether the marker belongs to this node, from an earlier or later copy of its state.
+    /// Whether the replicated directory belongs to this node although `marker` names another disk id. The ids can
+    /// differ after a restore, because a copied state directory gets a new disk id.
     bool was_marked(directory& control, std::string_view marker) {
         if (!identity_.copied_from.empty() && marker == sync::marker_text(identity_.copied_from)) return true;
         return former_markers(control).find(identity_.disk.to_string()) != std::string::npos;
@@ -353,7 +357,7 @@ private:
         return former ? std::string(as_text(byte_view(*former))) : std::string();
     }
 
-    /// Adds an id to the file of former markers, by which each copy of the state recognises its directory.
+    /// Adds a disk id to `.lockstep/former`. A state directory with any listed id accepts this replicated directory.
     result<> remember_marker(directory& control, std::string_view id) {
         const std::string former = former_markers(control);
         if (former.find(id) != std::string::npos) return {};
@@ -367,8 +371,8 @@ private:
         return line == std::string_view::npos ? std::string_view() : marker.substr(line + 1, id_digits);
     }
 
-    /// Writes this node's marker to the directory. If the marker should exist but is missing, the directory is not
-    /// mounted or was emptied. The node must never start with such a directory.
+    /// Writes this node's disk id to `.lockstep/marker`. Refuses to start if an earlier run's marker is gone: the
+    /// directory is then unmounted or was emptied, and all its files would appear removed.
     start_result mark(directory& root) {
         auto control = fs_.open_directory_at(root, sync::control_directory);
         if (!control) return about_root(control.error());
@@ -390,8 +394,8 @@ private:
         return {};
     }
 
-    /// Opens the journal, or replaces a damaged one. The node then compares everything in the directory with the
-    /// committed tree, as if a directory with files joined the cluster.
+    /// Opens the journal, replacing it if it is damaged. After a replacement, the node compares all its files with the
+    /// committed tree, as it does when it joins a cluster with a non-empty directory.
     start_result open_journal(const node_options& options, opened& out) {
         auto dir = fs_.open_directory_at(*home_, "");
         if (!dir) return about_state(dir.error());
@@ -416,8 +420,8 @@ private:
         return {};
     }
 
-    /// Returns whether the machine is still in the same boot as in the last run. Otherwise a power failure may have
-    /// left newer data on the disk than its time stamps show. A missing or unreadable file counts as another boot.
+    /// Returns true if the stored boot id shows that the machine has not rebooted since the last run. Otherwise flags
+    /// all files in `disk` for rehashing, since a power failure can change data without changing timestamps.
     bool compare_boots(sync::journal_state& disk) {
         boot_ = fs_.boot_id();
         const auto known = storage::read_file(fs_, *home_, boot_name);
@@ -427,14 +431,15 @@ private:
         return same;
     }
 
-    /// Records this boot. Call after the journal has recorded which contents are in doubt.
+    /// Stores the current boot id. Call only after the journal lists the files to rehash after a reboot. Otherwise a
+    /// crash in between would make the next start skip the rehashing.
     result<> remember_boot() const {
         if (boot_.empty()) return {};
         return storage::replace_file_durably(fs_, *home_, boot_name, as_bytes(boot_));
     }
 
-    /// Opens the stored proposals. They are never synced, so after a reboot the disk may hold less than they say. A
-    /// node can do without them.
+    /// Opens the optional journal of proposed edits, discarding it unless `trusted`. Edits are listed there without an
+    /// fsync, so after a reboot it may describe file contents that never reached the disk.
     void open_proposals(opened& out, bool trusted) {
         auto dir = fs_.open_directory_at(*home_, "");
         if (!dir) return;
@@ -465,18 +470,18 @@ private:
     FileSystem& fs_;
     std::string root_path_;      ///< the replicated directory, for messages
     std::string where_;          ///< the state directory, for messages
-    start_option where_option_;  ///< the option that names it, if one does
+    start_option where_option_;  ///< the option that set the state directory; `none` for the default
     std::shared_ptr<directory> home_;
     std::shared_ptr<directory> marks_;
-    std::shared_ptr<directory> control_;  ///< in the replicated directory, if the state is kept elsewhere
+    std::shared_ptr<directory> control_;  ///< `.lockstep`; set only if the state directory is elsewhere
     std::shared_ptr<typename FileSystem::lock> lock_;
     std::shared_ptr<typename FileSystem::lock> root_lock_;
     std::shared_ptr<journal_type> journal_;
     std::shared_ptr<journal_type> proposals_;
     node_identity identity_;
-    std::string boot_;  ///< this boot of the machine, if it is not recorded yet
+    std::string boot_;  ///< the boot id for remember_boot(); empty if an earlier run has stored it
     bool fresh_ = false;
-    bool is_copy_ = false;  ///< the identity was written to another state directory
+    bool is_copy_ = false;  ///< the state directory is a copy, such as a restored backup
 };
 
 }  // namespace lockstep

@@ -1,4 +1,4 @@
-// The status of a node, as it reports it.
+// The node status that folder_node::status() returns.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -16,16 +16,16 @@ struct peer_status {
     node_id id;
     std::string address;
     bool connected = false;
-    bool counts = true;         ///< false if the peer uses another disk than the founding record lists
-    bool lost_entries = false;  ///< on a leader: the peer lacks entries that it had acknowledged
+    bool counts = true;         ///< whether the peer votes; false if its state directory was wiped or restored
+    bool lost_entries = false;  ///< on a leader: the peer lacks log entries that it had acknowledged
     log_index match;            ///< on a leader: index up to which the peer's log is known to be durable
     std::size_t queued_bytes = 0;
-    /// The peer's disk holds everything up to this index, by its last answer to ask_peers(); 0: unknown.
+    /// The log index up to which the peer has written all edits to its directory; 0: unknown. Updated by ask_peers().
     log_index synced;
-    duration behind{};        ///< how long its disk has lacked committed changes; 0 if it lacks none
+    duration behind{};        ///< how long the peer's directory has lacked committed edits; 0 if up to date
     duration silent{};        ///< time since this node last received something from the peer
     std::string unwritable;   ///< a path that the peer cannot write, and the reason; empty if there is none
-    std::string waiting_for;  ///< what the peer waits for, such as its directory; empty if it works
+    std::string waiting_for;  ///< what keeps the peer from replicating, such as a missing directory; or empty
 };
 
 /// A file that two nodes edited at the same time. The later edit was kept under another name.
@@ -41,13 +41,13 @@ struct node_status : mirror_status {
     std::string role;         ///< leader, follower, candidate
     std::string state;        ///< starting, waiting, following, ready, root_missing, disk_full, disk_failing,
                               ///< too_many_open_files, stopped
-    std::string waiting_for;  ///< as text; empty if the node waits for nothing
+    std::string waiting_for;  ///< what keeps the node from replicating, such as "a leader"; or empty
     lockstep::term term;
     node_id leader;
     log_index commit;
     log_index applied;
-    log_index synced;   ///< this node's disk holds everything up to this index
-    duration behind{};  ///< how long this disk has lacked committed changes; 0 if it lacks none
+    log_index synced;   ///< log index up to which all edits are written to this node's directory
+    duration behind{};  ///< how long this node's directory has lacked committed edits; 0 if up to date
     std::uint64_t files = 0;
     std::uint64_t bytes = 0;
     std::vector<peer_status> peers;
@@ -63,13 +63,13 @@ struct node_status : mirror_status {
     bool polling = false;
     std::uint64_t log_bytes = 0;
     log_index snapshot;             ///< index of the newest snapshot; the log continues from there
-    std::uint64_t compactions = 0;  ///< how often the log was cut behind a new snapshot
+    std::uint64_t compactions = 0;  ///< how often the Raft log was compacted
     std::uint64_t installs = 0;     ///< how often a snapshot of another node was installed
     std::uint64_t collections = 0;  ///< how often unneeded chunks were removed
     std::uint64_t fetching = 0;     ///< bytes of chunks to be fetched from other nodes
     std::uint64_t chunk_bytes = 0;  ///< size of the chunk store on disk
-    std::uint64_t tree_bytes = 0;   ///< total size of the files in the replicated directory, once it is complete
-    /// Conflict copies of the last day, the newest first, until they are renamed or removed.
+    std::uint64_t tree_bytes = 0;   ///< total size of all committed files, even if not yet written on this node
+    /// Conflict copies of the last 24 hours that no user has renamed or removed, newest first.
     std::vector<conflict_copy> conflict_copies;
 
     /// Whether the node reads and writes its directory.

@@ -1,5 +1,5 @@
-// Compares each status of a node with earlier ones, and reports problems and their ends. A problem is reported once,
-// after it has lasted a moment. Does no I/O; the caller asks for a status about once a second and writes the log.
+// Compares successive node statuses, and returns a message when a problem begins or ends. Brief problems are ignored.
+// Does no I/O: the caller passes in the node status about once a second, and logs the messages.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -13,13 +13,13 @@
 
 namespace lockstep {
 
-/// Omits problems that the node reports itself: files that cannot be written, held removals, conflict copies and disk
-/// errors.
+/// Omits problems that the node reports itself: unwritable files, files that are missing without evidence of a removal,
+/// conflict copies and disk errors.
 class status_changes {
 public:
     static constexpr duration begins_after = std::chrono::seconds(2);  ///< shorter problems are not reported
-    /// A problem is over once it has been absent for this long. A rescan briefly drops a skipped file from the status,
-    /// so this must be longer than that gap.
+    /// A problem is over once it has been absent for this long. A file that cannot be replicated briefly disappears
+    /// from the node status during a rescan. That gap must not count as the end of the problem.
     static constexpr duration ends_after = std::chrono::seconds(3);
     /// A node that is silent for longer counts as unreachable.
     static constexpr duration silence_max = std::chrono::seconds(5);
@@ -57,7 +57,7 @@ private:
                 see("skipped " + skipped.path, now,
                     {report::level::warning, skipped.path + " is not replicated: " + skipped.why},
                     skipped.path + " is no longer skipped: it can be replicated, or was removed");
-        // The node has already reported why each unwritable path cannot be written.
+        // The node itself reports when a path becomes unwritable, so only the end of that problem is reported here.
         if (!status.works()) return;
         for (const skipped_path& waiting : status.unwritable.first)
             see("unwritable " + waiting.path, now, {},
@@ -73,7 +73,7 @@ private:
     void see(const std::string& key, time_point now, report begin, std::string end) {
         auto& known = problems_.try_emplace(key, problem{now, now, std::move(begin), std::move(end)}).first->second;
         known.last_seen = now;
-        if (known.begin.text.empty()) known.told = true;  // the node itself has reported it
+        if (known.begin.text.empty()) known.told = true;  // the node itself has reported the start of this problem
     }
 
     std::vector<report> take_news(time_point now) {
@@ -91,7 +91,7 @@ private:
         return news;
     }
 
-    std::map<std::string, problem> problems_;  ///< at most one for each problem in a status
+    std::map<std::string, problem> problems_;  ///< current problems, by a key such as "node 2" or "skipped a/b"
 };
 
 }  // namespace lockstep

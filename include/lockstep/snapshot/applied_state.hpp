@@ -1,4 +1,5 @@
-// The tree that this node has applied, and the snapshot that its next start begins with.
+// Holds the committed tree (all files and directories as of the last applied log entry) and its newest durable
+// snapshot, which the node loads after a restart.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -21,14 +22,15 @@ namespace lockstep {
 template <class Member, runtime Runtime>
 class applied_state {
 public:
-    /// Durably records the snapshot that the next start loads. Blocking; runs on a lane.
+    /// Durably replaces the file that names the snapshot to load at the next start. Blocking; runs outside the event
+    /// loop.
     using record_writer = std::function<result<>(const snapshot_record&)>;
 
     applied_state(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
     applied_state(const applied_state&) = delete;
     applied_state& operator=(const applied_state&) = delete;
 
-    /// Initializes the applied tree from `snapshot`. A node without a snapshot passes an empty one at position 0.
+    /// Initializes the committed tree from `snapshot`. A node without a snapshot passes an empty one at position 0.
     void begin(tree_snapshot snapshot, record_writer write) {
         write_ = std::move(write);
         newest_ = std::move(snapshot);
@@ -37,21 +39,21 @@ public:
         kept_ = newest_.at.index;
     }
 
-    /// The tree at applied().
+    /// All files and directories as of the last applied log entry.
     const folder::tree& committed() const noexcept { return committed_; }
     log_position applied() const noexcept { return applied_; }
-    /// The snapshot that the next start begins with.
+    /// The newest durable snapshot, which the node loads after a restart.
     const tree_snapshot& newest_snapshot() const noexcept { return newest_; }
 
-    /// Call for each entry, in order. If the entry holds a command, call apply() next.
+    /// Call for each committed log entry, in order. If the entry holds a command, call apply() next.
     void advance(log_position at) { applied_ = at; }
     folder::outcome apply(log_index index, const folder::command& command) {
         return folder::apply(committed_, index, command);
     }
 
-    /// Makes a snapshot the newest one, durably. Calls `done(false)` if there is a newer one or the disk is full. Also
-    /// records that the next start must ignore log entries up to `drop_to`: their chunks may be removed before the log
-    /// drops them.
+    /// Durably selects `snapshot` as the one to load after a restart. Calls `done(false)` if it is not newer than the
+    /// current snapshot, or if the disk is full. A restart will also ignore log entries up to `drop_to`, because
+    /// garbage collection may remove their chunks while the entries are still in the log files.
     void keep_snapshot(tree_snapshot snapshot, log_index drop_to, unique_function<void(bool)> done) {
         if (snapshot.at.index <= kept_) return rt_.post(alive_.guard([done = std::move(done)] { done(false); }));
         kept_ = snapshot.at.index;
@@ -72,7 +74,7 @@ public:
             }));
     }
 
-    /// Replaces the applied tree by the newest snapshot. Returns the entries that differ.
+    /// Replaces the committed tree with the newest snapshot. Returns the files and directories that changed.
     std::vector<entry_id> install_newest() {
         std::vector<entry_id> changed;
         diff(committed_, newest_.tree,

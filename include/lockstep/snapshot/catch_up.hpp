@@ -30,11 +30,11 @@ class catch_up {
 public:
     using contents_type = log_contents<Member, State, Runtime, Exchange>;
     struct callbacks_type {
-        /// Reads files of the replicated directory.
+        /// Creates a reader that cuts these files of the replicated directory into chunks, to avoid fetching them.
         unique_function<std::shared_ptr<source_type>(std::vector<sync::source_file>)> source;
         /// Replaces the applied state by the newest snapshot.
         unique_function<void(log_position)> install;
-        /// Called if only a newer program can read the other node's tree. This node must stop.
+        /// Called if the snapshot's format is too new for this program. The node must stop.
         unique_function<void(std::string)> fail;
     };
 
@@ -88,15 +88,15 @@ private:
         raft::install_request wanted;
         time_point asked_at = never;  ///< when the snapshot query was last sent; `never` once it is answered
         tree_snapshot snapshot;
-        std::set<content_hash> manifests;        ///< manifests of large contents; their missing chunks are fetched
-        std::vector<content::chunk_ref> chunks;  ///< missing small contents, which are fetched
+        std::set<content_hash> manifests;        ///< manifests of the large files to fetch
+        std::vector<content::chunk_ref> chunks;  ///< contents of the small files to fetch
         std::set<typename Exchange::id> waiting;
         bool storing = false;                       ///< local contents are being copied to the chunk store
         bool keeping = false;                       ///< the snapshot is being made durable, which cannot be undone
         std::optional<raft::install_request> next;  ///< a newer request, deferred until the writes have finished
     };
 
-    /// Wraps a callback so that it does nothing once another job has begun.
+    /// Wraps a callback so that it does nothing once the current job has ended or been replaced.
     template <class F>
     auto guarded(F f) {
         return [mine = std::weak_ptr<job>(job_), f = std::move(f)](auto&&... args) mutable {
@@ -121,7 +121,7 @@ private:
         member_.step(raft::input::install_failed{wanted});
     }
 
-    /// Requests contents by `ask_for`. Calls `then` once all requests of this job are answered.
+    /// Calls `ask_for` to start a fetch. Calls `then` once all fetches of the current job have finished.
     template <class Ask, class Then>
     void wait_for(Ask ask_for, Then then) {
         auto ticket = std::make_shared<typename Exchange::id>();
@@ -129,7 +129,7 @@ private:
             job_->waiting.erase(*ticket);
             if (job_->waiting.empty()) then();
         };
-        // The exchange may answer before `ticket` is known, so handle the answer later.
+        // The callback may run before ask_for() returns the ticket, so defer its work to the event loop.
         *ticket = ask_for(guarded([this, here = std::move(here)]() mutable { rt_.post(guarded(std::move(here))); }));
         job_->waiting.insert(*ticket);
     }
@@ -146,7 +146,8 @@ private:
                     }));
     }
 
-    /// Copies wanted contents from this node's own log to the store.
+    /// Copies the contents of the snapshot's small files from this node's log to the chunk store, to avoid fetching
+    /// them.
     void keep_own() {
         job_->storing = true;
         std::set<content_hash> wanted;
@@ -159,8 +160,8 @@ private:
                        guarded([this](std::set<content_hash> missing) { read_files(missing); }));
     }
 
-    /// Searches the files of the directory for contents that are still missing. Chunks of the applied tree are in the
-    /// store already.
+    /// Looks for missing contents in the replicated directory, at the paths that the snapshot gives. Skips large files
+    /// that the snapshot leaves unchanged, since their chunks are already in the store.
     void read_files(const std::set<content_hash>& missing) {
         const folder::tree& tree = job_->snapshot.tree;
         std::vector<sync::source_file> files;

@@ -1,5 +1,5 @@
-// Keeps the log short. Once the log is long enough, the committed tree is saved and the entries before it are dropped,
-// except for a tail that serves slow followers. Compaction runs in the background and blocks nothing.
+// Keeps the Raft log short. At a size limit, saves a snapshot of the committed tree and drops the log entries that it
+// covers, except for a tail for slow followers. Compaction runs in the background and blocks nothing.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -17,7 +17,7 @@ namespace lockstep {
 
 struct compaction_options {
     std::uint64_t log_bytes_max = 64 << 20;   ///< compact once the applied entries in the log reach this size
-    std::uint64_t log_tail_bytes = 16 << 20;  ///< size of entries that stay for slow followers
+    std::uint64_t log_tail_bytes = 16 << 20;  ///< bytes of log that a compaction keeps for slow followers
     duration retry_after = std::chrono::seconds(1);
     /// Minimum time between snapshots requested by hurry() or doubt_newest().
     duration hurry_pause = std::chrono::seconds(10);
@@ -50,15 +50,16 @@ public:
         if (state_.applied().index > newest || (doubtful_ && newest != log_index{})) return begin();
         hurried_ = doubtful_ = false;
     }
-    /// Call when the disk is full. The next turn saves the tree however short the log is, and keeps no tail. Then
-    /// chunks that only the log names can be removed.
+    /// Call when the disk is full. The next turn() compacts the log however short it is, and keeps no tail. Garbage
+    /// collection can then remove the chunks that only the dropped log entries referenced.
     void hurry() noexcept { hurried_ = true; }
-    /// Call when chunks are damaged. If the newest snapshot needs them, no follower can install it. So the next turn
-    /// saves the tree again, however short the log is. A running compaction does not suffice, because it may rely on
-    /// damaged chunks.
+    /// Call when damaged chunks were found. If the newest snapshot needs them, no follower can install it. So a new
+    /// snapshot is saved, however short the log is. A compaction that is already running does not count, because it may
+    /// have reused the damaged chunks.
     void doubt_newest() noexcept { doubtful_ = true; }
-    /// Call when a follower installing our snapshot requests a chunk that we lack. After `lacking_max` of such
-    /// requests, the tree is saved again: an earlier run found the chunk damaged, but ended before it could do so.
+    /// Call when a follower installing our snapshot requests a chunk that we lack. An earlier run may have discarded
+    /// the chunk as damaged, and stopped before it replaced the snapshot. So if such requests continue for
+    /// `lacking_max`, a new snapshot is saved.
     void newest_lacks_something() {
         const log_index newest = state_.newest_snapshot().at.index;
         if (std::exchange(lacking_, newest) != newest) lacking_since_ = rt_.now();
@@ -74,7 +75,7 @@ public:
     const tree_snapshot& saving() const noexcept { return saving_; }
 
 private:
-    static constexpr std::size_t entry_overhead = 32;
+    static constexpr std::size_t entry_overhead = 32;  ///< estimated size of a log entry without its data
     /// How long requests for missing chunks are tolerated: the follower may still be fetching an older snapshot.
     static constexpr duration lacking_max = std::chrono::seconds(5);
 
@@ -105,11 +106,11 @@ private:
             const log_index drop_to =
                 all ? saving_.at.index : std::min(extent_.before_tail(options_.log_tail_bytes), saving_.at.index);
             if (all || doubted_) not_before_ = rt_.now() + options_.hurry_pause;
-            // The newest snapshot was saved again, and all its chunks are intact.
+            // Same index as the newest snapshot: this pass only rewrote damaged chunks, so the log stays as it is.
             if (saving_.at.index == state_.newest_snapshot().at.index) return end();
             state_.keep_snapshot(saving_, drop_to, [this, at = saving_.at, drop_to](bool kept) {
                 end();
-                // There is a newer snapshot, or the disk is full.
+                // Saving fails if a newer snapshot was installed meanwhile, or if the disk is full. Retry later.
                 if (!kept) {
                     sometimes(probe::compaction_overtaken);
                     doubtful_ |= doubted_;
@@ -142,7 +143,7 @@ private:
     contents_type& contents_;
     compaction_options options_;
     unique_function<void(const std::string&)> failed_;
-    log_extent extent_;
+    log_extent extent_;  ///< measures the log in steps of 1/64 of log_tail_bytes
     log_index lacking_;  ///< index of our snapshot when a follower last requested a missing chunk
     time_point lacking_since_{};
     tree_snapshot saving_;
@@ -151,7 +152,7 @@ private:
     bool under_way_ = false;
     bool hurried_ = false;
     bool doubtful_ = false;
-    bool doubted_ = false;  ///< doubtful_ when this compaction began
+    bool doubted_ = false;  ///< the running compaction was requested because of damaged chunks
 };
 
 }  // namespace lockstep

@@ -1,5 +1,5 @@
-// Tracks how many bytes of entries the log holds, and finds where to cut it. It keeps marks at some entries instead of
-// a size for each.
+// Tracks the size of the applied log entries, and finds the index up to which to compact. To save memory, it stores the
+// running total only at some entries ("marks").
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -24,10 +24,10 @@ public:
         else marks_.push_back({index, end_});
     }
 
-    /// Bytes of the entries since the last cut.
+    /// Total size of the applied log entries that have not been compacted away.
     std::uint64_t bytes() const noexcept { return end_ - begin_; }
 
-    /// The last entry before a tail of about `tail_bytes`; 0 if the tail covers the whole log.
+    /// The index up to which log entries can be dropped so that about `tail_bytes` remain; 0 if none can be dropped.
     log_index before_tail(std::uint64_t tail_bytes) const noexcept {
         log_index at;
         for (const mark& m : marks_) {
@@ -52,7 +52,7 @@ private:
     };
 
     std::uint64_t grain_;
-    std::deque<mark> marks_;  ///< ascending
+    std::deque<mark> marks_;  ///< in order of log index
     std::uint64_t begin_ = 0;
     std::uint64_t end_ = 0;
 };

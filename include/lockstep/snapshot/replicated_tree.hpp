@@ -1,5 +1,5 @@
-// The committed tree of a folder's cluster with its contents. It applies commands, saves the tree, installs the tree of
-// another member, and removes chunks that nothing needs. It connects the parts of transfer/ and snapshot/.
+// The committed tree (the cluster's files and directories) and the files' contents. Applies commands, saves and
+// installs snapshots, and removes unneeded chunks. Connects the parts of transfer/ and snapshot/.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -50,9 +50,10 @@ public:
     struct callbacks_type {
         /// Returns the replicated directory. Not called before the member has started.
         unique_function<sync::root_location()> root;
-        /// Adds the contents that undecided edits need.
+        /// Adds the contents of this node's pending edits, so that garbage collection keeps them.
         unique_function<void(content_roots&)> add_roots;
-        /// The tree of another member has replaced the applied one. `changed` are the entries that differ.
+        /// Another member's snapshot has replaced the committed tree. `changed` lists the affected files and
+        /// directories.
         unique_function<void(std::vector<entry_id> changed, log_position)> installed;
         /// Called when damaged chunks were found. It is not known which files they belong to.
         unique_function<void()> damaged;
@@ -77,8 +78,8 @@ public:
     replicated_tree(const replicated_tree&) = delete;
     replicated_tree& operator=(const replicated_tree&) = delete;
 
-    /// Opens the chunk store and the member's log, and reads the snapshot that the log continues. If one of them cannot
-    /// be read, the start fails.
+    /// Opens the chunk store and the Raft log, and loads the newest snapshot. If any of these steps fails, the node
+    /// refuses to start.
     void open(const snapshot_record& snapshot, typename applied_type::record_writer write,
               unique_function<void()> opened) {
         auto log_opened = [this, snapshot, write = std::move(write), opened = std::move(opened)]() mutable {
@@ -104,7 +105,8 @@ public:
     const folder::tree& committed() const noexcept { return state_.committed(); }
     log_index newest_snapshot() const noexcept { return state_.newest_snapshot().at.index; }
 
-    /// Call for each entry, in order. `bytes` is the size of its data. If the entry holds a command, call apply() next.
+    /// Call for each committed log entry, in order, with the size of its data. If the entry holds a command, call
+    /// apply() next.
     void advance(log_position at, std::size_t bytes) {
         state_.advance(at);
         compaction_.applied(at.index, bytes);
@@ -115,7 +117,7 @@ public:
         else if (!command.content.empty()) contents_.put(index, command.content);
         return outcome;
     }
-    /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
+    /// Reads the file content that the log entry at `index` carried. `done` gets nullopt if it cannot be read now.
     void read(log_index index, const content::chunk_ref& content,
               unique_function<void(std::optional<shared_bytes>)> done) {
         contents_.read(index, content, std::move(done));
@@ -124,7 +126,7 @@ public:
 
     // --- messages of other members -----------------------------------------------------------------------------------
 
-    /// Passes a message to the consensus core once the contents that it names are here.
+    /// Passes a message to the consensus core once the chunks that it references are in the local store.
     void pass(raft::message m) {
         if (const auto newer = newer_entry_in(m, options_.log_format))
             return member_.fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)));
@@ -150,12 +152,13 @@ public:
 
     // --- time -------------------------------------------------------------------------------------------------------
 
-    /// Call in each turn, also before the cluster is known.
+    /// Drives chunk transfers. Call from the member's `turn` callback, even before the cluster has formed.
     void turn_exchange() { exchange_.turn(); }
-    /// Call in each turn once the consensus core runs.
+    /// Drives snapshots and garbage collection. Call from the member's `turn` callback once the consensus core runs.
     void turn(time_point now) {
         if (exchange_.is_full() && member_.is_leader() && yield_again_at_ <= now) {
-            // Large contents are committed only after the leader has them, so a leader with a full disk blocks them.
+            // A large file is committed only after the leader has stored its chunks. A leader with a full disk would
+            // block all large files, so it steps down.
             yield_again_at_ = now + yield_pause;
             member_.yield_leadership();
         }
@@ -171,8 +174,8 @@ public:
     error_code why_full() const noexcept { return exchange_.why_full(); }
     /// Why the chunk store accepts no contents, for messages. Precondition: is_full().
     std::string explain_full() const { return "the disk of " + options_.directory + ": " + why_full().message(); }
-    /// Whether the tree of another member is being installed. Until that ends, this node cannot learn what became of
-    /// its commands.
+    /// Whether another member's snapshot is being installed. Meanwhile, this node cannot see whether its own commands
+    /// were committed.
     bool is_catching_up() const noexcept { return catch_up_.under_way(); }
 
     struct counters {
@@ -248,7 +251,7 @@ private:
         trees_.read(snapshot.manifest, alive_.guard(std::move(read)));
     }
 
-    /// Replaces the applied tree by the newest snapshot.
+    /// Replaces the committed tree with the fetched snapshot, unless the node has meanwhile caught up through the log.
     void install(log_position at) {
         if (at.index <= state_.applied().index) return member_.step(raft::input::snapshot_saved{at.index, {}});
         std::vector<entry_id> changed = state_.install_newest();
@@ -286,7 +289,7 @@ private:
     }
     void room_changed(bool has_room) {
         if (!has_room) {
-            compaction_.hurry();  // the next collection then removes the contents of dropped entries
+            compaction_.hurry();  // lets garbage collection remove chunks that only old log entries reference
             collection_.hurry();
         }
         if (std::exchange(told_full_, !has_room) == !has_room) return;

@@ -22,7 +22,7 @@ class blocked_leader {
 public:
     blocked_leader(Member& member, Exchange& exchange) : member_(member), exchange_(exchange) {}
 
-    /// Call when contents are damaged. From then on, turn() checks whether this leader holds up the others.
+    /// Call when damaged chunks were found. From then on, turn() checks whether a missing content blocks commits.
     void doubt() noexcept { doubtful_ = true; }
 
     void turn(time_point now) {
@@ -43,9 +43,9 @@ public:
 
 private:
     static constexpr duration patience = std::chrono::seconds(5);  ///< interval between checks for commit progress
-    static constexpr std::size_t read_bytes_max = 4 << 20;         ///< only the first entries matter
+    static constexpr std::size_t read_bytes_max = 4 << 20;         ///< limit for reading the oldest uncommitted entries
 
-    /// Asks other members for the contents of these entries that are missing here.
+    /// Asks other members for the contents that these log entries reference and this node lacks.
     void ask_for(const std::vector<raft::entry>& entries) {
         for (const raft::entry& e : entries) {
             if (e.kind != raft::entry_kind::command) continue;
@@ -72,7 +72,7 @@ private:
     log_index commit_;
     /// Pending content requests since the last check, by log index.
     std::map<log_index, typename Exchange::id> missing_;
-    std::uint64_t lifetime_ = 0;  ///< generation of the requests; an answer to an earlier one is ignored
+    std::uint64_t lifetime_ = 0;  ///< incremented by each check, so that a log read from an earlier check is ignored
 };
 
 }  // namespace lockstep

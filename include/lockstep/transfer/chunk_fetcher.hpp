@@ -71,7 +71,8 @@ public:
     void cancel(id ticket) {
         const auto at = wishes_.find(ticket);
         if (at == wishes_.end()) return;
-        // A manifest passed to ensure() is stored, not fetched, so the plan has no entry to release for it.
+        // If ensure() was given the manifest's bytes, the manifest only waits for the local disk. It was never
+        // requested from `plan_`, so it must not be released there.
         const bool asked = at->second.now != stage::manifest || !at->second.list;
         for (const auto& hash : at->second.awaited) {
             if (asked) plan_.release(hash);
@@ -79,9 +80,9 @@ public:
         }
         wishes_.erase(at);
     }
-    /// Whether the manifest and everything that it lists are known to be here.
+    /// Whether the manifest and all its chunks are known to be in the local store.
     bool complete(const shared_bytes& manifest) const { return complete_.contains(sha256(manifest.view())); }
-    /// Call when chunks are damaged. Contents that counted as complete are checked again.
+    /// Call when damaged chunks were found. Clears the cache behind complete(), since any content may be affected.
     void doubt() { complete_.clear(); }
 
     /// Returns a request id that is unique in this run, and unlikely to match one of an earlier run.
@@ -90,8 +91,9 @@ public:
     /// Whether a chunk is being fetched or stored.
     bool awaits(const content_hash& chunk) const { return awaiting_.contains(chunk); }
 
-    /// Call when a collection begins. Adds the chunks that the store must keep, and the manifests whose chunks it must
-    /// keep. Later requests look up their chunks in the store again, which protects these from the collection.
+    /// Call when a garbage collection begins. Adds the manifests and chunks of pending requests, which must be kept.
+    /// Also clears the cache behind complete(), which forces new lookups in the store. A lookup protects a chunk from
+    /// the running collection.
     void begin_collection(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
         complete_.clear();
         for (const auto& [ticket, w] : wishes_) {
@@ -131,9 +133,10 @@ private:
     static constexpr std::size_t unstored_bytes_max = 16 << 20;  ///< limit for received bytes that are not durable yet
     static constexpr std::size_t complete_max = 1 << 16;
 
+    /// The steps of a fetch. `pieces` fetches a chunk list that is too long for the manifest, and is itself chunked.
     enum class stage : std::uint8_t { manifest, pieces, chunks };
     struct wish {
-        std::optional<content_hash> manifest;   ///< empty if the request is for individual chunks
+        std::optional<content_hash> manifest;   ///< hash of the manifest to fetch; empty when fetching single chunks
         std::optional<content::manifest> list;  ///< the decoded manifest; empty until it is fetched
         stage now = stage::manifest;            ///< what is being fetched
         node_id source;
@@ -190,9 +193,10 @@ private:
                 const auto at = wishes_.find(ticket);
                 if (at == wishes_.end()) return;
                 if (chunks) return request(ticket, *chunks);
-                // The piece is not part of a chunk list, so the request can never be completed.
+                // The manifest points to a chunk that should contain a chunk list, but does not decode as one. Fetching
+                // it again would return the same bytes, so the request stays incomplete.
                 if (chunks.error() == errc::corrupt) return;
-                at->second.now = stage::pieces;  // a piece could not be read: fetch it again
+                at->second.now = stage::pieces;  // a part of the chunk list is unreadable: fetch it again
                 request(ticket, at->second.list->refs);
             });
         }

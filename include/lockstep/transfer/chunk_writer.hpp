@@ -19,7 +19,7 @@
 namespace lockstep {
 
 struct chunk_writer_callbacks {
-    /// A write failed, leaving durability unknown: the node must stop.
+    /// A write to the chunk store failed, and it is unknown which chunks are durable. The node must stop.
     unique_function<void(const storage_error&)> failed;
     unique_function<void(bool)> room;   ///< called with false when the disk is full, and true when it has room again
     unique_function<void()> turn_soon;  ///< call turn() in the next round of the loop
@@ -35,8 +35,8 @@ public:
     /// Calls `done` once the chunks are durable. While the disk is full, polls `wanted`: if it returns false, the
     /// chunks are dropped and `done` is not called. Callers must limit how many bytes they queue.
     void store(std::vector<content::named_chunk> chunks, unique_function<void()> done, unique_function<bool()> wanted) {
-        // On a full disk, small requests are still tried. Otherwise the tree could not be saved, which must happen
-        // before chunks can be removed.
+        // Try small writes even if the disk was full. Freeing space needs such writes: a snapshot must be stored before
+        // the log can be compacted and its chunks removed.
         std::size_t bytes = 0;
         for (const auto& chunk : chunks) bytes += chunk.bytes.size();
         if (!full_ || bytes <= little_bytes_max) return put({std::move(chunks), std::move(done), std::move(wanted)});

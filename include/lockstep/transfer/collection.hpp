@@ -1,6 +1,6 @@
-// Garbage collection of the chunk store. A chunk is kept if the applied tree, a snapshot, a local log entry, an
-// undecided command or a transfer needs it. Finding these chunks takes a while, so the store also keeps every chunk
-// that is stored or looked up meanwhile.
+// Garbage collection of the chunk store. A chunk is kept if the committed tree, a snapshot, a local log entry, a
+// pending proposal or a transfer needs it. Finding these chunks takes a while, so the store also keeps every chunk that
+// is stored or looked up meanwhile.
 //
 // A needed chunk that is missing was lost to damage, and is fetched from other members. While a needed chunk list is
 // missing, nothing is removed, because the chunks that it references are unknown.
@@ -33,8 +33,8 @@ struct collection_options {
     std::size_t piece_bytes = 1 << 20;  ///< bytes of the log to read at a time
     duration retry_after = std::chrono::seconds(30);
     duration hurry_pause = std::chrono::seconds(10);  ///< minimum time between collections requested by hurry()
-    /// The delay between a start and the first collection that is not urgent. Contents arrive before the command that
-    /// references them. Those received before a restart look unused until their proposer asks again.
+    /// The delay between startup and the first collection that is not urgent. Chunks arrive before the command that
+    /// references them. After a restart, such chunks look unused until the proposing node repeats its prepare_query.
     duration first_after = std::chrono::seconds(60);
 };
 
@@ -42,9 +42,10 @@ struct collection_options {
 struct content_roots {
     std::vector<content_hash> manifests;
     std::vector<content_hash> chunks;
-    std::vector<content::chunk_ref> stored;  ///< chunks that exist only in the store
+    std::vector<content::chunk_ref> stored;  ///< small contents that the log may no longer have; fetched if missing
 
-    /// Adds the snapshot that the next start loads. The log before it is gone, so its small contents are in the store.
+    /// Adds the snapshot that the next start loads. The log entries that carried its small files may be compacted away,
+    /// so those contents must be in the chunk store.
     void add_saved(const tree_snapshot& snapshot) {
         add(snapshot);
         snapshot.tree.for_each([this](const folder::entry& e) {
@@ -100,7 +101,7 @@ public:
 private:
     enum class stage : std::uint8_t {
         idle,
-        syncing_log,  ///< waits until the entries that the core knows are durable, and can be read from the log
+        syncing_log,  ///< waiting for pending log writes, since only durable log entries can be read back
         working
     };
     static constexpr std::size_t manifests_at_once = 256;
@@ -110,8 +111,8 @@ private:
         return hurried_ || (has_grown() && rt_.now() >= *first_turn_ + options_.first_after);
     }
 
-    /// Collects right after a start if disk space is low. Without room for its own records, the node would fail before
-    /// `first_after` has passed.
+    /// Requests a collection right after startup if disk space is low. Otherwise the node could run out of space for
+    /// its log and journal before `first_after` has passed.
     void see_if_in_need() {
         first_turn_ = rt_.now();
         if (options_.first_after == duration::zero() || !has_grown()) return;
@@ -147,7 +148,7 @@ private:
                              if (entries.empty() && from > member_.log_base()) return give_up();
                              for (const auto& e : entries) {
                                  if (e.kind != raft::entry_kind::command) continue;
-                                 // Only a newer program knows which chunks this entry names.
+                                 // A command in a newer format may reference any chunk, so none is safe to remove.
                                  if (version_of_command(e.data.view()) > newest_command_version) return give_up();
                                  if (!is_chunked_command(e.data.view())) continue;
                                  if (const auto command = decode_command(e.data))
@@ -157,8 +158,8 @@ private:
                          }));
     }
 
-    /// Adds the roots again after reading the log. Contents of entries compacted meanwhile are either in the current
-    /// trees or no longer needed.
+    /// Adds the roots again after reading the log. A concurrent compaction may have dropped log entries before they
+    /// were read. If their contents are still needed, the committed tree or a snapshot references them by now.
     void end_log() {
         callbacks_.add_roots(roots_);
         content_roots::tidy(roots_.manifests);
@@ -180,7 +181,7 @@ private:
                 }
                 const auto list = content::decode_manifest(read[i]->view());
                 if (!list) continue;
-                if (list->level == 1) needs(list->refs);
+                if (list->level == 1) needs(list->refs);  // the manifest lists the chunks directly
                 else pieces.insert(pieces.end(), list->refs.begin(), list->refs.end());
             }
             read_lists(std::move(pieces), end);
@@ -231,7 +232,7 @@ private:
             bool done = false;
         };
         const auto m = std::make_shared<mending>();
-        m->id = ask(alive_.guard([this, m] {  // this may be called before ask() returns
+        m->id = ask(alive_.guard([this, m] {  // the callback may run before ask() returns
             sometimes(probe::damaged_chunk_fetched_anew);
             m->done = true;
             mending_.erase(m->id);
@@ -242,7 +243,8 @@ private:
         for (const auto id : std::exchange(mending_, {})) exchange_.cancel(id);
     }
 
-    /// Whether every stored chunk list in `names` was read. An unread list hides chunks that must be kept.
+    /// Returns false if a chunk list in `names` is in the store but could not be read. The chunks that it references
+    /// are then unknown, so nothing may be removed.
     bool are_read(const std::vector<content_hash>& names, const std::vector<std::optional<shared_bytes>>& read) const {
         for (std::size_t i = 0; i < names.size(); ++i)
             if (!read[i] && exchange_.has(names[i])) return false;

@@ -1,4 +1,4 @@
-// Reads contents of committed entries wherever they are now: in memory, in the log, or in the chunk store.
+// Reads the contents of small committed files from the memory cache, the Raft log or the chunk store.
 #pragma once
 
 #include <lockstep/base/unique_function.hpp>
@@ -23,7 +23,7 @@ public:
     /// Call when a command with this content was applied.
     void put(log_index index, shared_bytes content) { cache_.put(index, std::move(content)); }
 
-    /// Reads the content that was committed at an index. Returns nothing if it cannot be read now.
+    /// Reads the file content that the log entry at `index` carried. `done` gets nullopt if it cannot be read now.
     void read(log_index index, const content::chunk_ref& content,
               unique_function<void(std::optional<shared_bytes>)> done) {
         if (content.bytes == 0) return done(shared_bytes{});

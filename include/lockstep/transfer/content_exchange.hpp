@@ -19,7 +19,7 @@
 namespace lockstep {
 
 struct exchange_callbacks {
-    /// A write failed, leaving durability unknown: the node must stop.
+    /// A write to the chunk store failed, and it is unknown which chunks are durable. The node must stop.
     unique_function<void(const storage_error&)> failed;
     unique_function<void()> damaged;   ///< a stored chunk is damaged, and was removed
     unique_function<void(bool)> room;  ///< called with false when the disk is full, and true when it has room again
@@ -53,7 +53,7 @@ public:
                      unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
         reader_.read(std::move(hashes), std::move(done));
     }
-    /// Lists the chunks of a manifest in the order of the content, or returns nothing if the list cannot be read now.
+    /// Lists the chunks of a manifest in file order. `done` gets nullopt if the list cannot be read now.
     void list_chunks(const content_hash& manifest,
                      unique_function<void(std::optional<std::vector<content::chunk_ref>>)> done) {
         reader_.list(manifest, std::move(done));
@@ -90,8 +90,8 @@ public:
     void applied(const shared_bytes& manifest) { preparer_.applied(manifest); }
     std::size_t preparing() const noexcept { return preparer_.preparing(); }
 
-    /// Call when a collection begins. Adds the chunks that the store must keep, and the manifests whose chunks it must
-    /// keep.
+    /// Call when a garbage collection begins. Adds the manifests and chunks of transfers in progress, which must be
+    /// kept.
     void begin_collection(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
         fetcher_.begin_collection(manifests, chunks);
         preparer_.add_roots(manifests);

@@ -27,8 +27,8 @@ public:
 
     content_preparer(Member& member, Runtime& rt, Fetcher& fetcher) : member_(member), rt_(rt), fetcher_(fetcher) {}
 
-    /// Calls `done` once a majority of the voters has the content durably, including the leader. Precondition: this
-    /// node has it.
+    /// Calls `done` once a majority of the voters, including the leader, has stored the content durably. Precondition:
+    /// the content is in this node's chunk store.
     id prepare(const shared_bytes& manifest, unique_function<void()> done) {
         const id ticket = fetcher_.next_id();
         preparations_[ticket] = {manifest, {}, std::move(done)};
@@ -37,7 +37,7 @@ public:
         return ticket;
     }
 
-    /// Call if the content will not be proposed. The other members are not told: their collections remove its chunks.
+    /// Call if the content will not be proposed. Peers are not told: garbage collection removes the chunks there.
     void stop_preparing(id ticket) { preparations_.erase(ticket); }
 
     void handle(node_id from, const prepare_query& q) {
@@ -52,11 +52,12 @@ public:
         member_.turn_soon();
     }
 
-    /// Call when a command that names the manifest was applied. From then on, the tree or the log protects its chunks.
+    /// Call when a command that references the manifest was applied. Unpins the content, since the committed tree or
+    /// the log protects it from garbage collection from then on.
     void applied(const shared_bytes& manifest) {
         if (!pins_.empty()) pins_.erase(sha256(manifest.view()));
     }
-    /// Adds the manifests of contents that are being prepared, here or at a peer.
+    /// Adds the manifests of contents that this node or a peer is about to propose. Garbage collection must keep them.
     void add_roots(std::vector<content_hash>& manifests) {
         for (const auto& [ticket, p] : preparations_) manifests.push_back(sha256(p.manifest.view()));
         std::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second <= now; });
@@ -68,8 +69,8 @@ public:
             if (!p.ready.contains(peer)) ask_to_prepare(ticket, {peer});
     }
 
-    /// Call while the disk is full. Stops fetching contents that their peers have not asked for lately, since users may
-    /// have removed these files to make room.
+    /// Call while the disk is full. Stops fetching a content if the proposing peer has not repeated its request lately.
+    /// A user may have removed the file to make room.
     void forget_stale_requests() { forget_peers(fetched_for - stale_after); }
 
     void turn() {
@@ -105,7 +106,7 @@ private:
     static constexpr duration pinned_for = std::chrono::seconds(60);
     /// How long fetching a content continues after the peer's last request for it.
     static constexpr duration fetched_for = std::chrono::seconds(60);
-    /// Replaces `fetched_for` while the disk is full.
+    /// While the disk is full, fetching a content stops this long after the peer's last request for it.
     static constexpr duration stale_after = std::chrono::seconds(5);
 
     struct peer_wish {
@@ -134,7 +135,8 @@ private:
         if (const auto waits = for_peers_.find(key); waits != for_peers_.end()) waits->second.ticket = ticket;
     }
 
-    /// Stops fetching contents that their peers no longer ask for. Perhaps no node has them any more.
+    /// Cancels each fetch whose peer has stopped repeating its request. The content may be gone from all nodes, so the
+    /// fetch might never end. `early` shortens the timeout.
     void forget_peers(duration early) {
         forget_peers_at_ = never;
         for (auto at = for_peers_.begin(); at != for_peers_.end();) {
@@ -166,7 +168,7 @@ private:
     Runtime& rt_;
     Fetcher& fetcher_;
     std::map<id, preparation> preparations_;
-    std::map<content_hash, time_point> pins_;  ///< manifests prepared for peers, and until when they are kept
+    std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     time_point forget_peers_at_ = never;
     time_point ask_again_at_ = never;

@@ -50,22 +50,22 @@ public:
             }));
     }
 
-    /// Lists the chunks of a manifest in the order of the content, or returns nothing if the list cannot be read now.
+    /// Lists the chunks of a manifest in file order. `done` gets nullopt if the list cannot be read now.
     void list(const content_hash& manifest,
               unique_function<void(std::optional<std::vector<content::chunk_ref>>)> done) {
         read({manifest}, [this, done = std::move(done)](std::vector<std::optional<shared_bytes>> read) mutable {
             const auto list = read.front() ? content::decode_manifest(read.front()->view())
                                            : result<content::manifest>(make_error_code(errc::not_found));
             if (!list) return done(std::nullopt);
-            if (list->level == 1) return done(list->refs);
+            if (list->level == 1) return done(list->refs);  // the manifest lists the chunks directly
             read_pieces(list->refs, [done = std::move(done)](result<std::vector<content::chunk_ref>> chunks) mutable {
                 done(chunks ? std::optional(std::move(*chunks)) : std::nullopt);
             });
         });
     }
 
-    /// Lists the chunks that these pieces of a chunk list name. Errors: not_found if a piece cannot be read now,
-    /// corrupt if one is not part of a chunk list.
+    /// Reads and joins a chunk list that was too long for its manifest, and is itself stored as chunks ("pieces").
+    /// Errors: not_found if a piece cannot be read now, corrupt if a piece cannot be decoded.
     void read_pieces(const std::vector<content::chunk_ref>& pieces,
                      unique_function<void(result<std::vector<content::chunk_ref>>)> done) {
         std::vector<content_hash> hashes;

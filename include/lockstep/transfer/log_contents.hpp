@@ -1,5 +1,5 @@
-// Copies contents from the log into the chunk store, before a compaction or when a peer requests a content that only
-// our log has. A peer does so if it has compacted its own log and its stored copy is damaged.
+// Copies the contents of small files from the Raft log into the chunk store. This is needed before a compaction, and
+// when a peer requests such a content because it has compacted its own log and its stored copy is damaged.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -20,7 +20,8 @@
 
 namespace lockstep {
 
-/// Calls `f` with the entry's content if it is inline. The store keeps such a content as one chunk under its own hash.
+/// Calls `f` with the content of a file or symlink if it is inline, that is, small enough to travel in a log entry. The
+/// chunk store keeps such a content as a single chunk.
 template <class F>
 void for_each_inline_content(const folder::entry& e, F f) {
     if (e.type != folder::entry_type::directory && e.size != 0 && e.manifest == content_hash{})
@@ -49,9 +50,10 @@ public:
         resume(std::move(p));
     }
 
-    /// Call when a peer requests these chunks. Copies those that only the log has to the store, and then calls `done`.
-    /// The search compares the applied tree with the newest snapshot, and may take long. So each search is followed by
-    /// a pause of nine times its duration. During the pause `done` is called at once, and the peer retries.
+    /// Call when a peer requests these chunks. Copies any that exist only in the log to the store, and then calls
+    /// `done`. Finding them compares the committed tree with the newest snapshot, which may be slow. To spend at most
+    /// 10% of the time on this, each search is followed by a pause of nine times its duration. During the pause `done`
+    /// is called at once, and the peer retries.
     void keep_asked_for(const std::vector<content::chunk_ref>& chunks, unique_function<void()> done) {
         std::set<content_hash> asked;
         for (const auto& ref : chunks)
@@ -80,7 +82,8 @@ private:
         log_index to;
     };
 
-    /// Finds which of the requested chunks the log has, and in which entries.
+    /// Finds the requested chunks among the small files that changed between the two trees. Also returns the range of
+    /// log entries that carry them.
     static place search(const std::set<content_hash>& asked, const folder::tree& before, const folder::tree& after) {
         place found;
         diff(before, after, [&](entry_id, const folder::entry*, const folder::entry* now) {
@@ -97,7 +100,7 @@ private:
     }
 
     struct pass {  // while a background job runs, only that job may access this state
-        /// The wanted contents of these entries, if they match their hashes.
+        /// Extracts the wanted contents from these log entries. Skips a content that does not match its hash.
         std::vector<content::named_chunk> take(const std::vector<raft::entry>& entries) {
             std::vector<content::named_chunk> found;
             for (const auto& e : entries) {

@@ -1,4 +1,4 @@
-// Finds the manifest that a log entry names.
+// Extracts the manifest (the chunk list of a large file) from a command in the log.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -9,8 +9,8 @@
 
 namespace lockstep {
 
-/// The manifest of a command; nothing if it has none. A command that cannot be decoded changes nothing when it is
-/// applied, so nothing needs to be fetched for it.
+/// Returns the manifest of a command, or nullopt if it has none. Also returns nullopt for a malformed command, which
+/// never changes a file and so needs no chunks.
 inline std::optional<shared_bytes> manifest_named_by(const shared_bytes& command) {
     if (!is_chunked_command(command.view())) return std::nullopt;
     const auto decoded = decode_command(command);

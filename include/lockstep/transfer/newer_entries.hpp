@@ -11,8 +11,8 @@
 
 namespace lockstep {
 
-/// The first entry of an append whose command is newer than `log_format`. The entry must not be appended: its command
-/// may reference contents that have to be fetched first.
+/// Returns the index of the first log entry in an append whose format is newer than `log_format`. This node must not
+/// store that entry, because it cannot tell which chunks it would have to fetch first.
 inline std::optional<log_index> newer_entry_in(const raft::message& m, std::uint8_t log_format) {
     const auto* append = std::get_if<raft::append_request>(&m.body);
     if (!append) return std::nullopt;
@@ -21,8 +21,8 @@ inline std::optional<log_index> newer_entry_in(const raft::message& m, std::uint
     return std::nullopt;
 }
 
-/// Cuts a forwarded proposal before the first command that is newer than `log_format`. Its origin sends the rest again,
-/// in a format that every member reads.
+/// Truncates a forwarded proposal at the first command whose format is newer than `log_format`. The proposing node
+/// resends the dropped commands in a format that every member can read.
 inline void drop_newer_commands(raft::message& m, std::uint8_t log_format) {
     auto* proposal = std::get_if<raft::forwarded_proposal>(&m.body);
     if (!proposal) return;

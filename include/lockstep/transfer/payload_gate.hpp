@@ -1,5 +1,5 @@
-// Holds back log entries until the chunks that they name are durable here. To the consensus core a held append looks
-// like a slow network. Appends of one leader stay in order; all other messages pass.
+// Queues incoming Raft appends until the chunks that their entries reference are durable on this node. To the consensus
+// core, the delay looks like a slow network. Appends of one leader stay in order; other messages never wait.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -22,10 +22,10 @@ namespace lockstep {
 template <class Exchange>
 class payload_gate {
 public:
-    /// The size limit for held appends. Further appends are dropped, as if the network had lost them.
+    /// The size limit for queued appends. Further appends are dropped, as if the network had lost them.
     static constexpr std::size_t waiting_bytes_max = 64 << 20;
 
-    /// `let_through`: gives the consensus core a message whose contents are here.
+    /// `let_through` delivers a message to the consensus core, once the message need not wait for chunks.
     payload_gate(Exchange& exchange, unique_function<void(raft::message)> let_through)
         : exchange_(exchange), let_through_(std::move(let_through)) {}
 
@@ -42,7 +42,8 @@ public:
         }
         auto& queue = queues_[m.from];
         if (missing.empty() && queue.empty()) return let_through_(std::move(m));
-        // An empty append only asks for this log's last index. The replies to the held appends will contain it.
+        // Drop an empty append. It only probes where this node's log ends, and the replies to the queued appends will
+        // tell the leader that.
         if (append->entries.empty()) return;
         const std::size_t bytes = bytes_of(*append);
         if (bytes_ + bytes > waiting_bytes_max && !queue.empty()) return;
@@ -64,8 +65,9 @@ public:
         release(from);
     }
 
-    /// Releases committed entries without their contents. A full disk cannot store those, and the removals that would
-    /// make room may come later in the log. This is safe because a majority already stores each committed entry.
+    /// Call while the disk is full. Lets committed log entries through without their chunks. Waiting could deadlock,
+    /// because the file removals that would free space may come later in the log. This is safe because a majority
+    /// already stores each committed entry.
     void let_committed_pass(log_index commit) {
         for (auto& [from, queue] : queues_) {
             for (const auto& w : queue)
@@ -79,7 +81,8 @@ public:
         }
     }
 
-    /// Call once everything up to `index` is applied. Contents of these entries need not be fetched any more.
+    /// Call after installing a snapshot at `index`. Queued log entries up to that index will not be applied, so they
+    /// stop waiting for their chunks.
     void covered(log_index index) {
         for (auto& [from, queue] : queues_) {
             for (const auto& w : queue)
@@ -92,7 +95,7 @@ public:
         }
     }
 
-    /// Adds the manifests that held appends name. Their contents are here, or being fetched.
+    /// Adds the manifests that queued appends reference, so that garbage collection keeps their chunks.
     void add_roots(std::vector<content_hash>& manifests) const {
         for (const auto& [from, queue] : queues_)
             for (const auto& w : queue)
@@ -101,7 +104,7 @@ public:
     }
 
     std::size_t waiting_bytes() const noexcept { return bytes_; }
-    /// How many contents were skipped because the disk was full.
+    /// How many log entries were let through without their chunks because the disk was full.
     std::size_t passed() const noexcept { return passed_; }
     std::size_t waiting() const noexcept {
         std::size_t count = 0;
@@ -132,9 +135,9 @@ private:
         return missing;
     }
 
-    /// Truncates a proposal at the first command whose content is missing: later commands would leave a gap in their
-    /// session. The proposer resends them. All missing contents are fetched now; otherwise each resend would advance by
-    /// only one command.
+    /// Truncates a forwarded proposal at the first command whose chunks are missing, since a session's commands must be
+    /// applied in order. The proposer resends the dropped commands. The chunks for all of them are fetched now;
+    /// otherwise each resend would advance by only one command.
     void pass_proposal(raft::message& m, raft::forwarded_proposal& proposal) {
         std::size_t whole = proposal.commands.size();
         for (std::size_t i = 0; i < proposal.commands.size(); ++i) {
@@ -148,7 +151,7 @@ private:
         if (!proposal.commands.empty()) let_through_(std::move(m));
     }
 
-    /// Drops held appends of earlier terms. The new leader sends the entries of its own log.
+    /// Drops queued appends of earlier terms. The new leader sends the entries of its own log.
     void forget_before(term now) {
         for (auto& [from, queue] : queues_)
             while (!queue.empty() && queue.front()->message.term < now) {

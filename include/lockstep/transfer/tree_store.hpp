@@ -16,7 +16,7 @@
 
 namespace lockstep {
 
-/// The tree after everything up to a position of the log was applied.
+/// The committed tree as of log position `at`.
 struct tree_snapshot {
     log_position at;
     shared_bytes manifest;  ///< lists the chunks of the encoded tree
@@ -40,7 +40,7 @@ public:
         written_ = std::move(done);
         write_on();
     }
-    /// Adds the chunks of the tree that is being written.
+    /// Adds the chunks of the snapshot that is being written, so that garbage collection keeps them.
     void add_roots(std::vector<content_hash>& chunks) const {
         for (const auto& ref : refs_) chunks.push_back(ref.hash);
     }
@@ -156,7 +156,7 @@ private:
     content::chunking cuts_;
     std::size_t piece_bytes_;
     std::shared_ptr<writing> writing_;
-    std::vector<content::chunk_ref> refs_;  ///< the chunks of the current tree that were written so far
+    std::vector<content::chunk_ref> refs_;  ///< the chunks that the running write() has produced so far
     unique_function<void(std::optional<shared_bytes>)> written_;
     lifetime alive_;
 };
