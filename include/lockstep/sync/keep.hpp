@@ -1,6 +1,6 @@
-// Replaced files that a program may still have open. They are kept in staging until nobody can write to them, because
-// the kernel gives no lease that would show whether they are open. This file defines what memory and journal hold of a
-// kept file.
+// Kept files: old versions that the node replaced or removed, and that a program may still have open. If the kernel
+// grants no lease, the node cannot tell whether a file is open. So the file stays in staging, where a late write can
+// still be found. These functions build the local record and the journal record of a kept file.
 #pragma once
 
 #include <lockstep/sync/journal_records.hpp>
@@ -12,18 +12,18 @@
 
 namespace lockstep::sync {
 
-/// Two writes within this time may leave the same stamps, since some file systems store whole seconds.
+/// Two writes within this time may give a file the same timestamps, since FAT stores only even seconds.
 inline constexpr std::int64_t kept_grain_ns = 2'000'000'000;
 
-/// Updates the record of a file that a check found unchanged. From then on, the file's status shows whether somebody
-/// wrote to it. `item.expected` is the record that the check compared with.
+/// Turns `item` into a kept file. Call after check_displaced() found that the file matches `item.expected`. Stores the
+/// current file status in `item.expected`, so that later checks can detect a write without reading the file.
 template <file_system FileSystem>
 displaced_item keep_unchanged(FileSystem& fs, typename FileSystem::directory& staging, displaced_item item) {
     const auto now = fs.status_at(staging, item.staged);
     if (!now) return item;
     local_record& known = item.expected;
-    // If the file was written since the check, the current stamps belong to unread content. The next check must read
-    // it.
+    // A program may have written to the file between check_displaced() and the stat above. The new timestamps would
+    // then describe content that was never read. In that case distrust them, so that the next check reads the file.
     const bool same = same_state_but_ctime(*now, known.disk);
     known.stamps_trusted = known.stamps_trusted && same && is_past(now->mtime_ns, fs.clock_ns(), kept_grain_ns);
     known.doubted = false;
@@ -32,7 +32,7 @@ displaced_item keep_unchanged(FileSystem& fs, typename FileSystem::directory& st
     return item;
 }
 
-/// The bytes that the file takes on the disk. Holes do not count, and hard links share the size.
+/// The disk space that the file takes, without its holes, divided by its number of hard links.
 template <file_system FileSystem>
 std::uint64_t disk_bytes(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged,
                          const file_status& status) {
@@ -43,8 +43,8 @@ std::uint64_t disk_bytes(FileSystem& fs, typename FileSystem::directory& staging
     return bytes / std::max<std::uint64_t>(1, status.links);
 }
 
-/// The journal record of a displaced file that needs no other recovery. It names no entry, because the entry that took
-/// the path has records of its own.
+/// The journal record that tells recovery about a displaced file (an old version that was moved to staging).
+/// `record.id` stays unset, so that recovery does not change the local record of the file that is now at the path.
 inline intent_record displaced_intent(const displaced_item& item) {
     intent_record intent;
     intent.staged = item.staged;

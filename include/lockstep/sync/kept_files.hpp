@@ -1,5 +1,5 @@
-// Replaced files that are kept because a program may have them open: when each is checked next, which of them barriers
-// wait for, and how much disk space they take. Does no I/O; check_kept.hpp does the checks.
+// Schedules the checks of kept files: replaced files that stay in staging because a program may have them open. Also
+// tracks which checks barriers wait for, and the files' disk space. Does no I/O; check_kept.hpp does the checks.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -19,22 +19,22 @@ namespace lockstep::sync {
 /// A file to be checked.
 struct kept_request {
     displaced_item item;
-    bool closed = false;    ///< no program can have it open any more: delete it if it is unchanged
-    bool thorough = false;  ///< a barrier waits: read the file if its stamps are too fresh to be trusted
+    bool closed = false;    ///< the file counts as closed by all programs: delete it if it is unchanged
+    bool thorough = false;  ///< a barrier is waiting: read the file if its timestamps are not trusted yet
 };
 
 /// The result of a check.
 struct kept_check {
     enum class state : std::uint8_t {
         unchanged,
-        changed,  ///< changed, or in need of a check by examine_displaced()
-        gone,     ///< deleted, because it was unchanged and closed
-        later,    ///< not checked, because this job has read enough
-        away,     ///< its disk is not mounted, so no program writes to it
+        changed,  ///< the file may contain an edit, and examine_displaced() must look at it
+        gone,     ///< the file was missing, or the check deleted it as unchanged and closed
+        later,    ///< not checked, because the job reached its limit of bytes to read
+        away,     ///< the file's volume is not mounted, so no program can write to the file
     };
     state what = state::unchanged;
-    displaced_item item;      ///< with its new status
-    bool closed = false;      ///< no program can have it open any more
+    displaced_item item;      ///< the checked file, with its updated file status
+    bool closed = false;      ///< the file counts as closed by all programs
     std::uint64_t bytes = 0;  ///< disk space that the file takes
     std::int64_t age_ns = 0;  ///< time since the file last changed
 };
@@ -44,7 +44,7 @@ public:
     /// A file counts as closed once it has not changed for `kept_for`.
     explicit kept_files(duration kept_for) : kept_for_(kept_for) {}
 
-    /// Barriers from generation `waited_for` on wait until the file was checked.
+    /// If `waited_for` is set, barriers of that generation and later ones wait for the first check of the file.
     void add(displaced_item item, std::optional<std::uint64_t> waited_for, time_point now) {
         const std::string name = item.staged;
         erase(name);
@@ -57,7 +57,7 @@ public:
         schedule(f, name, waited_for ? now : now + pause_min);
     }
 
-    /// Call when a barrier of this generation begins. The barrier waits until every file was checked once more.
+    /// Call when a barrier begins. Makes a check of every file due now, and lets the barrier wait for these checks.
     void ask(std::uint64_t generation, time_point now) {
         asked_last_ = generation;
         for (auto& [name, f] : files_) {
@@ -78,8 +78,8 @@ public:
     }
     time_point next_due() const { return due_.empty() ? never : due_.begin()->first; }
 
-    /// Records the result of a check that began at generation `began`. A changed file is removed from this list, and
-    /// the caller takes care of it.
+    /// Takes the result of a check. `began` is the barrier generation at the start of the check. A changed file is
+    /// removed from this list; the caller must pass it to examine_displaced().
     void checked(kept_check check, std::uint64_t began, time_point now) {
         const auto at = files_.find(check.item.staged);
         if (at == files_.end() || check.what == kept_check::state::later) return;
@@ -87,14 +87,14 @@ public:
         if (check.what == kept_check::state::unchanged) update(f, std::move(check), now);
         else if (check.what != kept_check::state::away) return erase(std::string(at->first));
         if (f.waited_for && *f.waited_for < began) {
-            // Barriers that began during this check wait for another one.
+            // This check may have missed a write made just before a newer barrier. That barrier needs a new check.
             const bool asked_again = asked_last_ && *asked_last_ >= began;
             wait_for(f, asked_again ? std::optional(began) : std::nullopt);
         }
         schedule(f, at->first, f.waited_for ? now : now + pause(now - f.unchanged_since));
     }
 
-    /// The oldest generation that barriers still wait for.
+    /// The oldest barrier generation that still waits for a check.
     std::optional<std::uint64_t> oldest_generation() const {
         return waited_for_.empty() ? std::nullopt : std::optional(waited_for_.begin()->first);
     }
@@ -114,7 +114,8 @@ private:
     static constexpr duration pause_min = std::chrono::seconds(1);
     static constexpr duration pause_max = std::chrono::seconds(30);
 
-    /// A program that wrote lately will probably write again, so such a file is checked more often.
+    /// The time until the next check. A file that was written recently will probably be written again, so it is checked
+    /// more often.
     static duration pause(duration unchanged) { return std::clamp(unchanged / 4, pause_min, pause_max); }
 
     void update(file& f, kept_check check, time_point now) {
@@ -153,7 +154,7 @@ private:
     duration kept_for_;
     std::map<std::string, file> files_;  ///< by name in staging
     std::set<std::pair<time_point, std::string>> due_;
-    /// For each generation, the number of files that its barriers wait for.
+    /// For each barrier generation, the number of files with that `waited_for`.
     std::map<std::uint64_t, std::size_t> waited_for_;
     std::optional<std::uint64_t> asked_last_;
     std::uint64_t bytes_ = 0;

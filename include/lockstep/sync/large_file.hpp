@@ -1,6 +1,6 @@
-// Reads and builds large files piece by piece. file_cutter cuts a file of the directory into chunks, and file_builder
-// builds a file in staging from chunks. Blocking: each call is one job on a lane, one at a time for each file. Memory
-// use is one piece per file.
+// Reads and builds large files piece by piece. file_cutter cuts a user's file into chunks, and file_builder builds a
+// file in staging from chunks. Each holds one piece in memory. Blocking: each call is one job on a lane, and calls for
+// the same file must not overlap.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -19,7 +19,7 @@
 
 namespace lockstep::sync {
 
-/// From this size on, hashing the zeros of a hole takes long enough to be worth avoiding.
+/// If a file has this many bytes in holes, hashing all the zeros is slow. Comparisons use a sparse_checksum instead.
 inline constexpr std::uint64_t large_holes_min = 64 << 20;
 
 /// Progress of cutting a file. The chunks are of use only if the cut ends with `done`.
@@ -31,20 +31,21 @@ struct cut_progress {
     std::vector<content::named_chunk> chunks;  ///< the chunks cut by this call, in order
 };
 
-/// Cuts a file that a scan found. The result is the file's content at one moment. For a closed file, an equal status
-/// before and after the read proves this. If the file is open for writing, or its stamps are too fresh to be trusted,
-/// the file is read twice. Both reads must be equal, and the file must end where they ended.
+/// Cuts a file into chunks, and ensures that they are the file's content at one moment. For a closed file, equal stat
+/// results before and after the read prove this. A file that is open for writing, or whose timestamps are too recent to
+/// be trusted, is read twice. Both reads must return the same bytes.
 template <file_system FileSystem>
 class file_cutter {
 public:
-    /// `staged` is the name in staging of a displaced file; if empty, the file is at found.path. `expected` is the hash
-    /// that the file probably has. Such a file is only hashed, and cut only if the hash differs.
+    /// Reads the file named `staged` in staging, or the file at `found.path` if `staged` is empty. `expected` is the
+    /// hash that the file probably has. If it is given, the file is hashed first, and cut only if the hash differs.
     file_cutter(FileSystem& fs, root_location root, finding found, std::string staged,
                 std::optional<content_hash> expected, content::chunking cuts, std::size_t piece_bytes)
         : fs_(fs), root_(std::move(root)), found_(std::move(found)), staged_(std::move(staged)), expected_(expected),
           cut_(cuts), piece_bytes_(piece_bytes) {}
 
-    /// Sets the checksum() of a file with the expected hash, so that holes need not be hashed for the comparison.
+    /// Gives the checksum() of the expected content. The file is then compared by checksum instead of by hash, which is
+    /// much faster for holes.
     void expect_checksum(std::uint64_t checksum) noexcept { expected_sum_ = checksum; }
 
     cut_progress next() {
@@ -57,7 +58,8 @@ public:
         if (verifying_) return verify(std::move(out));
         if (expected_ && !as_expected_) return compare(*piece, std::move(out));
         const auto keep = [&](const content::chunk_ref& ref, byte_view bytes) {
-            const bool repeats = !out.chunks.empty() && out.chunks.back().hash == ref.hash;  // as in a hole
+            // Equal chunks in a row, such as the zeros of a hole, share one buffer.
+            const bool repeats = !out.chunks.empty() && out.chunks.back().hash == ref.hash;
             out.chunks.push_back({ref.hash, repeats ? out.chunks.back().bytes : shared_bytes::copy_of(bytes)});
         };
         cut_.feed(piece->bytes, keep);
@@ -71,7 +73,7 @@ public:
 
     /// The finding, with the hash of the whole file. Precondition: next() returned `done`.
     finding take_found() { return std::move(found_); }
-    /// Whether the file has the expected hash. Then it was not cut.
+    /// Whether the file has the hash `expected`. If so, next() returned no chunks.
     bool as_expected() const noexcept { return as_expected_; }
     /// The sparse_checksum of the file, if it has large holes.
     std::optional<std::uint64_t> checksum() const noexcept {
@@ -117,7 +119,7 @@ private:
         return true;
     }
 
-    /// What was read: bytes or a hole.
+    /// The result of one read: either data or a hole.
     struct file_piece {
         byte_view bytes;
         std::uint64_t hole_bytes = 0;
@@ -153,13 +155,13 @@ private:
         return file_piece{bytes, 0};
     }
 
-    /// Hashing a hole takes long, so this check stops early if the file was written meanwhile.
+    /// Called before each hole. Hashing a hole is slow, and is wasted if the file was written since it was opened.
     bool is_unchanged() {
         const auto now = fs_.status(*file_);
         return now && same_state(*now, found_.disk);
     }
 
-    /// Number of bytes from here on that are a hole. The size check at the end notices if the file ends earlier.
+    /// The length of the hole at the read position, or 0. If the file was truncated meanwhile, ended() detects that.
     std::uint64_t hole_bytes() {
         if constexpr (finds_data<FileSystem>) {
             if (next_data_ <= read_) {
@@ -173,20 +175,20 @@ private:
 
     void read_again() { read_ = next_data_ = found_holes_bytes_ = 0; }
 
-    /// Whether the file was overwritten, and did not grow, during two pieces in a row. The second read would hardly
-    /// match, so cutting it would be wasted work. One such piece proves nothing: an append changes the times first and
-    /// the size later.
+    /// Whether a program keeps overwriting the file: during two pieces in a row, the ctime changed but the size did
+    /// not. The second read would then differ from the first, so the caller gives up early. One such piece is not
+    /// enough, because an append also updates the ctime a moment before the size.
     bool is_written_over() {
         const auto now = fs_.status(*file_);
-        if (!now) return false;  // the check after the next piece decides
+        if (!now) return false;  // try again after the next piece
         const file_status before = std::exchange(last_, *now);
         const bool over = now->size == before.size && now->ctime_ns != before.ctime_ns;
         return std::exchange(written_over_, over) && over;
     }
 
-    /// Returns whether the file ends at its known size, once that much is read. If an open file has grown, reading
-    /// continues. Its first bytes alone may never have been the whole content, if they were overwritten before the rest
-    /// was appended.
+    /// Call after reading `found_.disk.size` bytes. Returns whether they are the whole file. If an open file has grown,
+    /// updates the size, so that reading continues. Stopping at the old size could give a content that never existed:
+    /// the program may have overwritten the start of the file, too.
     bool ended(cut_progress& out) {
         const auto now = fs_.status(*file_);
         if (!now) {
@@ -202,8 +204,8 @@ private:
         return same;
     }
 
-    /// Reads the file a second time if its status cannot prove that it was unchanged. Writes through a mapping leave no
-    /// stamps, an open file may be overwritten, and two writes within the clock's resolution leave the same stamps.
+    /// Ends the first read. Starts a second read if the timestamps could hide a write. That is so if the file is open
+    /// for writing (perhaps through mmap), or was last written within one clock tick of the first read.
     void finish(cut_progress& out) {
         found_.size = found_.disk.size;
         if (!found_.has_writer && stamps_reveal_writes(found_.disk, started_ns_, racy_ns)) return done(out);
@@ -255,8 +257,8 @@ private:
     FileSystem& fs_;
     root_location root_;
     finding found_;
-    file_status last_;           ///< the status at the last piece
-    bool written_over_ = false;  ///< whether the file was overwritten during the piece before
+    file_status last_;           ///< the file status after the previous piece
+    bool written_over_ = false;  ///< whether the file was overwritten during the previous piece
     std::string staged_;
     std::optional<content_hash> expected_;
     content::cutter cut_;
@@ -275,7 +277,8 @@ private:
     bool as_expected_ = false;
 };
 
-/// Whether the inode that was found is still at its path (or in staging, if displaced) and has not shrunk.
+/// Whether the file still has the inode of `found`, and has not shrunk. Looks at the name `staged` in staging, or at
+/// `path` if `staged` is empty.
 template <file_system FileSystem>
 bool still_there(FileSystem& fs, const root_location& where, const std::string& path, const std::string& staged,
                  const file_status& found, const std::string& volume = {}) {
@@ -288,7 +291,7 @@ bool still_there(FileSystem& fs, const root_location& where, const std::string& 
     return now && same_inode(*now, found) && now->size >= found.size;
 }
 
-/// Builds a file in staging. Recovery removes the file after a restart, unless an intent record names it.
+/// Builds a file in staging. After a restart, recovery deletes the file unless an intent in the journal refers to it.
 template <file_system FileSystem>
 class file_builder {
 public:
@@ -304,12 +307,11 @@ public:
 
     const std::string& name() const noexcept { return name_; }
     std::uint64_t bytes() const noexcept { return written_; }
-    /// Whether the last call failed in a sync. Then nobody knows what is durable.
+    /// Whether the last append() failed in fsync. It is then unknown which data is durable.
     bool sync_failed() const noexcept { return sync_failed_; }
 
-    /// Appends chunks, and syncs regularly so that little unsynced data collects. With `last`, the whole file is
-    /// synced. Fails with no_space before writing if the whole file does not fit, since a part would only take space
-    /// from others.
+    /// Appends chunks to the file. Calls fsync after every `sync_bytes`, and if `last` is set. The first call fails
+    /// with no_space unless the whole file fits, so that a file that cannot be completed does not fill the disk.
     result<> append(const std::vector<shared_bytes>& chunks, bool last) {
         if (!file_) {
             auto root = open_root(fs_, root_);
@@ -346,8 +348,8 @@ public:
         return synced;
     }
 
-    /// Call at the end: whether the file has the expected hash. A file with large holes is not hashed again, since each
-    /// of its chunks was.
+    /// Closes the file, and returns whether its content has the hash `expected`. For a file with large holes, only the
+    /// size is checked: hashing the zeros would be slow, and each chunk was already verified by its own hash.
     bool finish(const content_hash& expected) {
         file_.reset();
         if (!has_large_holes_) return whole_.finish() == expected;
@@ -365,7 +367,7 @@ public:
     }
 
 private:
-    /// Syncing less at a time costs more than writing the bytes, since each sync also writes the new file size.
+    /// Bytes between two fsyncs. Each fsync also writes the new file size, so frequent ones cost more than the data.
     static constexpr std::uint64_t sync_bytes = 32 << 20;
 
     FileSystem& fs_;
@@ -373,12 +375,13 @@ private:
     std::string name_;
     std::uint64_t size_;
     std::uint64_t data_bytes_;  ///< bytes that are not in holes
-    std::string volume_;        ///< the mounted disk whose staging directory holds the file
+    std::string volume_;        ///< the volume whose staging directory holds the file
     std::optional<typename FileSystem::file> file_;
     sha256_hasher whole_;
     sparse_checksum sum_;
     std::optional<std::uint64_t> checksum_;
-    /// The last chunk of zeros, which was left as a hole. The next chunks of a hole share its bytes.
+    /// The last chunk that was all zeros. Further chunks of a hole share its buffer, so append() recognises them by
+    /// their address.
     shared_bytes zeros_;
     bool has_large_holes_ = false;
     std::uint64_t written_ = 0;

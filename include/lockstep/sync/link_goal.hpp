@@ -1,5 +1,5 @@
-// Finds the path that a symbolic link points to, if it is inside the replicated directory. Compares names only, and
-// does not follow other links on the way.
+// Finds the path that a symbolic link points to, if that path is inside the replicated directory. Works on the text of
+// the paths only, and does not follow other links on the way.
 #pragma once
 
 #include <optional>
@@ -8,8 +8,8 @@
 
 namespace lockstep::sync {
 
-/// `directory` is the link's directory relative to the root ("" for the top). `root` is the native path of the
-/// replicated directory, for absolute targets. Returns nothing if the target is outside.
+/// Returns the link's `target` as a path relative to the root, or nothing if it is outside. `directory` contains the
+/// link, and is relative to the root. `root` is the root's own path, which is needed for absolute targets.
 inline std::optional<std::string> link_goal(std::string_view directory, std::string_view target,
                                             std::string_view root) {
     std::string goal(directory);

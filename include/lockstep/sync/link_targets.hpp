@@ -1,5 +1,5 @@
-// Finds the paths that a symbolic link leads to, also through other links. Trees hold only the hash of a link's target,
-// so this class remembers recent targets. Does no I/O.
+// Finds the paths that a symbolic link leads to, also through other links. The committed tree and the local tree store
+// only the hash of a link's target, so this class remembers the text of recent targets. Does no I/O.
 #pragma once
 
 #include <lockstep/base/sha256.hpp>
@@ -35,11 +35,11 @@ public:
         recent_.try_emplace(sha256(as_bytes(target)), target);
     }
 
-    /// Resolves the link at `path`, whose target has this hash. `Tree` is a folder::tree or a local_tree.
+    /// Resolves the link at `path`. `hash` is the hash of the link's target text. `Tree` is folder::tree or local_tree.
     template <class Tree>
     link_way way(const Tree& tree, std::string path, content_hash hash) const {
         link_way found;
-        std::string rest;  // the path components after the link that is being followed
+        std::string rest;  // still to resolve: "/b/c" while following the link `a` in the path `a/b/c`
         while (found.size() < links_max) {
             const std::string* const target = find(hash);
             if (!target) return {""};
@@ -64,7 +64,8 @@ private:
         return nullptr;
     }
 
-    /// Returns the first link in `path` and the length of the link's own path. Without a link: null and path.size().
+    /// Finds the first component of `path` that is a link. Returns its entry and the offset in `path` at which its name
+    /// ends. Returns null and path.size() if there is no link.
     template <class Tree>
     static auto first_link(const Tree& tree, const std::string& path)
         -> std::pair<decltype(tree.find(root_entry)), std::size_t> {

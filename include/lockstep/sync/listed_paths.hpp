@@ -1,6 +1,6 @@
-// Corrects the paths of scan targets that a directory lists in another spelling. If the file system ignores case, the
-// path `d/file` leads into the directory `D`, and the name `a` finds the file `A`. Without this, a scan reports the
-// files of `D` in a directory `d` that does not exist, and does not notice that `a` is gone.
+// Corrects the spelling of scan targets on file systems that ignore case. There, the path `d/file` leads into the
+// directory `D`, and the name `a` finds the file `A`. Without the correction, a scan would report the files of `D` in a
+// directory `d` that does not exist, and would not notice that `a` is gone.
 #pragma once
 
 #include <lockstep/sync/scan_handles.hpp>
@@ -34,14 +34,14 @@ private:
         const split_path at(target.path);
         if (!at.parent.empty()) target.path = listed(at.parent) + "/" + at.name;
         if (!target.grace_over || !local_.resolve(target.path)) return;
-        // Only a list of the directory shows whether a recorded name is gone.
+        // After `mv a A`, a stat of `a` still succeeds. Only a listing shows that `a` is gone, so scan the parent.
         const auto parent = handles_.open(at.parent);
         if (!parent || !fs_.ignores_case(**parent, at.name) || lists_name(fs_, **parent, at.name)) return;
         target.path = at.parent;
         target.inside = true;
     }
 
-    /// The path of a directory in the spelling that its parents list. Recorded paths already have this spelling.
+    /// The path of `directory`, with each name spelled as readdir returns it. The local tree has that spelling already.
     std::string listed(const std::string& directory) {
         if (directory.empty() || local_.resolve(directory)) return directory;
         if (const auto known = listed_.find(directory); known != listed_.end()) return known->second;

@@ -12,8 +12,8 @@
 
 namespace lockstep::sync {
 
-/// Whether something else has the name of a recorded directory. The files of that directory are then gone, although
-/// all names in `parent` are there. `items` are sorted by name.
+/// Whether the directory `known` was replaced by a file or another directory, as after `rm -r d; mkdir d`. The files in
+/// `known` are then gone, although `parent` still lists the name. `items` is the sorted listing of `parent`.
 template <file_system FileSystem>
 bool was_replaced(FileSystem& fs, typename FileSystem::directory& parent, const std::vector<directory_item>& items,
                   const local_record& known) {
@@ -23,12 +23,14 @@ bool was_replaced(FileSystem& fs, typename FileSystem::directory& parent, const 
     if (at == items.end() || at->name != known.where.name) return false;
     if (at->type != file_type::directory) return true;
     if (at->inode == known.disk.inode || known.disk.mount == mount_point::yes) return false;
-    const auto now = fs.status_at(parent, at->name);  // some file systems list other inode numbers
+    // On some file systems, readdir and stat give different inode numbers. The local record has the one from stat.
+    const auto now = fs.status_at(parent, at->name);
     return now && !same_inode(*now, known.disk);
 }
 
-/// Whether to record that all known names were found in a directory. If one is missing later, a changed mtime proves
-/// that it was removed. An mtime that is too fresh cannot prove this yet.
+/// Call when a scan found all known names in the directory `id`. Returns whether to store the directory's mtime as its
+/// new `listed_ns`. If a name is missing later, a different mtime is the evidence of a removal. A very recent mtime is
+/// not stored, since a removal in the same clock tick would not change it.
 template <file_system FileSystem>
 bool is_new_listing(FileSystem& fs, const scan_request& request, entry_id id, const file_status& disk) {
     const local_record* const known = request.local.find(id);

@@ -1,5 +1,5 @@
-// Attributes that each node keeps for itself, because the log does not replicate them: owner, group, ACL, extended
-// attributes and the special permission bits. A staged file or directory gets them before it is moved into place.
+// Attributes that are not replicated and may differ between nodes: owner, group, ACL, extended attributes, and the
+// set-id and sticky bits. They are set on a new file or directory in staging, before it is renamed into place.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
@@ -20,15 +20,16 @@ inline std::uint32_t with_special_bits(std::uint32_t replicated, std::uint32_t h
     return (replicated & 0777) | (here & special_bits);
 }
 
-/// The mode for a file. New permissions drop the set-id bits, as `chmod 755` does. Otherwise a user who may change the
-/// mode on another node could act as the file's owner here.
+/// The mode for a file whose current mode on this node is `here`. A change of permissions drops the set-id bits, as
+/// `chmod 755` does. Otherwise a user on another node could make a setuid file executable, and run it here as its
+/// owner.
 inline std::uint32_t file_mode(std::uint32_t replicated, std::uint32_t here) noexcept {
     return (here & 0777) == replicated ? here : replicated;
 }
 
-/// Copies to `staged` the attributes of the file at `name` that it replaces, or else lets it inherit them from
-/// `parent`. Drops set-id bits and capabilities of the old file, as the kernel does when another user writes to it.
-/// Does nothing on a file system without such attributes.
+/// Sets the local attributes of the new file `staged`. If it replaces a file, they are copied from `name`; otherwise
+/// they are inherited from `parent`. Set-id bits and capabilities are not copied: the kernel also drops them when
+/// another user writes to a file. Does nothing on a file system without such attributes.
 template <file_system FileSystem>
 result<attributes_given> give_attributes(FileSystem& fs, typename FileSystem::directory& parent,
                                          const std::string& name, const std::optional<local_record>& replaced,

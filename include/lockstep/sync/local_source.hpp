@@ -1,5 +1,5 @@
-// Reads chunks from files that are already in the replicated directory, so that they need not come from other nodes.
-// Each chunk is named by its hash, so a file that changed or was replaced does no harm. Blocking: next() is a job.
+// Reads chunks from files that are already in the replicated directory, to avoid fetching them from other nodes. Each
+// chunk is hashed as it is read, so a file that has changed cannot supply wrong data. Blocking: next() runs on a lane.
 #pragma once
 
 #include <lockstep/content/cutter.hpp>
@@ -16,7 +16,7 @@ namespace lockstep::sync {
 /// A file that probably holds wanted chunks.
 struct source_file {
     std::string path;
-    /// Set if the file should be exactly this one chunk; otherwise the file is cut.
+    /// Set if the whole file is expected to be this one chunk. Otherwise the file is cut into chunks.
     std::optional<content::chunk_ref> whole;
 };
 
@@ -27,7 +27,7 @@ public:
                  std::size_t piece_bytes)
         : fs_(fs), root_(std::move(root)), files_(std::move(files)), cut_(cuts), buffer_(piece_bytes) {}
 
-    /// The next chunks, about one piece in total. Empty at the end.
+    /// The next chunks, about `piece_bytes` in total. Empty once all files are read.
     std::vector<content::named_chunk> next() {
         std::vector<content::named_chunk> out;
         std::size_t bytes = 0;

@@ -1,5 +1,6 @@
-// What this node's disk holds, as far as known. A persistent value, cheap to copy into offloaded work. The node's
-// current knowledge is the `local` tree; its decided and durable part is the `synced` tree (see journal_records.hpp).
+// The local tree: the files and directories that this node last saw or wrote on its disk. Copies share structure, so
+// each job can cheaply take its own. A tree named `local` is the node's current knowledge. A tree named `synced` is the
+// part that is committed and durable, as stored in the journal (journal_records.hpp).
 #pragma once
 
 #include <lockstep/base/persistent_map.hpp>
@@ -18,60 +19,61 @@
 
 namespace lockstep::sync {
 
-/// Why an entry is kept although a scan does not find it: there is no evidence that somebody removed it.
+/// Why a file or directory is held: it is missing on this node, but there is no evidence that a user removed it. The
+/// node proposes no removal for it, so the other nodes keep it.
 enum class hold : std::uint8_t {
     none,
-    disk_absent,  ///< the entry is on a disk that is not mounted
+    disk_absent,  ///< the entry is on a volume that is not mounted
     covered,      ///< another file system is mounted over the entry
-    unexplained,  ///< the directory no longer lists the entry, but has not changed since it did
+    unexplained,  ///< the name is missing, but the timestamps of its directory show no removal
 };
 
-/// A local entry with the status of its file on the disk. If `stamps_trusted`, the stamps in `disk` are trusted: any
-/// later write changes them. Otherwise the file was written within the clock's resolution of the scan, and the next
-/// scan hashes it again. `doubted` means that the power failed since: if the content differs under the same stamps, it
-/// may be damage instead of an edit.
+/// What this node last saw or wrote of one file, directory or link. `disk` is the stat result from that time.
+/// `stamps_trusted`: any later write changes the timestamps in `disk`. If false, the next scan hashes the file again.
+/// `doubted`: the machine has rebooted since, or the files were restored from a backup. A different content without a
+/// later ctime may then be damage instead of an edit.
 struct local_record : folder::local_entry {
     file_status disk;
     bool stamps_trusted = true;
     bool doubted = false;
-    bool maybe_open = false;  ///< the kernel could not say whether a program has the file open; not recorded
+    bool maybe_open = false;  ///< the kernel could not say whether the file is open; not stored in the journal
     hold held = hold::none;
-    /// For a directory: its mtime when a scan last found every recorded entry in it. 0: unknown.
+    /// For a directory: its mtime when a scan last found all its known children. 0: unknown.
     std::int64_t listed_ns = 0;
-    /// For the top of a mounted disk: the number of that disk (volume_identity.hpp). 0: unknown.
+    /// For the top directory of a volume: the number that identifies the volume (volume_identity.hpp). 0: unknown.
     std::uint64_t volume = 0;
-    bool subvolume = false;  ///< the number belongs to a Btrfs subvolume, not to a mounted disk
+    bool subvolume = false;  ///< `volume` identifies a Btrfs subvolume, not a mounted file system
     friend bool operator==(const local_record&, const local_record&) = default;
 };
 
 /// The inode number of the top directory of each Btrfs subvolume, and of each mounted Btrfs.
 inline constexpr std::uint64_t btrfs_top_inode = 256;
 
-/// Whether the record is the top of a Btrfs subvolume. It belongs to the file system around it, and cannot be
-/// unmounted.
+/// Whether the record describes the top directory of a Btrfs subvolume. Unlike other volumes, a subvolume is part of
+/// the file system around it, and cannot be unmounted.
 inline bool is_subvolume(const local_record& record) noexcept { return record.subvolume && record.volume != 0; }
 
-/// Whether both are the same inode, and its number was not reused in between.
+/// Whether two stat results are of the same inode. The birth time reveals a reused inode number.
 inline bool same_inode(const file_status& a, const file_status& b) noexcept {
     return a.inode == b.inode && a.birth_ns == b.birth_ns && a.type == b.type;
 }
 
-/// Whether no write or chmod happened in between. Ignores the ctime, which a rename changes too.
+/// Whether no write or chmod happened between two stat results. Ignores the ctime, which a rename changes too.
 inline bool same_state_but_ctime(const file_status& a, const file_status& b) noexcept {
     return same_inode(a, b) && a.size == b.size && a.mode == b.mode && a.mtime_ns == b.mtime_ns;
 }
-/// Whether no write, chmod or rename happened in between.
+/// Whether no write, chmod or rename happened between two stat results.
 inline bool same_state(const file_status& a, const file_status& b) noexcept {
     return same_state_but_ctime(a, b) && a.ctime_ns == b.ctime_ns;
 }
 
-/// Whether the same file may be at another path too: by a hard link, or because it is mounted over several files.
+/// Whether the same file may be at another path too, through a hard link or a bind mount.
 inline bool may_have_more_names(const file_status& disk) noexcept {
     return disk.links > 1 || (disk.type == file_type::regular && disk.mount == mount_point::yes);
 }
 
-/// Whether the file or directory is as recorded. For a directory only the inode counts, since its times and size change
-/// with its entries.
+/// Whether two stat results show the same, unchanged file or the same directory. For a directory only the inode is
+/// compared, since its timestamps and size change whenever a name is added or removed.
 inline bool same_thing(const file_status& a, const file_status& b) noexcept {
     return a.type == file_type::directory ? same_inode(a, b) : same_state(a, b);
 }
@@ -91,7 +93,7 @@ inline folder::entry_type entry_type_of(file_type type) noexcept {
                                         : folder::entry_type::file;
 }
 
-/// The status of the replicated directory itself, which is not an entry. The fields are those of local_record.
+/// What is known of the root, which has no local record. The fields mean the same as in local_record.
 struct root_status {
     file_status disk;
     std::int64_t listed_ns = 0;
@@ -104,8 +106,8 @@ public:
     const root_status& root() const noexcept { return root_; }
     void set_root(const root_status& root) { root_ = root; }
 
-    /// Call when adding an entry that the last complete listing of `directory` did not show. If a later scan does not
-    /// find the entry, that does not prove its removal.
+    /// Resets `listed_ns` of `directory` to unknown. Call when adding a child: the last complete listing did not
+    /// include that child, so the listing cannot tell later whether the child was removed.
     void doubt_listing(entry_id directory) {
         if (directory == root_entry) root_.listed_ns = 0;
         const local_record* const known = directory == root_entry ? nullptr : find(directory);
@@ -125,7 +127,7 @@ public:
         return id ? std::optional<entry_id>(*id) : std::nullopt;
     }
 
-    /// Ids of the entries in a directory, in order of name. Excludes parked entries.
+    /// Ids of the entries in a directory, in order of name. Excludes parked entries, which are temporarily in staging.
     std::vector<entry_id> children(entry_id parent) const {
         std::vector<entry_id> ids;
         for (auto it = children_.lower_bound(folder::placement{parent, {}}); it != children_.end(); ++it) {
@@ -139,7 +141,7 @@ public:
         return it != children_.end() && it->first.parent == parent;
     }
 
-    /// The top entry of the mounted disk that holds the entry, or root_entry if it is on the root's own disk.
+    /// The top directory of the volume that contains `id`, or root_entry for the root's own file system.
     entry_id volume_of(entry_id id) const {
         if (!has_marked()) return root_entry;
         for (std::size_t steps = 0; id != root_entry && steps <= size(); ++steps) {
@@ -151,9 +153,9 @@ public:
         return root_entry;
     }
 
-    /// The entry that has this inode, if known. If several records claim it, prefers one whose state matches.
-    /// `directory` is where the inode was found: only entries on the same file system match, since each file system
-    /// numbers its inodes itself.
+    /// The local record with the inode of `status`, or null. Among several, prefers one with the same size, mode and
+    /// mtime. `directory` is where the inode was found. Only records on the volume of `directory` match, since inode
+    /// numbers are unique only within a file system.
     const local_record* find_inode(const file_status& status, entry_id directory) const {
         const auto is_here = [&](const local_record& r) {
             if (!has_marked()) return true;
@@ -166,8 +168,8 @@ public:
     }
     const local_record* find_inode(const file_status& status) const { return find_inode(status, root_entry); }
 
-    /// Another entry recorded with the same inode. Unless the inode has hard links or is mounted over several files,
-    /// one of the two entries has moved or was removed. A scan will show which.
+    /// Another local record with the same inode as `record`, or null. One of the two is then out of date: its file was
+    /// moved or removed. Returns null for hard links and bind mounts, which share an inode legitimately.
     const local_record* rival(const local_record& record) const {
         if (may_have_more_names(record.disk)) return nullptr;
         return claimant(record.disk, [&](const local_record& r) {
@@ -175,7 +177,7 @@ public:
         });
     }
 
-    /// Other paths recorded for the same inode: hard links, or entries that have moved or were removed.
+    /// The paths of other local records with the same inode. They are hard links, or are out of date.
     std::vector<std::string> other_paths_of(const local_record& record) const {
         std::vector<std::string> paths;
         (void)claimant(record.disk, [&](const local_record& r) {
@@ -199,8 +201,8 @@ public:
         return at;
     }
 
-    /// The path of an entry ("" for the root). Returns nothing if an ancestor is unknown or parked, or if damaged
-    /// records put the entry below itself.
+    /// The path of an entry ("" for the root). Returns nothing if the entry or an ancestor is unknown or parked in
+    /// staging, or if damaged records form a cycle.
     std::optional<std::string> path_of(entry_id id) const {
         std::string path;
         for (std::size_t steps = 0; id != root_entry; ++steps) {
@@ -218,8 +220,7 @@ public:
         return parent->empty() ? where.name : *parent + "/" + where.name;
     }
 
-    /// Sets the record of record.id. Precondition: no other entry has its placement. Updates the indexes for place and
-    /// inode only if those change, which is rare.
+    /// Adds or replaces the record of `record.id`. Precondition: no other entry has the same parent and name.
     void put(const local_record& record) {
         const local_record* old = find(record.id);
         const bool stays = old && !old->parked && !record.parked && old->where == record.where;
@@ -245,19 +246,19 @@ public:
         by_id_.erase(id);
     }
 
-    /// Whether an entry is the top of a mount, or is held. Few entries are.
+    /// "Marked" entries are mount points and held entries (see `hold`). They are few, and have an index of their own.
     static bool is_marked(const local_record& record) noexcept {
         return record.held != hold::none || record.disk.mount == mount_point::yes;
     }
     bool has_marked() const noexcept { return !marked_.empty(); }
-    /// Calls f(record, path) for each marked entry that has a path.
+    /// Calls f(record, path) for each mount point and each held entry (see `hold`) that has a path.
     template <class F>
     void for_each_marked(F f) const {
         for (auto at = marked_.begin(); at != marked_.end(); ++at)
             if (const auto path = path_of(at->first)) f(*find(at->first), *path);
     }
 
-    /// Whether all ancestors of an entry are known, up to the root or a parked one.
+    /// Whether the chain of parents leads from `id` to the root, or to an entry that is parked in staging.
     bool is_rooted(entry_id id) const {
         for (std::size_t steps = 0; id != root_entry; ++steps) {
             const local_record* record = find(id);
@@ -291,7 +292,7 @@ private:
     persistent_map<entry_id, std::shared_ptr<const local_record>> by_id_;
     persistent_map<folder::placement, entry_id, folder::placement_less> children_;
     persistent_map<std::pair<std::uint64_t, entry_id>, bool> by_inode_;  // a set; the values are unused
-    persistent_map<entry_id, bool> marked_;                              // a set of the entries that are is_marked()
+    persistent_map<entry_id, bool> marked_;                              // a set: mount points and held entries
 };
 
 }  // namespace lockstep::sync

@@ -1,8 +1,12 @@
 // Writes committed changes to the disk. Idempotent, atomic for readers and crash-safe. Blocking: runs on a lane.
 //
-// A batch takes these steps in order. It builds and syncs new contents in staging. It writes intents to the journal. It
-// exchanges or moves names, and checks what each step took out. It syncs the directories. Only then does the journal
-// record the new state of the disk. After a crash in between, recovery.hpp uses the intents to find out what happened.
+// A batch of steps goes through these phases:
+// 1. Build the new files in staging, and fsync them.
+// 2. Write intents to the journal: records that announce the steps.
+// 3. Rename files into or out of place, and check each old file for a user's edit.
+// 4. Fsync the directories.
+// 5. Write the new local records to the journal.
+// After a crash in between, recovery.hpp uses the intents to find out what happened.
 #pragma once
 
 #include <lockstep/sync/directory_sync.hpp>
@@ -61,9 +65,9 @@ private:
 
     static constexpr const char* journal_named = "the journal in the state directory";
 
-    /// Whether something was just mounted over the disk. A file written there would be missing once the disk is visible
-    /// again, and would look removed. Call after opening staging, which is on the disk: a rename from there to
-    /// something that is mounted later fails.
+    /// Whether another file system was mounted over the batch's volume. A file written there would vanish with the
+    /// unmount, and would look removed by a user. Call after opening the volume's staging directory. A mount after that
+    /// is harmless, because a rename from staging to another file system fails.
     bool is_covered(directory& root) { return is_other_volume(fs_, root, request_.volume, request_.volume_number); }
 
     static bool changes_nothing(const disk_action& action) {
@@ -84,8 +88,8 @@ private:
         const bool is_read_only = !staging && !request_.volume.empty() &&
                                   (staging.error() == errc::read_only || staging.error() == errc::permission_denied);
         if (!staging && !is_read_only) {
-            // If a mounted disk has no staging directory, only the steps fail. The disk was unmounted or is broken: a
-            // scan finds out.
+            // For a volume below the root, fail only these steps; a scan will show whether it was unmounted. For the
+            // root's own file system, report an error of the root too.
             if (request_.volume.empty()) out_.root_error = staging.error();
             for (disk_step& step : steps_) step.fail(staging.error());
             return false;
@@ -101,14 +105,14 @@ private:
         if (staging && !is_usable()) refuse_changes(make_error_code(errc::unsupported));
         return true;
     }
-    /// Fails all steps that change the disk. Edits that users made before the disk was mounted read-only are still
-    /// recorded.
+    /// Fails all steps that change the disk. `confirm` and `forget` steps still run, so edits that users made before a
+    /// volume became read-only still reach the journal.
     void refuse_changes(error_code why) {
         for (disk_step& step : steps_)
             if (!changes_nothing(step.action)) step.fail(why);
     }
-    /// Whether the file system of a mounted disk supports what the steps need. The root's file system was probed when
-    /// the node started. Of the others, only shared file systems may lack something.
+    /// Whether the volume supports the operations that the steps need. Only network and other shared file systems may
+    /// lack some, so only those are probed. The root's file system was probed when the node started.
     bool is_usable() {
         if constexpr (tells_sharing<FileSystem>) {
             if (request_.volume.empty() || fs_.sharing(*batch_.staging).empty()) return true;
@@ -155,7 +159,8 @@ private:
         return true;
     }
 
-    /// Fails all steps. The replicated directory is unchanged.
+    /// Fails all steps, and deletes the files that they built in staging. Precondition: no step has changed users'
+    /// files.
     void give_up(error_code why) {
         for (disk_step& step : steps_) {
             if (!step.is_done()) continue;
@@ -170,7 +175,7 @@ private:
             if (builds(step.action)) batch_.drop(step);
             step.skip();
         } else if (step.is_done()) {
-            // An earlier step of this batch on the same entry changed its status.
+            // If an earlier step of this batch changed the same file, expect the file status that resulted.
             const auto at = latest_.find(step.action.entry);
             if (at != latest_.end() && step.action.expected) step.action.expected->disk = at->second;
             if (step.action.moves_by_copy) batch_.carried.save(*batch_.root, step.action);
@@ -202,8 +207,8 @@ private:
         if (const error_code why = batch_.rights.unrecorded()) return batch_.stop(why, journal_named);
         auto& touched = batch_.touched;
         touched.insert(batch_.rights.touched().begin(), batch_.rights.touched().end());
-        // A user may have just created any of the directories above. The content of a directory is durable only if its
-        // own name is. A parent sorts before its children, so the loop does not visit what it inserts.
+        // Fsync all ancestors too. A user may have just created one, and a power failure could lose it with everything
+        // below. A parent sorts before its children, so the loop does not visit the paths that it inserts.
         for (std::string above : touched)
             while (!above.empty()) touched.insert(above = split_path(above).parent);
         batch_.staging.reset();  // frees a descriptor for the loop, in case the process is at its limit
@@ -231,7 +236,7 @@ private:
                 else records.push_back(encode_record(outcome.record));
             }
             if (!step.staged.intended) continue;
-            // The intent has done its work. If the step displaced a file, the journal must remember that file.
+            // End the intent. If the old file is still in staging, replace the intent with one that protects that file.
             if (outcome.displaced) records.push_back(encode_record(displaced_intent(*outcome.displaced)));
             else records.push_back(encode_record(intent_done_record{step.staged.name}));
         }
@@ -239,8 +244,8 @@ private:
         if (records.empty()) return;
         auto written = journal_.append(records, /*sync=*/false);
         if (written) return;
-        // If the batch only made users' own edits durable, the disk is unchanged. Then the records can wait until there
-        // is space.
+        // If the batch changed no files, a full disk is harmless: the steps fail and are retried later. Otherwise the
+        // journal no longer describes the disk, and the node must stop.
         const bool nothing_changed = std::ranges::all_of(request_.actions, changes_nothing);
         if (written.error() == errc::no_space && nothing_changed) give_up(written.error());
         else batch_.stop(written.error(), journal_named);
@@ -253,7 +258,7 @@ private:
     disk_batch<FileSystem, Journal> batch_;
     std::vector<disk_step> steps_;
     failed_paths failed_;
-    std::map<entry_id, file_status> latest_;  ///< the status of each entry after earlier steps of this batch
+    std::map<entry_id, file_status> latest_;  ///< the file status of each entry after earlier steps of this batch
 };
 
 }  // namespace lockstep::sync

@@ -1,5 +1,5 @@
-// File systems that are mounted below the replicated directory: which entries are the tops of mounts, and whether a
-// recorded mount is in place. If a disk is not mounted, its files are missing but nobody removed them.
+// Checks whether the volumes (file systems below the root) in the local tree are still mounted. The files of an
+// unmounted volume are missing, but must not count as removed. Also finds the mount points in old journals.
 #pragma once
 
 #include <lockstep/sync/local_tree.hpp>
@@ -14,12 +14,13 @@
 
 namespace lockstep::sync {
 
-/// Whether the user deleted a recorded Btrfs subvolume and created something else in its place. `now` is the status of
-/// `name` in `parent`.
+/// Whether a user deleted the Btrfs subvolume `known` and created something else in its place. `now` is the stat result
+/// of `name` in `parent`.
 template <file_system FileSystem>
 bool is_subvolume_replaced(FileSystem& fs, typename FileSystem::directory& parent, const std::string& name,
                            const local_record& known, const file_status& now) {
-    // A snapshot of the directory around a subvolume has an empty directory with this inode number in its place.
+    // A Btrfs snapshot omits nested subvolumes, and shows each as an empty directory with this inode number. Finding
+    // such a directory does not mean that a user deleted the subvolume.
     constexpr std::uint64_t placeholder_inode = 2;
     if (!is_subvolume(known) || same_inode(known.disk, now) || now.inode == placeholder_inode) return false;
     if (now.mount != mount_point::yes) return true;
@@ -30,8 +31,8 @@ bool is_subvolume_replaced(FileSystem& fs, typename FileSystem::directory& paren
     return false;
 }
 
-/// Why the mount recorded at `path` is not there. Returns hold::none if it is there, or if that cannot be determined,
-/// for example because a directory on the way denies access for a while.
+/// Checks whether the volume of the local record `mount` is still mounted at `path`. If not, returns the reason.
+/// Returns hold::none if it is mounted, or if the check fails, for example because a parent directory denies access.
 template <file_system FileSystem>
 hold mount_away(FileSystem& fs, typename FileSystem::directory& root, const std::string& path,
                 const local_record& mount) {
@@ -47,7 +48,7 @@ hold mount_away(FileSystem& fs, typename FileSystem::directory& root, const std:
     if (!now) return missing(now.error());
     if (is_subvolume_replaced(fs, *parent, at.name, mount, *now)) return hold::none;
     if (now->mount == mount_point::no) return hold::disk_absent;
-    // A file that is bind-mounted over another may be a new file after each start of its container.
+    // For a bind-mounted file, accept any inode: a container may get a new file at each start.
     if (mount.type != folder::entry_type::directory) return hold::none;
     const hold other = now->mount == mount_point::yes ? hold::covered : hold::disk_absent;
     if (!same_inode(*now, mount.disk)) return other;
@@ -59,7 +60,7 @@ hold mount_away(FileSystem& fs, typename FileSystem::directory& root, const std:
     return number.error() == errc::not_found || number.error() == errc::corrupt ? other : hold::none;
 }
 
-/// The status of the directory at `path`. Nothing if there is none, or if something is mounted over it.
+/// The stat result of the directory at `path`. Nothing if there is no directory, or if it is a mount point.
 template <file_system FileSystem>
 std::optional<file_status> bare_directory(FileSystem& fs, typename FileSystem::directory& root,
                                           const std::string& path) {
@@ -70,17 +71,19 @@ std::optional<file_status> bare_directory(FileSystem& fs, typename FileSystem::d
     return *now;
 }
 
-/// Finds the mounts in records of the first journal format, which does not mark them. A directory counts as a mount if
-/// its device differs from that of the directory above. Device numbers change at a reboot, so only recorded ones are
-/// compared. Records may be of different boots, so a directory for which `is_plain_now(record)` holds never counts.
+/// Sets `disk.mount` in local records from the first journal format, which did not store it. A directory counts as a
+/// mount point if its stored device number differs from its parent's. Current device numbers are of no use, since they
+/// change at a reboot. For the same reason, two records from different boots may differ without a mount. So a directory
+/// is left out if `is_plain_now(record)` says that it is on the disk and is no mount point.
 template <class F>
 void mark_mounts(local_tree& tree, F is_plain_now) {
     const auto is_candidate = [](const local_record& record) {
         return record.type == folder::entry_type::directory && record.disk.mount == mount_point::unknown &&
                !record.parked;
     };
-    // The device of the root is not recorded. Most entries at the top level are on it, and files are rarely mounts.
-    constexpr std::uint64_t top_inode_max = 2;  // only the top of a file system has such a number
+    // The root's device number was not stored, so its children vote on it. Files, and directories known not to be mount
+    // points, almost prove the number, and so outweigh the other directories.
+    constexpr std::uint64_t top_inode_max = 2;  // inodes 1 and 2 are top directories of file systems: no vote
     constexpr std::size_t weight_of_proof = 1000;
     std::map<std::uint64_t, std::size_t> weights{{0, 0}};
     for (const entry_id id : tree.children(root_entry)) {
@@ -104,8 +107,9 @@ void mark_mounts(local_tree& tree, F is_plain_now) {
     }
 }
 
-/// Finds absent bind mounts in records of the first journal format, which have the device of the directory above. In
-/// their place is another, empty directory that has not changed since the records were written, at `recorded_ns`.
+/// Finds unmounted bind mounts in local records from the first journal format. mark_mounts() misses a bind mount that
+/// has its parent's device number. The sign is a directory with known children whose path now holds a different, empty
+/// directory. If that directory is older than the journal (`recorded_ns`), it was hidden under a mount.
 template <file_system FileSystem>
 void mark_absent_bind_mounts(FileSystem& fs, typename FileSystem::directory& root, local_tree& tree,
                              std::int64_t recorded_ns) {

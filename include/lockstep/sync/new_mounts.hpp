@@ -1,5 +1,5 @@
-// Finds file systems that were mounted below the root since their paths were last scanned. Mounting changes no
-// directory, so this asks the kernel for all mounts. Blocking: a part of the scanner.
+// Finds file systems that were mounted below the root since their paths were last scanned. A mount changes no
+// timestamps, so this class reads the kernel's mount table. Blocking: a part of the scanner.
 #pragma once
 
 #include <lockstep/sync/mounts.hpp>

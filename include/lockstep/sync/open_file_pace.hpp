@@ -18,8 +18,9 @@ public:
     /// `rate` is in bytes per second, and must not be 0.
     explicit open_file_pace(std::uint64_t rate) : rate_(rate) {}
 
-    /// The earliest time at which the file may be read. An open file that was never read may be read at once if nobody
-    /// is writing to it. Otherwise it is probably being copied, and will be closed soon.
+    /// The earliest time at which the file may be read. The first read of an open file is due at once if the file was
+    /// not written recently. Otherwise that read waits too: the file is probably a copy in progress, and will close
+    /// soon.
     time_point due(const finding& found, time_point now) {
         if (!found.has_writer) {
             files_.erase(found.path);
@@ -40,12 +41,12 @@ private:
         return files_[path] = now + time_for(bytes);
     }
     duration time_for(std::uint64_t bytes) const {
-        constexpr std::uint64_t whole_max = 1 << 30;  // seconds
+        constexpr std::uint64_t whole_max = 1 << 30;  // seconds (34 years); keeps the duration from overflowing
         return std::chrono::seconds(std::min(bytes / rate_, whole_max)) +
                std::chrono::milliseconds(bytes % rate_ * 1000 / rate_);
     }
 
-    // After this time, the file has probably been closed or removed.
+    // A path that is overdue by this long is dropped from files_: the file was probably closed or removed.
     static constexpr duration forgotten_after = std::chrono::hours(1);
     std::uint64_t rate_;
     std::map<std::string, time_point> files_;  ///< time of the next permitted read, by path

@@ -1,5 +1,5 @@
-// Returns the status of paths, one after another. The last directory stays open, so each path costs one call if the
-// paths are sorted. For trees in which nothing is renamed meanwhile. Blocking: runs on a lane.
+// Calls stat on many paths. The last parent directory stays open, so sorted paths cost about one system call each.
+// Directories must not be renamed meanwhile. Blocking: runs on a lane.
 #pragma once
 
 #include <lockstep/sync/staging.hpp>
@@ -18,7 +18,7 @@ public:
     /// Lifetime: `fs` and `root` must outlive this object.
     path_statuses(FileSystem& fs, directory& root) : fs_(fs), root_(root) {}
 
-    /// The status of the file at `path`, or nothing if it cannot be read.
+    /// The stat result of `path`, or nothing on any error.
     std::optional<file_status> find(const std::string& path) {
         const split_path at(path);
         if (!parent_ || parent_path_ != at.parent) {

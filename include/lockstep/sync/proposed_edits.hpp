@@ -1,6 +1,8 @@
-// This node's latest proposals, which it keeps in the file `proposed` of its state directory. A process may end after
-// an edit was committed, but before its synced record was written. Without the proposal, the next start would assume
-// that a later edit of the same entry was made from an older version. Format: docs/formats/journal.md.
+// This node's latest proposals, stored in the file `proposed` of its state directory (docs/formats/journal.md).
+//
+// The process may end after an edit was committed, but before the new local record reached the journal. The next start
+// learns from the stored proposal which version the disk holds. Otherwise the user's next edit of the file would get an
+// outdated base version, and would conflict with the user's own earlier edit.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -17,7 +19,7 @@
 
 namespace lockstep::sync {
 
-/// What the disk holds of one entry if the cluster commits the command.
+/// The effect of one proposed command on one local record. It is valid if the cluster commits the command.
 struct proposed_edit {
     session_id session;
     std::uint64_t sequence =
@@ -30,7 +32,7 @@ struct proposed_edit {
     friend bool operator==(const proposed_edit&, const proposed_edit&) = default;
 };
 
-/// Ends the proposals of an entry: its synced record is up to date.
+/// Says that the journal is up to date for `entry`, so the earlier proposals of that entry are obsolete.
 struct edit_recorded {
     entry_id entry;
     friend bool operator==(const edit_recorded&, const edit_recorded&) = default;
@@ -42,34 +44,36 @@ LOCKSTEP_DECL byte_buffer encode_proposal(const proposal_record& record);
 /// Errors: corrupt, newer_format.
 LOCKSTEP_DECL result<proposal_record> decode_proposal(byte_view bytes);
 
-/// The proposed edits in a command, combined with what the local tree says of the entries. A `replace` gives two edits.
-/// An edit of a displaced file gives none, since the file is in staging.
+/// The proposed_edit for each entry that `command` affects, with its record from `local`. A `replace` affects two
+/// entries: the old one and the new one.
 LOCKSTEP_DECL std::vector<proposed_edit> edits_of(const folder::command& command, const local_tree& local);
 
-/// The shortest list of records with the same meaning. Keeps the last two proposals of each entry, since one command
-/// may be undecided.
+/// Compacts the file `proposed`. Keeps the last two proposals of each entry: the last may never be committed, and then
+/// the one before it describes the disk.
 LOCKSTEP_DECL result<std::vector<byte_buffer>> shorten_proposals(const std::vector<byte_buffer>& records);
 
-/// Edits that no synced record covers, in order. Skips unreadable records.
+/// Decodes the proposals that no later edit_recorded has made obsolete, in order. Skips unreadable records.
 LOCKSTEP_DECL std::vector<proposed_edit> read_proposals(const std::vector<byte_buffer>& records);
 
 /// For each ended session of this node, the sequence number of the last command that the cluster applied.
 using ended_sessions = std::map<std::uint64_t, std::uint64_t>;
 
-/// The synced records, updated with edits that were committed before this start. Commands of earlier sessions can no
-/// longer be committed.
+/// The local records from the journal, updated with the proposals that were committed before this start. The other
+/// proposals can be ignored, since commands of earlier sessions can no longer be committed.
 struct known_disk {
     local_tree local;
-    std::set<entry_id> unsynced;  ///< entries whose state may not be durable yet
+    std::set<entry_id> unsynced;  ///< entries updated from proposals; their files may still need an fsync
 };
 LOCKSTEP_DECL known_disk with_decided_edits(const local_tree& synced, const std::vector<proposed_edit>& edits,
                                             const ended_sessions& ended, const folder::tree& committed);
 
-/// The part of `now` that may be written as synced records, where `now` evolved from `known`. An entry whose state is
-/// not durable keeps its old record. If its state has changed since, it is removed from `known.unsynced`.
+/// The local records that may be written to the journal after recovery. `synced` is the journal's old content, `known`
+/// the input of recovery, and `now` its result. An entry in `known.unsynced` still needs an fsync, so it keeps its
+/// record from `synced`. If recovery changed that entry, it gets the new record and leaves `known.unsynced`.
 LOCKSTEP_DECL local_tree durable_part(const local_tree& now, const local_tree& synced, known_disk& known);
 
-/// The proposals that the next start needs, for entries whose state is not durable.
+/// The new content of the file `proposed` after recovery: one proposal for each entry in `unsynced`, since the journal
+/// does not describe these entries yet.
 LOCKSTEP_DECL std::vector<byte_buffer> encode_unsynced(const local_tree& now, const local_tree& synced,
                                                        const std::set<entry_id>& unsynced);
 

@@ -1,7 +1,8 @@
-// Delays a change of a link or a renamed directory until its content is complete. Such a change can publish a whole
-// tree at once, for example a new release of a web site. It takes effect on this disk once everything below its target
-// that was committed before it has arrived. Until then, the planner works with a tree without this change. Does no
-// I/O.
+// Delays the switch to a new release until the release is complete on this disk. Does no I/O.
+//
+// Changing a link (`ln -sfn v2 current`) or renaming a directory (`mv new site`) publishes many files at once. Such a
+// change is a "publication", and the files are its "release". A publication waits until all files of the release that
+// were committed before it are on this disk. Until then, the planner gets a copy of the committed tree without it.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
@@ -19,10 +20,10 @@
 
 namespace lockstep::sync {
 
-/// Whether a committed entry that this disk lacks will arrive.
+/// Whether a committed file or directory that is missing on this disk is going to be written.
 enum class arrival : std::uint8_t {
     expected,
-    after_repair,  ///< it cannot be written now, and the status names it
+    after_repair,  ///< writing it failed, and the node status lists it as unwritable
     not_awaited,
 };
 
@@ -38,7 +39,7 @@ public:
         const folder::entry* const e = committed_.find(id);
         if (e && (is_link(*e) || (is_renamed_directory(*e) && e->placement_version == index))) waiting_[id] = {index};
     }
-    /// Like add(), for changes whose order is unknown, after a start or a snapshot.
+    /// Like add(), after a start or an installed snapshot, when the order of the changes is unknown.
     void add_unordered(entry_id id, log_index index) {
         const folder::entry* const e = committed_.find(id);
         if (!e || !(is_link(*e) || is_renamed_directory(*e)) || !is_change(*e)) return;
@@ -47,13 +48,14 @@ public:
     }
     bool empty() const noexcept { return waiting_.empty(); }
     bool contains(entry_id id) const { return waiting_.contains(id); }
-    /// Lets the changes take effect with incomplete content, unless the status names the missing files.
+    /// Stops waiting, so that links and directories switch to their incomplete releases. Publications that wait for
+    /// unwritable files keep waiting: the node status lists those files, so an administrator can repair them.
     void give_up() {
         std::erase_if(waiting_, [](const auto& p) { return p.second.awaits != arrival::after_repair; });
         delayed_.clear();
     }
 
-    /// The tree that the disk should hold next. `arrival_of(entry_id)` returns an `arrival`.
+    /// The committed tree without the changes that must still wait. `arrival_of(entry_id)` returns an `arrival`.
     template <class F>
     folder::tree next_tree(F arrival_of) {
         delayed_before_ = std::exchange(delayed_, {});
@@ -69,12 +71,13 @@ public:
 private:
     using placement = folder::placement;
 
-    /// Each waiting change costs time in each batch, and a new node may find many thousands of links.
+    /// Once this many publications wait, add_unordered() accepts only those that replace an existing name. Each waiting
+    /// publication slows down every batch, and a new node may receive many thousands of links.
     static constexpr std::size_t new_names_max = 256;
 
     struct publication {
         log_index index;
-        entry_id lacks{};  ///< an entry that is still missing, if known
+        entry_id lacks{};  ///< a file of the release that was missing last time; it is checked first
         arrival awaits = arrival::expected;
     };
 
@@ -97,7 +100,8 @@ private:
         return ids;
     }
 
-    /// Takes a change out of `next` if it must wait. Returns false once the change need not be tracked any more.
+    /// If the release of the link or directory `id` is incomplete, undoes the change of `id` in `next`. Returns whether
+    /// `id` must stay in `waiting_`.
     template <class F>
     bool delay(folder::tree& next, entry_id id, publication& p, F arrival_of) {
         const folder::entry* const wanted = committed_.find(id);
@@ -106,7 +110,7 @@ private:
         const auto lacks = [&](arrival kind) {
             return lacks_something(p, goals, [&](entry_id other) { return arrival_of(other) == kind; });
         };
-        // Wait for unwritable files only if the change replaces an old release that still works.
+        // An unwritable file may stay so for long. Wait for it only if readers can use the old release meanwhile.
         const auto there = local_.child(wanted->where.parent, wanted->where.name);
         const bool replaces = there && is_still_committed(*there) && std::ranges::count(goals, root_entry) == 0;
         p.awaits = arrival::not_awaited;
@@ -124,7 +128,8 @@ private:
         return true;
     }
 
-    /// Whether the cluster is known to still have the release that this link or directory shows on the disk.
+    /// Whether the old release, to which the link or directory `old` leads on this disk, is still in the committed
+    /// tree.
     bool is_still_committed(entry_id old) const {
         const std::vector<entry_id> shown = shown_by(local_, *local_.find(old));
         return !shown.empty() &&
@@ -149,7 +154,7 @@ private:
         });
     }
 
-    /// Keeps the link as it is on this disk, or absent.
+    /// Resets the link in `next` to its state on this disk. A link that is not on this disk yet is erased from `next`.
     void delay_link(folder::tree& next, const folder::entry& wanted) {
         const local_record* const here = local_.find(wanted.id);
         if (here && here->parked) return;
@@ -163,8 +168,9 @@ private:
         if (here) next.put(as_it_is(wanted, *here));
     }
 
-    /// Keeps the directory at its old place, or creates it under a temporary name, until it is complete. The directory
-    /// that it replaces stays in place, with the entries that were removed from it since.
+    /// Changes `next` so that the incomplete directory `wanted` stays at its old path, or gets a temporary name if it
+    /// is new on this disk. The old release stays at the final path, including files that the cluster has removed
+    /// since.
     void delay_directory(folder::tree& next, const folder::entry& wanted, const publication& p) {
         const local_record* const here = local_.find(wanted.id);
         if (here && here->parked) return;
@@ -188,8 +194,8 @@ private:
         keep_whole(*there, p);
     }
 
-    /// Renames the directory at a place to a temporary name if the cluster has removed it. Another one can then take
-    /// the place at once, and not after the removal of each file. Returns false if there is no such directory.
+    /// If the cluster has removed the directory that this disk has at `place`, gives it a temporary name in `next`. The
+    /// new release can then take the path without waiting for each old file to be deleted. Returns whether it did so.
     bool rename_aside(folder::tree& next, const placement& place, const publication& p) {
         const auto there = local_.child(place.parent, place.name);
         if (!there || next.find(*there) || local_.find(*there)->type != folder::entry_type::directory) return false;
@@ -202,8 +208,8 @@ private:
         return true;
     }
 
-    /// Delays later removals from the release that `p` replaces. Does not delay them while `p` waits for unwritable
-    /// files, which may need the disk space.
+    /// Delays removals below `top`, the old release, since readers use it until `p` takes effect. Exception: if `p`
+    /// waits for unwritable files, the disk may be full, and the removals may free the space that is needed.
     void keep_whole(entry_id top, const publication& p) {
         if (p.awaits != arrival::after_repair) whole_.try_emplace(top, p.index);
     }
@@ -224,7 +230,7 @@ private:
         return false;
     }
 
-    /// Puts a removed entry back, with the removed directories above it. Returns false if one of their names is taken.
+    /// Adds a removed entry and its removed ancestors to `next` again. Returns false if one of their names is taken.
     bool put_back(folder::tree& next, entry_id id) {
         if (next.is_directory(id)) return true;
         const local_record* const here = local_.find(id);
@@ -259,10 +265,11 @@ private:
     const local_tree& local_;
     const backlog& behind_;
     const link_targets& targets_;
-    std::map<entry_id, log_index> whole_;  ///< old releases, each with the first index whose removals wait
+    std::map<entry_id, log_index> whole_;  ///< top of each old release -> log index from which its removals wait
     std::map<entry_id, publication> waiting_;
     std::set<entry_id> delayed_;
-    std::set<entry_id> delayed_before_;  ///< delayed by the previous next_tree(); waiting for them could deadlock
+    /// Entries that the previous next_tree() delayed. No publication waits for these, or two could wait for each other.
+    std::set<entry_id> delayed_before_;
 };
 
 }  // namespace lockstep::sync

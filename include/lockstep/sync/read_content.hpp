@@ -1,5 +1,5 @@
-// Reads and hashes a file or link that the scanner found. The result is the file's content at one moment, not a
-// half-written version. Blocking: a part of the scanner.
+// Reads and hashes a file or link for the scanner. Detects writes during the read, so that the result is never a mix of
+// two versions. Blocking: a part of the scanner.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -17,10 +17,10 @@ namespace lockstep::sync {
 
 enum class read_outcome : std::uint8_t {
     read,       ///< the finding holds content and hash
-    unchanged,  ///< its status is as recorded, so only writes through a mapping are possible
-    changing,   ///< it is being written: scan it again
+    unchanged,  ///< not read: the file is open for writing, but its stat result matches the local record
+    changing,   ///< the file is being written: scan it again
     unreadable,
-    large,  ///< too large to be read by a scan: `disk` and `still` of the finding are set
+    large,  ///< too large for a scan to read; only `finding::disk` and `finding::still` were updated
 };
 
 /// Reads one file or link.
@@ -34,7 +34,7 @@ public:
                    const scan_target& target)
         : fs_(fs), handles_(handles), request_(request), target_(target) {}
 
-    /// `known`: the record of the entry at this path, if there is one.
+    /// `known` is the local record of this path, or null.
     read_outcome read(directory& parent, const std::string& name, finding& found, const local_record* known) {
         return found.disk.type == file_type::symlink ? read_link(parent, name, found)
                                                      : read_file(parent, name, found, known);
@@ -49,8 +49,8 @@ private:
         found.content = shared_bytes::copy_of(*target);
         found.hash = sha256(found.content.view());
         found.size = found.content.size();
-        // A link that replaces this one may get the same inode, and the same stamps if the clock has not advanced. Then
-        // only a birth time can tell them apart.
+        // After `rm l; ln -s other l` within one clock tick, the new link may have the old inode number and timestamps.
+        // If the file system stores no birth time to tell the two apart, the link must be read again after that tick.
         if (found.disk.birth_ns == 0)
             found.trusted_in_ns = until_stamps_reveal_writes(found.disk, fs_.clock_ns(), request_.racy_ns);
         found.stamps_trusted = found.trusted_in_ns == 0;
@@ -68,16 +68,16 @@ private:
         const bool may_be_renamed = target_.by_other_name || (found.has_writer && request_.first_pass);
         needs_watch_ = before->links <= 1 &&
                        needs_own_watch(*before, may_be_renamed, writers ? std::optional(*writers) : std::nullopt);
-        // A write through a mapping leaves no stamps. If there was one, it is found when the file is closed, or by the
-        // next scan of the whole directory.
+        // Do not read an open file yet. This may miss a write through mmap, which need not change the timestamps. Such
+        // a write is found when the file is closed, or by the next full scan.
         if (found.has_writer && target_.written == open_file::wait)
             return known && same_state(known->disk, *before) ? read_outcome::unchanged : read_outcome::changing;
         if (before->size > request_.inline_max) return leave_large(found, *before);
         return read_whole(parent, name, *file, *before, found, known);
     }
 
-    /// Large files are not read by scans, but in pieces (large_file.hpp), once no program is in the middle of writing
-    /// them.
+    /// Leaves a large file to file_cutter (large_file.hpp), which reads it in pieces. Returns `changing` instead if a
+    /// program is still writing to the file and the scan may wait.
     read_outcome leave_large(finding& found, const file_status& disk) {
         found.still = is_past(disk.ctime_ns, fs_.clock_ns(), request_.quiet_ns);
         if (found.has_writer && !found.still && target_.written != open_file::take) return read_outcome::changing;
@@ -95,8 +95,8 @@ private:
         const bool one_moment = *got == bytes.size() && same_state(before, *after);
         sometimes(probe::file_changed_while_read, !one_moment);
         if (!one_moment) return read_outcome::changing;
-        // Writes through a mapping leave no stamps, and the clock has a limited resolution. If two reads agree, the
-        // file held exactly this content between them.
+        // Equal timestamps do not rule out a write through mmap, or within one clock tick. So read an open file twice.
+        // If both reads agree, the file held exactly this content between them.
         if (found.has_writer && !reads_again(file, bytes)) return read_outcome::changing;
         // Another file may have taken the name while this one was read.
         if (auto again = fs_.status_at(parent, name); !again || !same_inode(*again, *after))
@@ -121,8 +121,8 @@ private:
         return got && *got == bytes.size() && twice == bytes;
     }
 
-    /// Whether the file was only appended to since its record. Every state of such a file is a valid version. A file
-    /// that was overwritten may hold half a version.
+    /// Whether `bytes` begins with the content of `known`, so that the file was only appended to, like a log. Such a
+    /// file can be replicated at any moment. A file that is being overwritten may be half old and half new.
     static bool has_grown(const byte_buffer& bytes, const local_record* known) {
         return known && known->type == folder::entry_type::file && known->size <= bytes.size() &&
                sha256(byte_view(bytes).first(static_cast<std::size_t>(known->size))) == known->hash;

@@ -1,5 +1,5 @@
-// Finds out how far the steps of a crashed or stopped run had come. Compares its intents with the disk before the first
-// scan. Blocking: runs on a lane.
+// Recovery after a crash or stop: finds out which writes of the last run reached the disk. Before the first scan, it
+// compares the disk with the intents (journal records that announce a write). Blocking: runs on a lane.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -65,8 +65,8 @@ public:
     }
 
 private:
-    /// Syncs the directories of names that the earlier run changed, since it may have ended between a rename and the
-    /// sync. The records of these names become durable soon, and must not precede the names themselves.
+    /// Fsyncs the directories in which the last run renamed files, since it may have ended before its own fsync. The
+    /// journal is about to describe these renames, so a power failure must no longer be able to undo them.
     void sync_names() {
         if (disk_.unsynced.empty()) return;
         const auto failed = [this](const result<>& synced) {
@@ -81,8 +81,8 @@ private:
             if (failed(fs_.sync_directory(*staging))) return;
     }
 
-    /// Takes write access back from a directory that was made writable for a moment, unless somebody has changed its
-    /// mode since.
+    /// Restores the mode of a directory that the last run made writable temporarily (temporary_permissions.hpp). Does
+    /// nothing if a user has changed the mode since.
     void restore_mode(const loosened_record& loosened) {
         auto opened = fs_.open_directory_at(*disk_.root, loosened.path);
         if (!opened) return;
@@ -93,8 +93,8 @@ private:
         if (still_lent) (void)fs_.set_mode(*opened, loosened.disk.mode);
     }
 
-    /// Removes records whose parent directory has no record. Neither was synced, so one may have been lost without the
-    /// other. The scan finds these entries again.
+    /// Erases local records whose parent directory has no record. Records are written to the journal without fsync, so
+    /// a crash may have lost the parent's. The first scan finds these files again.
     void drop_orphans() {
         std::vector<entry_id> orphans;
         records_.for_each([&](const local_record& r) {
@@ -103,7 +103,8 @@ private:
         for (entry_id id : orphans) records_.erase(id);
     }
 
-    /// Removes unfinished files that no intent names. A damaged journal may have lost the intent, so they stay then.
+    /// Deletes the unfinished files in staging, which are those without an intent. If the journal is damaged, or the
+    /// name is a replaced_name(), the file may hold a user's edit instead. It is then preserved for an administrator.
     void clear_staging() {
         auto items = fs_.list(*disk_.staging);
         if (!items) return;

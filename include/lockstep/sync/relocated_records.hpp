@@ -1,5 +1,5 @@
-// Adapts synced records to a copy of the directory. The files of the copy have other inode numbers, so each record is
-// matched with the file at its path. Blocking: runs on a lane.
+// Adapts the journal's local records to a copy of the replicated directory, such as a restored backup. Copied files
+// have new inode numbers, so each record is matched with the file at its path. Blocking: runs on a lane.
 #pragma once
 
 #include <lockstep/sync/journal_records.hpp>
@@ -14,7 +14,8 @@
 
 namespace lockstep::sync {
 
-/// Proposes no removals, since a copy may be incomplete. Missing files come back from the cluster.
+/// A copy may be incomplete, so a missing file must not count as removed. Its record is erased, and the node then
+/// fetches the file from the cluster.
 template <file_system FileSystem>
 class relocated_records {
 public:
@@ -38,7 +39,7 @@ public:
         });
         std::ranges::sort(all, {}, &placed::path);  // so that names of one directory are together
         state.synced.set_root({});
-        std::vector<std::string> absent;  // mounts without their content here: records below them stay unchanged
+        std::vector<std::string> absent;  // volumes whose files are not in the copy; their records stay unchanged
         const local_tree recorded = state.synced;
         for (auto& [path, record] : all) {
             if (std::ranges::any_of(absent, [&](const std::string& mount) { return path.starts_with(mount + "/"); }))
@@ -61,8 +62,8 @@ public:
     }
 
 private:
-    /// Whether the copy contains the files of a mounted disk. Otherwise the directory is only the place where the disk
-    /// will be mounted.
+    /// Whether the files of the volume at `path` are present, either mounted or copied. If not, the copy has at most
+    /// the bare mount point.
     bool has_its_content(const local_tree& recorded, const local_record& record, const std::string& path,
                          const std::optional<file_status>& now) {
         if (!now) return false;
@@ -72,8 +73,8 @@ private:
         });
     }
 
-    /// Updates the record with the status of the copied file. A copy may have new times and permissions. They are not a
-    /// user's edit, so the cluster's values are set again.
+    /// Updates `record` with `now`, the stat result of the copied file. Copying may have changed mtime and permissions.
+    /// The record takes these values, so that a scan sees no edit, and the node then restores the committed values.
     static void adapt(local_record& record, const std::optional<file_status>& now) {
         record.listed_ns = 0;
         if (!now || entry_type_of(now->type) != record.type || now->type == file_type::other) {
@@ -82,13 +83,14 @@ private:
             return;
         }
         const bool directory = record.type == folder::entry_type::directory;
-        // A file that is older than its record is from another backup, and not an edit made since.
+        // A file with an earlier mtime than its record comes from an older backup. It must not count as a new edit.
         if (record.type == folder::entry_type::file && now->mtime_ns < record.disk.mtime_ns) record.doubted = true;
         const bool same_times = now->mtime_ns == record.disk.mtime_ns;
         record.stamps_trusted = record.stamps_trusted && same_times && now->size == record.disk.size;
         if (record.type == folder::entry_type::file || (directory && !same_times)) record.mode = now->mode & 0777;
         if (!same_times && !directory) record.mtime_ns = record.type == folder::entry_type::file ? now->mtime_ns : 0;
-        // The next scan compares the directory's mode with that of the record.
+        // If the copy preserved a directory's mtime, a different mode is a user's chmod. Keep the old mode in the
+        // record, so that the next scan finds the difference.
         const std::uint32_t mode = directory && same_times ? record.disk.mode : now->mode;
         record.disk = *now;
         record.disk.mode = mode;

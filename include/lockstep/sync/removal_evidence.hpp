@@ -1,6 +1,6 @@
-// Decides whether a missing file was removed by somebody. A removal changes the mtime of its directory. The mtime stays
-// the same if a disk was unmounted, if another file system was mounted over the directory, or if the file system lost
-// names. Blocking: a part of the scanner.
+// Decides whether a missing file was removed by a user. A removal changes the mtime of the file's directory. Files can
+// also vanish without that: a volume is unmounted, a mount hides them, or a damaged file system loses them. Such files
+// are "held": no removal is proposed, and the other nodes keep them. Blocking: a part of the scanner.
 #pragma once
 
 #include <lockstep/sync/mounts.hpp>
@@ -22,7 +22,7 @@ public:
     /// Lifetime: `fs` and `local` must outlive this object.
     removal_evidence(FileSystem& fs, const local_tree& local) : fs_(fs), local_(local) {}
 
-    /// Finds the recorded mounts that are not in place. Call this first.
+    /// Finds the volumes in the local tree that are no longer mounted. Call this first.
     void check_mounts(std::shared_ptr<directory> root) {
         root_ = std::move(root);
         away_ = absent_mounts();
@@ -30,12 +30,12 @@ public:
         local_.for_each_marked([this](const local_record& record, const std::string& path) {
             const auto away = away_.find(path);
             if (record.held != hold::none) closed_.insert(path);
-            // After an empty disk was unmounted, users may remove its mount point, or move it with a directory above
-            // it.
+            // An empty volume has no files to protect. After the unmount, users may remove its mount point, or rename a
+            // parent directory.
             const bool is_empty_disk = record.disk.mount == mount_point::yes &&
                                        record.type == folder::entry_type::directory && !local_.has_children(record.id);
-            // A directory cannot be removed while another file system is mounted over it. If it is missing, it was
-            // uncovered first.
+            // A directory cannot be removed while a mount covers it. If it is missing now, a user has unmounted the
+            // covering file system, so the old reason to hold the directory no longer applies.
             const bool was_covered = record.held == hold::covered && record.disk.mount != mount_point::yes;
             const bool can_be_deleted = is_subvolume(record) && record.held == hold::none && away == away_.end();
             if (is_empty_disk || was_covered || can_be_deleted) return;
@@ -44,7 +44,7 @@ public:
                                                               : record.held;
         });
     }
-    /// Paths of recorded mounts that are not in place, and the reasons.
+    /// The known volumes that are unmounted or covered by another mount, by path.
     const std::map<std::string, hold>& away() const noexcept { return away_; }
     /// Mounts that were unmounted since check_mounts(). Findings below them are invalid.
     std::map<std::string, hold> mounts_gone_since() {
@@ -53,7 +53,8 @@ public:
         return gone;
     }
 
-    /// Whether the path is below a missing mount or a held entry, so that it cannot be scanned.
+    /// Whether the path is below an absent volume or a held (missing, but not removed) directory. Scans skip such
+    /// paths.
     bool is_out_of_reach(const std::string& path) const {
         if (closed_.empty()) return false;
         for (auto slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
@@ -61,12 +62,13 @@ public:
         return false;
     }
 
-    /// Whether the path itself is a missing mount or a held entry. Then the files below it do not belong to the entry.
+    /// Whether the path itself is an absent volume, or is held (missing, but not removed). A directory found there is
+    /// not the known one, so scans must not list it.
     bool is_closed(const std::string& path) const { return closed_.contains(path); }
     void close(const std::string& path) { closed_.insert(path); }
 
-    /// Why `disk`, the status found at the path, is not that of the recorded entry. Returns hold::none if it is, or if
-    /// a user replaced the entry.
+    /// Checks whether a mount or unmount has hidden `known`. `disk` is the current stat result of `path`. Returns
+    /// hold::none if `known` is still there, or if a user replaced it.
     hold mount_between(const local_record& known, const std::string& path, const file_status& disk) const {
         if (const auto at = away_.find(path); at != away_.end()) return at->second;
         if (same_inode(known.disk, disk)) return hold::none;
@@ -80,23 +82,23 @@ public:
             if (was_mount == is_mount) return hold::none;
             return is_mount ? hold::covered : hold::disk_absent;
         }
-        // If a file system is mounted over an empty directory, it takes over the directory's entry, since no files are
-        // hidden. Below the mount point of an empty disk that is not mounted, nothing may be written: the disk would
-        // hide it later.
+        // A mount over an empty directory hides no files, so the new volume is replicated as that directory. But an
+        // unmounted volume counts as absent even if it was empty: files written into its bare mount point would be
+        // hidden by the next mount.
         const bool holds_files = local_.has_children(known.id);
         if (was_mount) return holds_files || !is_mount ? hold::disk_absent : hold::none;
         return is_mount && holds_files ? hold::covered : hold::none;
     }
 
-    /// Why a missing entry does not count as removed, or hold::none if somebody removed it. `directory_now` is the
-    /// status of the entry's directory, read after the name was found missing.
+    /// Returns hold::none if a user removed the entry `missing`, and otherwise the reason to hold it. `directory_now`
+    /// is the stat result of the parent directory, taken after the name was found missing.
     hold why_missing(const local_record& missing, const std::string& path, const result<file_status>& directory_now) {
-        // Nobody can remove a mounted file system, or a directory that contains one.
+        // A mount point cannot be removed, nor can a directory that contains one. Entries that are held stay held.
         if (const auto at = hold_reasons_.find(path); at != hold_reasons_.end()) return at->second;
         if (const auto below = hold_reasons_.lower_bound(path + "/");
             below != hold_reasons_.end() && lies_in(below->first, path))
             return below->second;
-        // This name exists only in the cluster, and was never on the disk.
+        // A temporary name of this kind was never on the disk, so the directory's timestamps cannot show its removal.
         if (is_name_of_command(missing.where.name, missing.id)) return hold::none;
         const local_record* const above = local_.find(missing.where.parent);
         const bool is_covered = above && directory_now && directory_now->mount == mount_point::yes &&
@@ -106,15 +108,15 @@ public:
         return was_changed(missing.where.parent, directory_now) ? hold::none : hold::unexplained;
     }
 
-    /// Whether the entry's directory has not changed since the entry was last seen there. A removal would have set its
-    /// ctime.
+    /// Whether the parent directory's ctime is earlier than the last known ctime of the missing file. A removal would
+    /// have made it later. So the file was not removed, and the disk may have been rolled back.
     bool is_older_copy(const local_record& missing, const result<file_status>& directory_now) const {
         const local_record* const above = local_.find(missing.where.parent);
         return directory_now && (!above || same_inode(above->disk, *directory_now)) &&
                has_gone_back(missing.disk.ctime_ns, *directory_now);
     }
 
-    /// Whether a directory has changed since all its recorded entries were last found in it.
+    /// Whether the directory `id` has changed since a scan last found all its known children. `now` is its stat result.
     bool was_changed(entry_id id, result<file_status> now) {
         for (;;) {
             if (!now) return true;
@@ -123,7 +125,8 @@ public:
             if (!known) return true;
             if (same_inode(known->disk, *now) || was_copied_up(known->disk, *now))
                 return changed_since(known->listed_ns, *now);
-            // Another directory has taken the name. Then the directory above must have changed.
+            // A different directory is at this path. If a user replaced it (`rm -r d; mkdir d`), that changed the
+            // parent's mtime. So check the parent instead.
             id = known->where.parent;
             const auto path = local_.path_of(id);
             auto above =
@@ -144,8 +147,9 @@ private:
     bool changed_since(std::int64_t listed_ns, const file_status& now) const {
         return listed_ns == 0 || (now.mtime_ns != listed_ns && !has_gone_back(listed_ns, now));
     }
-    /// Whether the directory has not changed since a time at which it was complete. Its ctime cannot be set, so the
-    /// disk is then an older copy of itself, or has lost names. If the clock was set back, the ctime proves nothing.
+    /// Whether the directory's ctime is earlier than `complete_ns`, a time at which its files were present. Users
+    /// cannot set a ctime, so the disk was rolled back or has lost names. If `complete_ns` is in the future, the clock
+    /// was set back, and the ctime proves nothing.
     bool has_gone_back(std::int64_t complete_ns, const file_status& now) const {
         return now.ctime_ns < complete_ns && complete_ns <= fs_.clock_ns();
     }
@@ -165,9 +169,9 @@ private:
     FileSystem& fs_;
     const local_tree& local_;
     std::shared_ptr<directory> root_;
-    std::map<std::string, hold> away_;  ///< recorded mounts that are not in place
-    std::set<std::string> closed_;      ///< missing mounts and held entries
-    /// Mounts and held entries: the reason why they do not count as removed if missing.
+    std::map<std::string, hold> away_;  ///< known volumes that are unmounted or covered
+    std::set<std::string> closed_;      ///< paths that scans must not enter: see is_closed()
+    /// For mount points and entries that are already held: the result of why_missing() if the path is missing.
     std::map<std::string, hold> hold_reasons_;
 };
 

@@ -13,7 +13,7 @@
 
 namespace lockstep::sync {
 
-/// The entry of the directory that holds a path, or the root if it is unknown.
+/// The id of the parent directory of `path`, or root_entry if the local tree lacks that directory.
 inline entry_id parent_entry(const local_tree& local, const std::string& path) {
     return local.resolve(split_path(path).parent).value_or(root_entry);
 }
@@ -30,7 +30,7 @@ public:
         return !is_at_old_path(known) || spelling_of(found, known) == spelling::old_is_gone;
     }
 
-    /// Whether the found path is only another spelling of the name that the directory lists for `known`.
+    /// Whether `found.path` reaches `known` only through another spelling, such as `A` when the directory lists `a`.
     bool is_other_spelling(const finding& found, const local_record& known) {
         return spelling_of(found, known) == spelling::new_is_unlisted;
     }
@@ -41,7 +41,7 @@ public:
                             const std::string& name, const file_status& found) {
         if constexpr (tells_case<FileSystem>) {
             if (!fs_.ignores_case(parent, name)) return name;
-            // Use the last list again, since a directory often has many new files.
+            // The listing is cached. Otherwise a directory with many new files would be listed once for each.
             if (listed_path_ != parent_path || !listed_.contains(name)) {
                 const auto items = fs_.list(parent);
                 if (!items) return name;
@@ -78,9 +78,10 @@ private:
         return lists_name(fs_, *parent, known.where.name) ? spelling::different : spelling::old_is_gone;
     }
 
-    /// Whether the old path still belongs to the entry. If the same inode is there, the new name is a hard link. If
-    /// another file is there, it is an edit of the entry, since many editors rename the old version to a backup. A
-    /// directory is recognised by its inode only.
+    /// Whether the entry `known` stays at its old path, although its inode was found at a new one. If the inode is at
+    /// both paths, the new name is a hard link. If a different file is at the old path, that file is an edit of
+    /// `known`: many editors save with `mv f f~` and then write a new `f`. Directories and links are matched by inode
+    /// only.
     bool is_at_old_path(const local_record& known) {
         const auto path = local_.path_of(known.id);
         if (!path) return false;

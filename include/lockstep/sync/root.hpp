@@ -1,6 +1,6 @@
-// Opens the replicated directory. It may disappear at any time, so each job opens it anew, and trusts it only if it
-// contains this node's marker. If the root is missing or is another directory, that is an error, and never a reason to
-// propose removals.
+// Opens the root: the replicated directory. It may disappear at any time, so each job opens it anew, and checks that
+// the file `.lockstep/marker` has this node's id. A missing or foreign root is an error, and never a reason to propose
+// removals.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -16,14 +16,14 @@
 
 namespace lockstep::sync {
 
-/// At the top of the root; the only name that is never replicated.
+/// The directory in the root that holds the node's own files. It is never replicated.
 inline constexpr std::string_view control_directory = ".lockstep";
 inline constexpr std::string_view marker_name = "marker";
-inline constexpr std::string_view former_markers_name = "former";  ///< earlier ids of the marker, one a line
+inline constexpr std::string_view former_markers_name = "former";  ///< earlier marker ids, one per line
 inline constexpr std::string_view staging_name = "staging";
-inline constexpr std::string_view marks_name = "marks";  ///< where a watcher creates its flush marks
+inline constexpr std::string_view marks_name = "marks";  ///< directory for the files that a watcher's flush() creates
 inline constexpr std::string_view lock_name = "lock";    ///< locked by the node that replicates the directory
-/// Longest marker file that is read; a user may have written it.
+/// Limit for reading a marker file, since a user may have overwritten it with anything.
 inline constexpr std::size_t marker_bytes_max = 4096;
 inline constexpr std::size_t marker_text_bytes_max = 64;  ///< longest marker that a node writes
 

@@ -1,5 +1,5 @@
 // Opens files and directories below the root for one scan, and notices when the process runs out of file descriptors. A
-// path that could not be opened for that reason is neither missing nor inaccessible. Blocking.
+// path that could not be opened for that reason must not be reported as missing or unreadable. Blocking.
 #pragma once
 
 #include <lockstep/sync/staging.hpp>
@@ -30,11 +30,11 @@ public:
         last_ = std::make_shared<directory>(std::move(*opened));
         return last_;
     }
-    /// The directory that holds the name at a path.
+    /// Opens the parent directory of `path`.
     result<directory> open_parent(const std::string& path) {
         return checked(fs_.open_directory_at(*root_, split_path(path).parent));
     }
-    /// Returns `opened`, the result of opening something, and notes whether file descriptors ran out.
+    /// Passes through the result of an open call, and notes whether it failed for lack of file descriptors.
     template <class Opened>
     Opened checked(Opened opened) {
         exhausted_ = exhausted_ || (!opened && opened.error() == errc::too_many_open_files);

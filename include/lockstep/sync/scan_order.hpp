@@ -1,6 +1,5 @@
-// Orders the targets of a scan, so that moved directories come first. A moved directory must be found at its new path
-// before the scan sees the directory that took its old path. Otherwise the scan would mistake that directory for the
-// moved one.
+// Orders the targets of a scan so that moved directories come first. After `mv a b; mkdir a`, the scan must see `b`
+// before `a`. Otherwise it would take the new `a` for the old directory, with all its files removed.
 #pragma once
 
 #include <lockstep/sync/listed_paths.hpp>

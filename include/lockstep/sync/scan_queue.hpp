@@ -1,4 +1,5 @@
-// The paths to scan next, each at most once and in order. Some scans are delayed. The caller passes in the time.
+// The paths to scan next, each at most once and in order. Some scans are delayed. Each scan has a barrier generation: a
+// barrier waits for the scans up to its own generation. The caller passes in the time.
 #pragma once
 
 #include <lockstep/base/time.hpp>
@@ -24,17 +25,17 @@ class scan_queue {
         std::uint64_t generation = 0;
     };
     struct delayed_item {
-        item what;  ///< `grace_over` of its target is not set
+        item what;  ///< `what.target.grace_over` stays false until turn() computes it
         time_point when;
-        time_point grace_over;  ///< the end of the grace period; never: no request has one
+        time_point grace_over;  ///< when a missing file starts to count as removed; `never` if not requested
     };
     using key = std::pair<std::string, bool>;
 
 public:
-    /// The generation of background scans. No barrier waits for them.
+    /// The barrier generation of background scans. It is so high that no barrier waits for them.
     static constexpr std::uint64_t background = std::uint64_t{1} << 63;
 
-    /// Requests to scan the same place are merged into one scan that does everything they ask for.
+    /// Requests a scan. Requests for the same path are merged into one scan that does everything they ask for.
     void add(scan_target target, std::uint64_t generation) {
         key k{target.path, target.inside};
         auto [at, fresh] = ready_.try_emplace(k);
@@ -55,8 +56,9 @@ public:
         if (hurried_ && waiting.generation <= *hurried_) hurry(waiting.target);
     }
 
-    /// Like add(), for a place that has just changed. The grace period starts again. Otherwise an editor that saves
-    /// twice, with the name missing for a moment each time, would seem to remove the file.
+    /// Like add(), for a path that has just changed. Restarts the grace period, the wait before a missing file counts
+    /// as removed. An editor's save may remove the name for a moment, and two saves must not look like one long
+    /// absence.
     void add_changed(scan_target target, std::uint64_t generation) {
         const key k{target.path, target.inside};
         if (auto waits = delayed_.find(k); waits != delayed_.end()) {
@@ -71,8 +73,8 @@ public:
         add(std::move(target), generation);
     }
 
-    /// Requests a scan at `when`. If one is waiting for this place already, the earlier time counts. A grace period
-    /// is never shortened: if another request causes an earlier scan, a second scan follows when the period is over.
+    /// Requests a scan at `when`. If a delayed scan of the path exists, the two merge and run at the earlier time. That
+    /// never shortens a grace period: if the merged scan runs before the period ends, a second scan follows at its end.
     void add_at(time_point when, scan_target target, std::uint64_t generation) {
         key k{target.path, target.inside};
         const time_point grace_over = std::exchange(target.grace_over, false) ? when : never;
@@ -94,9 +96,9 @@ public:
         due_.emplace(at->second.when, std::move(k));
     }
 
-    /// Makes all scans ready that are due. Scans of generation `up_to` and older become ready at once, without their
-    /// wait. A place that is requested again after each scan gets this only `hurries_max` times, because it waits for
-    /// something that a scan cannot bring.
+    /// Makes the delayed scans ready that are due. Scans up to barrier generation `up_to` are "hurried": they become
+    /// ready at once, because a barrier waits for them. Each path is hurried at most `hurries_max` times. Otherwise a
+    /// scan that requests itself again, for example until a command commits, would spin.
     /// Complexity: linear in the scans that become ready, and in all ready ones if `up_to` changed.
     void turn(time_point now, std::optional<std::uint64_t> up_to) {
         std::set<std::pair<time_point, key>> moving;
@@ -140,9 +142,9 @@ public:
         }
     }
 
-    /// Ensures that a scan of the whole directory follows `interval` after the end of the previous one. It compares
-    /// names and status, and reads open files, since writes through a mapping cause no event. Only one such scan runs
-    /// at a time, after all other scans.
+    /// Schedules a full scan for `interval` after the end of the previous one. A full scan compares names and stat
+    /// results. It also reads open files, since writes through mmap cause no event. Only one full scan runs at a time,
+    /// and all other scans go first.
     void schedule_full_scan(time_point now, duration interval) {
         while (!background_.empty() && !is_background(background_.front())) background_.pop_front();
         if (interval <= duration{} || !background_.empty() || delayed_.contains(key{"", true})) return;
@@ -150,8 +152,8 @@ public:
                background);
     }
 
-    /// Whether a scan at or below a directory is coming because something changed there. Scans of open files and of the
-    /// whole directory do not count.
+    /// Whether a scan at or below `directory` is queued because something changed there. Repeated scans of open files
+    /// and background scans do not count.
     bool has_changes_in(const std::string& directory) const {
         if (is_below_deep_scan(directory)) return true;
         const auto is_change = [&](const auto& waiting, auto counts) {
@@ -169,7 +171,7 @@ public:
     }
 
     bool idle() const noexcept { return ready_.empty(); }
-    /// Number of places to scan, without the next scan of the whole directory.
+    /// The number of queued scans, not counting the next periodic full scan.
     std::size_t size() const {
         const auto pass = delayed_.find(key{"", true});
         const bool to_come = pass != delayed_.end() && pass->second.what.generation == background;
@@ -191,7 +193,7 @@ public:
 
     struct batch {
         std::vector<scan_target> targets;
-        std::uint64_t generation = 0;  ///< the oldest generation among the targets
+        std::uint64_t generation = 0;  ///< the oldest barrier generation among the targets
     };
     batch take(std::size_t targets_max) {
         batch out;
@@ -210,7 +212,7 @@ public:
     }
 
 private:
-    /// Whether a deep scan of a directory above this one is ready.
+    /// Whether a recursive scan of an ancestor of `directory` is ready. Background scans do not count.
     bool is_below_deep_scan(const std::string& directory) const {
         for (std::string above = directory; !above.empty();) {
             above = split_path(above).parent;
@@ -235,7 +237,8 @@ private:
         waiting.by_other_name |= more.by_other_name;
         waiting.names_only &= more.names_only;
         if (more.changing == 0) return;
-        // The count that started later replaces the other. If both started with the same read, the larger one counts.
+        // `changing` counts the attempts to read the file since it had the hash `changing_since`. If both requests
+        // count from the same hash, keep the larger count. Otherwise keep the count of the newer request.
         const bool same_read = more.changing_since == waiting.changing_since;
         waiting.changing = same_read ? std::max(waiting.changing, more.changing) : more.changing;
         waiting.changing_since = more.changing_since;
@@ -261,17 +264,18 @@ private:
 
     std::map<key, item> ready_;
     std::deque<key> order_;
-    // Places to scan once order_ is empty. A place that is needed earlier is added to order_, and skipped here.
+    // Background scans, taken once order_ is empty. If a normal request arrives for one of these paths, the path is
+    // added to order_ as well, and take() skips it here.
     std::deque<key> background_;
     std::map<key, delayed_item> delayed_;
     std::set<std::pair<time_point, key>> due_;
     std::set<std::pair<std::uint64_t, key>> delayed_generations_;
-    std::map<std::uint64_t, std::size_t> ready_generations_;  // number of ready scans by generation
-    // Must exceed the number of scans that it takes to accept a removal.
+    std::map<std::uint64_t, std::size_t> ready_generations_;  // number of ready scans by barrier generation
+    // How often a barrier may skip the delay of one path. Must exceed the number of scans needed to confirm a removal.
     static constexpr unsigned hurries_max = 10;
-    std::optional<std::uint64_t> hurried_;  // ready scans up to this generation were hurried already
-    std::vector<key> hurrying_;             // delayed scans that will become ready before their time
-    // How often each place was hurried for the current barrier.
+    std::optional<std::uint64_t> hurried_;  // hurry() was applied to all ready scans up to this barrier generation
+    std::vector<key> hurrying_;             // delayed scans that the next turn() makes ready early, for a barrier
+    // How often the current barrier has skipped the delay of each path.
     std::map<key, unsigned> hurries_;
     std::uint64_t walked_ = 0;
 };

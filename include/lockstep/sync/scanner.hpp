@@ -1,4 +1,4 @@
-// Scans the paths that hints point to, and reports how the disk differs from the local tree. Blocking: runs on a lane.
+// Scans the requested paths, and reports how the disk differs from the local tree. Blocking: runs on a lane.
 // The scanner does not decide what a difference means; edit_tracker does.
 #pragma once
 
@@ -53,14 +53,15 @@ public:
             else if (target.inside) scan_inside(target);
             else scan_path(target);
         }
-        // If file descriptors ran out, a path that could not be opened is neither missing nor inaccessible.
+        // If file descriptors ran out, healthy paths may have looked missing or unreadable. Discard the findings.
         if (handles_.exhausted()) return failed(make_error_code(errc::too_many_open_files));
-        // If the root was unmounted or replaced during the scan, missing files were not removed.
+        // If the root was unmounted or replaced during the scan, its files wrongly looked removed. Discard the
+        // findings.
         if (auto again = open_root(fs_, request_.root); !again) return failed(again.error());
         // Removals come last. A renamed file is missing at its old path, and must be reported as moved before it counts
         // as removed.
         std::move(removals_.begin(), removals_.end(), std::back_inserter(out_.findings));
-        // If a disk below the root was unmounted during the scan, its missing files were not removed.
+        // If a volume was unmounted during the scan, its files wrongly looked removed. Report only the absent volume.
         for (const auto& [path, why] : evidence_.mounts_gone_since()) {
             forget_below(path);
             note_away(path, why);
@@ -75,7 +76,7 @@ private:
         return none;
     }
 
-    /// Reports a recorded mount that is not in place. The records of its files stay unchanged.
+    /// Reports a known volume that is unmounted or covered. The local records of its files stay unchanged.
     void note_away(const std::string& path, hold why) {
         const auto id = request_.local.resolve(path);
         if (id && (request_.local.find(*id)->held == hold::none || asked_for(path))) note_missing_mount(path, *id, why);
@@ -85,7 +86,8 @@ private:
         if (why == hold::disk_absent)
             out_.findings.back().disk = bare_directory(fs_, *root_, path).value_or(file_status{});
     }
-    /// Reports a new mount before the files in it, because they do not belong to the directory that it covers.
+    /// If `target` is inside a new mount, scans the mount point first. Otherwise the mounted files would be taken for
+    /// edits in the directory that the mount hides.
     void scan_new_mount_above(const scan_target& target) {
         for (const std::string& top :
              new_mounts_.take_above(target.inside ? target.path : split_path(target.path).parent))
@@ -106,9 +108,9 @@ private:
         std::erase_if(out_.complete, [&](const complete_listing& found) { return lies_in(found.path, path); });
     }
 
-    /// Notes a file system that seems to store whole seconds only. The root's ctime shows this, since the kernel set it
-    /// when the control directory was created. The top directory of another file system may still have the time that
-    /// mkfs wrote, which is always in whole seconds. So only the times of files count there.
+    /// Reports a volume that seems to store timestamps in whole seconds, judging by a ctime without a fraction. For the
+    /// root's file system, the root's ctime is used: the kernel set it when `.lockstep` was created. On other volumes
+    /// only files are used, since the top directory may still have a ctime in whole seconds from mkfs.
     void check_time_grain(const std::string& path, const file_status& disk) {
         if (!may_be_coarse(disk.ctime_ns) || (disk.type != file_type::regular && !path.empty())) return;
         std::string volume = volume_of(request_.local, path);
@@ -120,7 +122,7 @@ private:
                parents_held_ + out_.directories.size() >= request_.open_max;
     }
 
-    /// Whether the name is the node's own control directory, in the root or at the top of a mounted disk.
+    /// Whether the name is the node's own `.lockstep`, in the root or in the top directory of a volume.
     bool reserved(const std::string& parent, std::string_view name) {
         if (name != control_directory) return false;
         return parent.empty() || volume_of(request_.local, parent) == parent || new_mounts_.contains(parent);
@@ -137,12 +139,12 @@ private:
         auto opened = handles_.open(parent);
         if (opened) return scan_name_in(*opened, parent, name, target);
         if (!is_gone(opened.error()))
-            return note_directory(parent);  // also if the path is a new name in it, since no further event reports that
+            return note_directory(parent);  // even for an unknown path: no second event will report a new file
         out_.unreachable.push_back(target);
         if (!request_.local.resolve(target.path)) return;
-        // A directory above is missing, or a link has replaced it. Report that directory as missing, with everything
-        // below it. If only this path was reported, the directory could return unchanged with the file in it, and no
-        // scan would follow.
+        // An ancestor is missing, or a link has replaced it. Scan the parent, so that the ancestor itself is reported
+        // as missing. Reporting only this file would be wrong after `mv d ../x; mv ../x d`: `d` would look unchanged,
+        // so no scan would find the file again.
         const auto told = out_.findings.size() + removals_.size();
         scan_target way = target;
         way.path = parent;
@@ -154,7 +156,7 @@ private:
         auto opened = handles_.open(target.path);
         if (!opened) {
             if (is_gone(opened.error())) out_.unreachable.push_back(target);
-            if (!target.path.empty()) scan_path(target);  // this also reports that it cannot be opened
+            if (!target.path.empty()) scan_path(target);  // reports the directory as missing or unreadable
             return;
         }
         const std::shared_ptr<directory>& here = *opened;
@@ -193,8 +195,8 @@ private:
         scan_name(*parent, parent_path, name, how, listed);
     }
 
-    /// Compares the file or directory with this name with the record of its path. `listed`: the directory lists that
-    /// name.
+    /// Compares the file or directory `name` with the local record of its path. `listed`: `name` comes from a listing
+    /// of `parent`, so its spelling is exact.
     void scan_name(directory& parent, const std::string& parent_path, const std::string& name, const scan_target& how,
                    bool listed = false) {
         ++out_.names_seen;
@@ -211,7 +213,7 @@ private:
             return;
         }
         if (status->type == file_type::other) {
-            if (known && status->mount == mount_point::yes) {  // for example /dev/null, to hide the file
+            if (known && status->mount == mount_point::yes) {  // such as /dev/null mounted over the file
                 evidence_.close(path);
                 return note_missing(path, known->id, hold::covered);
             }
@@ -231,7 +233,8 @@ private:
         found.changing = how.changing;
         found.changing_since = how.changing_since;
         const bool has_older_ctime = known && status->ctime_ns < known->disk.ctime_ns;
-        // A renamed directory may have brought another, older file to this path.
+        // An earlier ctime suggests that the disk was rolled back. But renaming a directory can also bring a different,
+        // older file to this path. So for a different inode, the parent's ctime must be earlier too.
         found.older = has_older_ctime && known->disk.ctime_ns <= fs_.clock_ns() &&
                       (same_inode(known->disk, *status) || evidence_.is_older_copy(*known, fs_.status(parent)));
         if (known) {
@@ -248,7 +251,7 @@ private:
         if (!listed && (!known || !same_inode(known->disk, *status))) {
             const std::string there = renames_.listed_name(parent, parent_path, name, *status);
             if (there != name) {
-                // The file with this name is gone. The file system ignores case and found one with another spelling.
+                // The file system ignores case, and the stat of `a` found the file `A`. So `a` itself does not exist.
                 if (known) vanished(parent, path, known->id, how);
                 return scan_name(parent, parent_path, there, how, true);
             }
@@ -283,19 +286,20 @@ private:
             return note(finding::kind::in_use_by_node, path, known ? known->id : root_entry);
         bool fresh = false;
         const bool same_place = known && known->type == folder::entry_type::directory;
-        // A directory that was renamed to this path is not the recorded one with new content.
+        // After `mv new d`, `d` is reported as a new directory, and not as the known `d` with different files.
         const bool arrived = found.moved_here && (!known || same_place);
         if (same_place && same_inode(known->disk, found.disk)) {
             const auto changed = known->disk.mode ^ found.disk.mode;
             const bool is_back = known->held != hold::none;
-            fresh = (changed & 0555) != 0 || is_back;  // this node may have had no permission to list it before
+            // If read or search permission (0555) changed, earlier scans may have been unable to list the directory.
+            fresh = (changed & 0555) != 0 || is_back;
             const bool is_mount = found.disk.mount == mount_point::yes,
                        was_mount = known->disk.mount == mount_point::yes;
-            // Another disk was mounted in place of an empty one.
+            // The known volume was empty, and a different volume is now mounted in its place.
             const bool is_other_disk = is_mount && was_mount && !request_.local.has_children(known->id) &&
                                        mount_away(fs_, *root_, path, *known) != hold::none;
             const bool is_mount_now = (is_mount && !was_mount) || is_other_disk;
-            // If the recorded mode differs from the mode on the disk, the record is wrong. This finding corrects it.
+            // Even without a chmod since the last scan, `known->mode` may differ from the disk. Report that too.
             if (is_back || is_mount_now || changed != 0 || known->mode != (found.disk.mode & 0777))
                 add_change(std::move(found), *known, false);
         } else if (const local_record* from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
@@ -307,7 +311,7 @@ private:
             scan_successor(moved, path);
             fresh = true;
         } else if (same_place && !arrived) {
-            // Another inode has the name, as after rm -r and mkdir. It is the same entry with new content.
+            // A new inode, as after `rm -r d; mkdir d`. The directory keeps its id, and its children are scanned again.
             found.what = known->mode == (found.disk.mode & 0777) ? finding::kind::refreshed : finding::kind::changed;
             found.entry = known->id;
             if (!evidence_.was_changed(known->id, found.disk)) found.missing = hold::unexplained;
@@ -325,12 +329,12 @@ private:
         else if (!handle && !is_gone(handle.error())) note_directory(path);
     }
 
-    /// Another directory may have taken the old path of a moved one. Reports it right after the move, so that the
-    /// cluster decides both changes together, and no node lacks the old name for a moment.
+    /// Scans the old path of a moved directory, where another may have arrived: `mv site old; mv new site`. Reporting
+    /// both changes together lets the cluster commit them together, so other nodes are not left without `site`.
     void scan_successor(const local_record moved, const std::string& path) {
         const auto before = request_.local.path_of(moved.id);
-        // The directory moved into a new directory that has its old name. Its new place can be recorded only after a
-        // scan from the top has found the new directory.
+        // After `mv a t; mkdir a; mv t a/b`, the new path lies below the old one. The local tree cannot express this
+        // move until another scan has found the new `a`.
         if (before && lies_in(path, *before)) return;
         auto parent = before ? handles_.open_parent(*before) : make_error_code(errc::not_found);
         const auto now = parent ? fs_.status_at(*parent, moved.where.name) : result<file_status>(parent.error());
@@ -338,8 +342,8 @@ private:
         const split_path at(path);
         const auto above = request_.local.resolve(at.parent);
         if (!above) return;
-        // The entry that was recorded at the new path is no longer there. A later scan finds it elsewhere, or reports
-        // it as missing.
+        // Apply the move to this scan's copy of the local tree. If another entry has the new path there, free the path
+        // by setting `parked`. A later scan finds that entry elsewhere, or reports it as missing.
         if (const auto former = request_.local.child(*above, at.name)) {
             local_record gone = *request_.local.find(*former);
             gone.parked = true;
@@ -352,8 +356,8 @@ private:
         successor.moved_here = now->ctime_ns != now->mtime_ns || was_renamed_to(*before);
         scan_name(*parent, split_path(*before).parent, moved.where.name, successor);
     }
-    /// Whether the kernel reported a rename to this path. Otherwise, only a rename or chmod makes the ctime of a
-    /// directory differ from its mtime.
+    /// Whether the kernel reported a rename to this path. Without such an event, the caller guesses from the
+    /// timestamps: a rename updates a directory's ctime but not its mtime.
     bool was_renamed_to(const std::string& path) const {
         return std::ranges::any_of(request_.targets,
                                    [&](const scan_target& t) { return t.moved_here && t.path == path; });
@@ -411,8 +415,8 @@ private:
         out_.findings.push_back(std::move(found));
     }
 
-    /// Whether this is another spelling of a known file's name in the directory. Then the listed name is scanned
-    /// instead.
+    /// Whether `found.path` is only another spelling of a known file, such as `A` for `a` where case is ignored. If so,
+    /// requests a scan of the known spelling instead.
     bool is_other_spelling(const finding& found, const scan_target& how) {
         const local_record* const from =
             request_.local.find_inode(found.disk, parent_entry(request_.local, found.path));
@@ -423,8 +427,8 @@ private:
         out_.rest.push_back(std::move(listed));
         return true;
     }
-    /// Whether no recent rename changed the directory. Editors rename a file to save it, so its name may be missing for
-    /// a moment.
+    /// Whether the directory with the stat result `now` has been unchanged for `still_ns`. If it changed more recently,
+    /// a missing file may be about to return: editors rename a file away for a moment while they save it.
     bool is_still(const result<file_status>& now) {
         return now && is_past(now->ctime_ns, fs_.clock_ns(), request_.still_ns);
     }
@@ -450,7 +454,7 @@ private:
         removals_.push_back(std::move(found));
     }
 
-    /// Whether the error means that the path does not exist, and not only that this node may not open it.
+    /// Whether the error means that the path does not exist, as opposed to being inaccessible.
     static bool is_gone(error_code why) {
         return why == errc::not_found || why == errc::not_a_directory || why == errc::symlink_in_path;
     }
@@ -479,7 +483,7 @@ private:
     std::vector<finding> removals_;
     std::shared_ptr<directory> root_;
     std::shared_ptr<directory> parent_;  ///< directory of the name that is being scanned
-    std::size_t parents_held_ = 0;       ///< directories that stay open until the files in them are watched
+    std::size_t parents_held_ = 0;       ///< number of directory handles that out_.files keeps open
     std::size_t bytes_read_ = 0;
 };
 

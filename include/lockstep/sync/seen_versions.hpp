@@ -1,5 +1,6 @@
-// Versions that were committed while a node catches up on a copied state. Its directory may hold contents that are
-// newer than its synced records. They came from the cluster, and are not users' edits.
+// Recognises committed files after a node starts from a copy of its state directory. The files may be newer than the
+// copied journal, and would then look like users' edits. So the node collects the versions that it sees in the log
+// while it catches up, and matches the files with them.
 #pragma once
 
 #include <lockstep/folder/apply.hpp>
@@ -24,8 +25,8 @@ public:
         folder::entry entry;  ///< as the command set it
     };
 
-    /// Adds the file of a committed command. Refused commands do not count: their content, if found, is still a user's
-    /// edit.
+    /// Adds the file version that a committed command wrote. Ignores refused commands: the cluster never stored their
+    /// content, so a file with that content is still a user's edit.
     void add(log_index index, const folder::command& command, const folder::outcome& outcome) {
         using kind = folder::outcome_kind;
         if (outcome.kind != kind::applied && outcome.kind != kind::merged && outcome.kind != kind::conflict_copy)
@@ -57,8 +58,8 @@ private:
     std::map<entry_id, std::vector<version>> versions_;
 };
 
-/// Adds committed versions that the directory already holds to the records. Recognises a file by size and mtime, which
-/// are replicated. The next scan hashes these files.
+/// Updates the local tree for files on the disk that match a committed version. Compares only size and mtime, which are
+/// both replicated. The next scan verifies each match by its hash.
 template <file_system FileSystem>
 class seen_files {
 public:
@@ -80,7 +81,8 @@ public:
             if (entry->type == folder::entry_type::directory) put(*entry, *now);
             else if (entry->type == folder::entry_type::file) match_file(*entry, seen.find(entry->id), *now);
         }
-        // The file was created and removed since. With a record, the planner removes it here too.
+        // Also match files that the cluster has created and removed again since the journal was copied. With a local
+        // record, such a file is deleted here too. Without one, it would be proposed as a new file.
         seen.for_each_newest([&](const seen_versions::version& last) {
             if (committed.find(last.entry.id) || committed.resolve(last.path) || local_.find(last.entry.id)) return;
             const auto parent = local_.resolve(split_path(last.path).parent);
@@ -119,7 +121,7 @@ private:
         record.id = e.id;
         record.where = e.where;
         record.type = e.type;
-        record.mode = now.mode & 0777;  // the planner sets the replicated mode
+        record.mode = now.mode & 0777;  // if the committed mode differs, a later batch sets it
         record.mtime_ns = e.mtime_ns;
         record.hash = e.hash;
         record.size = e.size;
@@ -127,7 +129,7 @@ private:
         record.placement_version = e.placement_version;
         record.disk = now;
         record.stamps_trusted = e.type == folder::entry_type::directory;
-        // Different bytes with this size and mtime may not be an edit, since a power failure can leave them.
+        // If the hash differs although size and mtime match, the cause may be a power failure instead of an edit.
         record.doubted = !record.stamps_trusted;
         local_.put(record);
     }

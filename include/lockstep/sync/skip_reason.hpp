@@ -12,7 +12,7 @@ enum class skip_reason : std::uint8_t {
     special,
     invalid_name,
     beyond_limits,
-    beyond_limits_in_cluster,  ///< another node has moved a directory above it
+    beyond_limits_in_cluster,  ///< another node moved an ancestor, which made the path too long or too deep
     of_file_system,
     of_node,
     in_use_by_node,

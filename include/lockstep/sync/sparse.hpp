@@ -16,7 +16,7 @@ namespace lockstep::sync {
 
 /// File systems keep holes in blocks of this size, or of a multiple of it.
 inline constexpr std::size_t hole_bytes_min = 4096;
-/// Shorter runs of zeros between data are written, since a file in many small pieces is slow to read.
+/// A run of zeros between data becomes a hole only from this length on, since a fragmented file is slow to read.
 inline constexpr std::size_t hole_between_data_min = 16384;
 
 /// A checksum that shows whether two reads of a file were equal. Long runs of zeros cost nothing, because they are only
@@ -76,8 +76,8 @@ private:
     std::uint64_t sum_ = 0;
 };
 
-/// Writes to an unwritten part of a new file. Returns the number of bytes written; the others are holes. If the file
-/// ends with a hole, the caller must set its size.
+/// Writes `bytes` to an unwritten part of a new file, and skips long runs of zeros, which become holes. Returns the
+/// number of bytes actually written. If the file ends with a hole, the caller must set its size.
 template <file_system FileSystem>
 result<std::uint64_t> write_with_holes(FileSystem& fs, typename FileSystem::file& file, std::uint64_t offset,
                                        byte_view bytes) {

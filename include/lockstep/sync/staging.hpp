@@ -1,5 +1,5 @@
-// Names and helpers of the staging directory. They serve to take files out of the replicated directory without losing
-// what a user writes at the same moment.
+// Names and helpers for `.lockstep/staging`. New files are built there. Old files are moved there ("displaced") and
+// checked before they are deleted, so that a user's write at the last moment is not lost.
 #pragma once
 
 #include <lockstep/sync/disk_types.hpp>
@@ -13,18 +13,18 @@
 
 namespace lockstep::sync {
 
-inline constexpr std::string_view staged_prefix = "new-";     ///< a file being built; worthless without an intent
-inline constexpr std::string_view loosened_prefix = "mode-";  ///< used only as a key of records, not as a file name
+inline constexpr std::string_view staged_prefix = "new-";     ///< a new file, or the old file that it replaced
+inline constexpr std::string_view loosened_prefix = "mode-";  ///< a key of journal records, never a file name
 inline constexpr std::string_view kept_prefix = "kept-";      ///< files of unknown origin, for an administrator
 inline constexpr std::string_view parked_prefix = "parked-";  ///< an entry that was moved aside to free its path
 
-/// How a file is renamed to a staged name, which is unique. Without RENAME_NOREPLACE, no_replace takes a link and an
-/// unlink, and the unlink could remove a file that a user has saved in between.
+/// The mode for renaming a file into staging. The new name is unique, so nothing is ever replaced. no_replace would be
+/// unsafe: without RENAME_NOREPLACE it uses link and unlink, and the unlink could delete a file saved in between.
 inline constexpr rename_mode to_staged_name = rename_mode::replace;
 
-/// The rights that the owner of a directory needs to change its entries.
+/// The permissions that the owner of a directory needs to add or remove names in it.
 inline constexpr std::uint32_t loosened_bits = 0700;
-/// Files are hashed in pieces of their own size, within these limits.
+/// Limits for the read buffer of hash_of(), which otherwise has the size of the file.
 inline constexpr std::uint64_t hash_piece_bytes_min = 4096;
 inline constexpr std::uint64_t hash_piece_bytes_max = 256 * 1024;
 
@@ -33,10 +33,10 @@ inline std::string parked_name(entry_id id) {
            std::to_string(id.session.number) + "-" + std::to_string(id.sequence);
 }
 
-/// The name of the old file while the new one, `staged`, takes its place, if that needs two steps.
+/// The name in staging for the old file that `staged` replaces, on file systems without RENAME_EXCHANGE.
 inline std::string replaced_name(const std::string& staged) { return staged + "-old"; }
 
-/// The entry whose parked_name() this is, or nothing for other names.
+/// The inverse of parked_name(). Returns nothing for other names.
 inline std::optional<entry_id> entry_of_parked(std::string_view name) {
     if (!name.starts_with(parked_prefix)) return std::nullopt;
     entry_id id;
@@ -54,18 +54,18 @@ inline std::string temporary_name_end(entry_id id) {
     return ".lockstep-" + std::to_string(id.session.node.value) + "-" + std::to_string(id.session.number) + "-" +
            std::to_string(id.sequence);
 }
-/// A temporary name for an entry whose own name is still taken, or whose files are still arriving. Users do not create
-/// such names.
+/// A hidden name, `.NAME.lockstep-ID`, for an entry whose real name is still taken, or whose files are still arriving.
+/// NAME is cut to 200 bytes, to leave room for the suffix within the limit of 255.
 inline std::string temporary_name(std::string_view name, entry_id id) {
     return "." + std::string(name.substr(0, 200)) + temporary_name_end(id);
 }
-/// Whether a temporary name exists only in the cluster. Such a name ends with the id of a command. A temporary name on
-/// the disk ends with the entry's own id.
+/// Whether `name` is a temporary name that was made up for a command, and not for a rename on the disk. The suffix
+/// tells them apart: the first kind has the id of a command, the second kind the id of `entry` itself.
 inline bool is_name_of_command(std::string_view name, entry_id entry) {
     return name.starts_with('.') && name.find(".lockstep-") != name.npos && !name.ends_with(temporary_name_end(entry));
 }
 
-/// The name from which temporary_name() made a temporary one, or nothing for other names.
+/// The original name within a temporary_name(), or nothing for other names.
 inline std::optional<std::string> name_before_temporary(std::string_view name) {
     static constexpr std::string_view mark = ".lockstep-";
     const auto end = name.rfind(mark);
@@ -79,16 +79,16 @@ inline std::optional<std::string> name_before_temporary(std::string_view name) {
     return std::string(name.substr(1, end - 1));
 }
 
-/// Whether a directory lists exactly this name. Some file systems treat other names as equal, such as `a` and `A`.
-/// Returns true if the directory cannot be listed.
+/// Whether readdir returns exactly this name. A stat cannot tell: if the file system ignores case, `a` also finds `A`.
+/// If the directory cannot be listed, the name is assumed to be there.
 template <file_system FileSystem>
 bool lists_name(FileSystem& fs, typename FileSystem::directory& directory, std::string_view name) {
     const auto items = fs.list(directory);
     return !items || std::ranges::any_of(*items, [&](const directory_item& item) { return item.name == name; });
 }
 
-/// Moves a parked file or directory to the top of the root, where a scan finds it as a new one. Returns its new name,
-/// which has a counter if the name is taken.
+/// Moves the file or directory `parked` from staging into `root` as `returned-ID`, where a scan finds it as a new one.
+/// Appends a counter if that name is taken. Returns the new name.
 template <file_system FileSystem>
 result<std::string> return_to_root(FileSystem& fs, typename FileSystem::directory& staging,
                                    typename FileSystem::directory& root, const std::string& parked) {
@@ -112,7 +112,8 @@ struct split_path {
     }
 };
 
-/// Whether some file system may treat two names as the same. Characters beyond ASCII have several encodings.
+/// Whether some file system may treat two names as the same. ASCII names are compared without case. Any other name
+/// gives true, since file systems differ in Unicode normalisation and case folding.
 inline bool may_be_one_name(std::string_view a, std::string_view b) noexcept {
     const auto is_beyond_ascii = [](char c) { return static_cast<unsigned char>(c) >= 0x80; };
     if (std::ranges::any_of(a, is_beyond_ascii) || std::ranges::any_of(b, is_beyond_ascii)) return true;
@@ -120,13 +121,13 @@ inline bool may_be_one_name(std::string_view a, std::string_view b) noexcept {
     return std::ranges::equal(a, b, {}, folded, folded);
 }
 
-/// The state of a displaced file or directory.
+/// The state of a displaced file: an old version that a step moved to staging.
 enum class displaced_state : std::uint8_t {
-    expected,           ///< as recorded, without a user's edit
-    maybe_open,         ///< as recorded, but the kernel does not say whether a program can still write to it
+    expected,           ///< matches its local record, and no program can write to it
+    maybe_open,         ///< matches its local record, but the kernel does not say whether it is open
     edited,             ///< edited by a user, and no program can write to it any more
     edited_maybe_open,  ///< edited by a user, and a program may still write to it
-    written,            ///< a program can still write to it: check it again later
+    written,            ///< a program has it open for writing: check it again later
     gone,
     unknown,  ///< could not be read
 };
@@ -154,8 +155,8 @@ result<content_hash> hash_of(FileSystem& fs, typename FileSystem::directory& dir
     return hasher.finish();
 }
 
-/// Checks a file that an exchange moved to staging. Its ctime may differ from the record, because a rename sets it.
-/// `closed`: no program can have the file open any more, whatever the kernel reports.
+/// Checks whether an old file that was moved to staging still matches `expected`. Ignores the ctime, which the rename
+/// changed. `closed`: assume that the file is closed if the kernel cannot tell.
 template <file_system FileSystem>
 displaced_state check_displaced(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged,
                                 const local_record& expected, bool closed = false) {
@@ -174,8 +175,8 @@ displaced_state check_displaced(FileSystem& fs, typename FileSystem::directory& 
     const auto same = maybe_open ? displaced_state::maybe_open : displaced_state::expected;
     const auto edited = maybe_open ? displaced_state::edited_maybe_open : displaced_state::edited;
     if (status->type != expected.disk.type) return edited;
-    // The recorded mtime may come from another node whose clock is ahead. Once this node's clock reaches that time, a
-    // write could leave the same mtime.
+    // An mtime later than the ctime may come from a node whose clock is ahead. A local write at just that time would
+    // not change the mtime. So such a file must be hashed.
     const bool stamps_suffice = expected.stamps_trusted && expected.disk.mtime_ns <= expected.disk.ctime_ns;
     if (stamps_suffice && same_state_but_ctime(*status, expected.disk)) return same;
     if (status->size != expected.size) return edited;

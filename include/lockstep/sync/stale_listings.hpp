@@ -1,6 +1,6 @@
-// Directories that changed since their names were last compared with the records, and when to compare them again. After
-// that, an unchanged mtime proves that nobody removed a name that is missing. So the comparison must not wait until the
-// next scan of the whole directory. Does no I/O.
+// Schedules a new listing of each directory that has changed. A missing file counts as removed if its directory's mtime
+// has changed since the last complete listing (removal_evidence.hpp). So until a changed directory is listed again, any
+// file lost from it would count as removed. The next full scan is too late for that. Does no I/O.
 #pragma once
 
 #include <lockstep/base/time.hpp>

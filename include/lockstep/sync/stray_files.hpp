@@ -13,7 +13,7 @@
 
 namespace lockstep::sync {
 
-/// Gives a staged file a name that no node deletes. Returns false if that failed.
+/// Renames a file in staging from `new-*` to `kept-*`, which the node never deletes. Returns false if that failed.
 template <file_system FileSystem>
 bool keep_for_administrator(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged) {
     constexpr std::uint64_t names_max = 1000;
@@ -26,8 +26,8 @@ bool keep_for_administrator(FileSystem& fs, typename FileSystem::directory& stag
     return false;
 }
 
-/// Keeps the staged files that no intent in `known` accounts for, also on mounted disks. Returns the paths of the
-/// staging directories that had such files.
+/// Calls keep_for_administrator() for each staged file without an intent in `known`, on all volumes. Returns the paths
+/// of the staging directories that had such files.
 template <file_system FileSystem>
 std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::directory& root,
                                           const journal_state& known) {
@@ -44,7 +44,7 @@ std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::d
         if (!staging) continue;
         const auto items = fs.list(*staging);
         if (!items) continue;
-        // Recovery finds the file of an intent only on a disk that has a record.
+        // Recovery visits only volumes that are in the local tree. On other volumes, preserve files with an intent too.
         const bool is_recorded = volume_of(known.synced, volume) == volume;
         bool kept = false;
         for (const directory_item& item : *items) {

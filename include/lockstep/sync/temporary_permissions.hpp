@@ -1,6 +1,6 @@
-// Lets a batch work in directories whose mode denies their owner access. The owner gets the missing rights for as long
-// as the batch needs them. A durable record precedes each such change, so that a crash does not make the loosened mode
-// look like a user's chmod. New modes that would hinder the batch itself are set at its end.
+// Lets a batch of writes work in directories whose mode denies their owner access, such as 0555. It adds the owner's
+// permissions for as long as needed. The old mode is first written to the journal, so that after a crash the temporary
+// mode is not taken for a user's chmod. A committed mode that would block the batch is set only at the batch's end.
 #pragma once
 
 #include <lockstep/sync/journal_records.hpp>
@@ -28,7 +28,7 @@ public:
 
     void set_root(std::shared_ptr<directory> root) { root_ = std::move(root); }
 
-    /// Opens a directory. Directories on the way may stay accessible to their owner until restore().
+    /// Opens a directory. If it or an ancestor denies access, adds the owner's permissions there until restore().
     result<std::shared_ptr<directory>> open(const std::string& path) {
         if (path.empty()) return root_;
         auto opened = fs_.open_directory_at(*root_, path);
@@ -53,31 +53,32 @@ public:
         return second;
     }
 
-    /// Call before giving the owner rights that the directory's mode denies, for this batch or several. Returns false
-    /// if that could not be recorded; unrecorded() says why.
+    /// Writes the directory's current mode to the journal. Call before adding permissions for the owner. Returns false
+    /// if the write failed; unrecorded() has the error.
     bool may_open(const std::string& path, const file_status& now) { return remember(path, now); }
     /// Sets the mode that a directory will have at the end of the batch.
     void at_end(const std::string& path, std::uint32_t mode) { modes_[path] = mode; }
-    /// Call when the directory has its final mode, or was removed.
+    /// Keeps restore() from changing this directory. Call when the directory has its final mode, or was removed.
     void forget(const std::string& path) { modes_.erase(path); }
-    /// The mode of a directory without the rights that this batch added.
+    /// The mode of a directory without the permissions that this batch added.
     std::uint32_t mode_of(const std::string& path, const file_status& now) const {
         const auto lent = modes_.find(path);
         return lent == modes_.end() ? now.mode : lent->second;
     }
 
-    /// Directories whose mode was changed for a moment. They must be synced.
+    /// Directories whose mode writable() changed and restored. The caller must fsync them.
     const std::set<std::string>& touched() const noexcept { return touched_; }
 
-    /// Sets the modes. Starts with the deepest directories, because a mode may deny access to everything below.
+    /// Gives the directories their final modes. Starts with the deepest, because a mode may deny access to everything
+    /// below.
     result<> restore() {
         for (auto at = modes_.rbegin(); at != modes_.rend(); ++at) {
             auto opened = fs_.open_directory_at(*root_, at->first);
             if (!opened && (opened.error() == errc::not_found || opened.error() == errc::not_a_directory ||
                             opened.error() == errc::symlink_in_path))
                 continue;  // moved or removed since
-            // On failure the node stops, and recovery sets the mode. If it continued, the next scan would take the
-            // loosened mode for a user's chmod.
+            // On failure the node stops, and recovery sets the mode. If the node continued, the next scan would take
+            // the temporary mode for a user's chmod.
             place_ = at->first;
             if (!opened) return opened.error();
             LOCKSTEP_TRY(fs_.set_mode(*opened, at->second));
@@ -87,10 +88,10 @@ public:
     }
     /// The path at which restore() failed.
     const std::string& place() const noexcept { return place_; }
-    /// Why an added right could not be recorded, if that happened.
+    /// The error, if writing a directory's old mode to the journal failed.
     error_code unrecorded() const noexcept { return unrecorded_; }
 
-    /// Appends the records that end the loosened_records. Call after restore().
+    /// Appends journal records which say that the temporary modes are gone. Call after restore().
     void append_done(std::vector<byte_buffer>& records) const {
         for (const auto& [path, key] : lent_) records.push_back(encode_record(intent_done_record{key}));
     }
@@ -133,8 +134,8 @@ private:
     Journal& journal_;
     std::uint64_t nonce_;
     std::shared_ptr<directory> root_;
-    std::map<std::string, std::uint32_t> modes_;  ///< modes to set at the end
-    std::map<std::string, std::string> lent_;     ///< directories with added rights, and the keys of their records
+    std::map<std::string, std::uint32_t> modes_;  ///< the modes that restore() sets, by path
+    std::map<std::string, std::string> lent_;     ///< path -> key of the journal record with the old mode
     std::set<std::string> touched_;
     std::string place_;
     error_code unrecorded_;

@@ -9,8 +9,8 @@
 
 namespace lockstep::sync {
 
-/// Whether another running node replicates this directory. Then each of the two nodes would replicate the other's files
-/// as new ones, without end.
+/// Whether `path` is the root of another running node. It must be skipped, or each of the two nodes would replicate the
+/// other's files as new ones, without end.
 template <file_system FileSystem>
 bool is_used_by_node(FileSystem& fs, typename FileSystem::directory& root, const std::string& path) {
     if constexpr (tells_locks<FileSystem>) {
@@ -21,15 +21,15 @@ bool is_used_by_node(FileSystem& fs, typename FileSystem::directory& root, const
     }
 }
 
-/// Whether this is the control directory of a node, in a copy of the directory that this node replicates. If the
-/// cluster already has the name, it is replicated like any other.
+/// Whether `path` is a nested `.lockstep` directory, as when a user copies a replicated directory into the root.
+/// Returns false if the committed tree already has the path, which is then replicated like any other.
 inline bool is_state_of_node(const folder::tree& committed, const std::string& path, const std::string& name,
                              file_type type) {
     return name == control_directory && type == file_type::directory && !committed.resolve(path);
 }
 
-/// Whether the file system reserves this name, such as `lost+found`. If the cluster already has the name, it is
-/// replicated like any other.
+/// Whether the file system reserves this name, such as `lost+found`. Returns false if the committed tree already has
+/// the path, which is then replicated like any other.
 template <file_system FileSystem>
 bool belongs_to_file_system(FileSystem& fs, const folder::tree& committed, typename FileSystem::directory& parent,
                             const std::string& path, const std::string& name) {

@@ -1,6 +1,5 @@
-// Finds files that changed without an event, for example through a hard link that was made outside the directory since
-// the last scan. Blocking: runs on a lane. Makes one system call for each file, so only barriers of small directories
-// use it.
+// Finds files that changed without an event, for example through a new hard link outside the root. This takes one stat
+// for each file, so barriers use it only up to `barrier_files_max` files. Blocking: runs on a lane.
 #pragma once
 
 #include <lockstep/sync/local_tree.hpp>
@@ -12,8 +11,8 @@
 
 namespace lockstep::sync {
 
-/// Paths of known files whose status differs from the record, or is too fresh to be trusted. Omits missing files and
-/// directories, since events report those.
+/// Paths of the files whose stat result differs from their local record, or whose timestamps are too recent to be
+/// trusted. Omits missing files and directories, since events report those.
 template <file_system FileSystem>
 std::vector<std::string> unseen_changes(FileSystem& fs, const root_location& where, const local_tree& known,
                                         std::int64_t grain_ns) {

@@ -1,6 +1,6 @@
-// Tells mounted disks apart by a number. Inode numbers and times are not enough, since the top directories of two disks
-// may have the same ones. So a node writes a number to `.lockstep/volume` on each file system that is mounted below its
-// directory, and records it. Blocking.
+// Identifies each volume (a file system mounted below the root) by a number. A stat is not enough: the top directories
+// of two volumes may have the same inode number and timestamps. The number is stored in `.lockstep/volume` on the
+// volume, and in the local record of its top directory. Blocking.
 #pragma once
 
 #include <lockstep/sync/root.hpp>
@@ -19,7 +19,8 @@ inline std::string volume_identity_text(std::uint64_t number) {
     return std::string(volume_identity_head) + std::to_string(number) + "\n";
 }
 
-/// The number of the disk under `top`. Returns not_found if it has none, and corrupt if the file has another content.
+/// Reads the number of the volume whose top directory is `top`. Errors: not_found if the volume has no number, corrupt
+/// if the file cannot be parsed.
 template <file_system FileSystem>
 result<std::uint64_t> volume_identity(FileSystem& fs, typename FileSystem::directory& top) {
     auto control = fs.open_directory_at(top, control_directory);
@@ -35,7 +36,8 @@ result<std::uint64_t> volume_identity(FileSystem& fs, typename FileSystem::direc
     return number;
 }
 
-/// Whether the disk that is mounted at `volume` is not the one with this number. Returns false if `number` is 0.
+/// Whether the file system at the path `volume` has a number other than `number`, or none. Returns false if `number` is
+/// 0 (unknown).
 template <file_system FileSystem>
 bool is_other_volume(FileSystem& fs, typename FileSystem::directory& root, const std::string& volume,
                      std::uint64_t number) {
@@ -45,8 +47,8 @@ bool is_other_volume(FileSystem& fs, typename FileSystem::directory& root, const
     return found ? *found != number : found.error() == errc::not_found;
 }
 
-/// Like volume_identity(), but writes `fresh` if the disk has no valid number. Precondition: its directory `.lockstep`
-/// exists.
+/// Returns the number of the volume at `top`. If the volume has no valid number, writes `fresh` as its number first.
+/// Precondition: `top` contains `.lockstep`.
 template <file_system FileSystem>
 result<std::uint64_t> give_volume_identity(FileSystem& fs, typename FileSystem::directory& top, std::uint64_t fresh) {
     auto known = volume_identity(fs, top);

@@ -1,6 +1,6 @@
-// Staging directories of mounted file systems. A rename works only within one file system. So each one that is mounted
-// below the replicated directory has its own staging directory, in `.lockstep` at its top. A volume is named by the
-// path of its top. The file system of the replicated directory itself has an empty name. Blocking.
+// Staging directories of volumes: the root's file system, and those mounted below the root. A rename cannot leave its
+// file system, so each volume has its own `.lockstep/staging`. A volume is named by the path of its mount point, and
+// the root's volume by "". Blocking.
 #pragma once
 
 #include <lockstep/sync/local_tree.hpp>
@@ -23,7 +23,8 @@ inline std::string volume_of(const local_tree& tree, std::string_view path) {
     return volume;
 }
 
-/// The present path of the volume with this number, which was at `volume`. A directory above it may have been renamed.
+/// The current path of the volume with this `number`. It differs from the earlier path, `volume`, if an ancestor of the
+/// mount point was renamed.
 inline std::string present_volume(const local_tree& tree, const std::string& volume, std::uint64_t number) {
     if (number == 0) return volume;
     std::string found;
@@ -58,7 +59,7 @@ result<typename FileSystem::directory> open_staging(FileSystem& fs, open_root_re
     if (!top) return top.error();
     const auto now = fs.status(*top), above = fs.status(root.root);
     if (!now || !above) return now ? above.error() : now.error();
-    // Write nothing to a mount point whose disk is not mounted.
+    // Do not create `.lockstep` in the bare mount point of an unmounted volume.
     const bool is_mounted =
         now->mount == mount_point::yes || (now->mount == mount_point::unknown && now->device != above->device);
     if (!is_mounted) return make_error_code(errc::not_found);
@@ -67,8 +68,8 @@ result<typename FileSystem::directory> open_staging(FileSystem& fs, open_root_re
     return detail::subdirectory(fs, *control, staging_name, make);
 }
 
-/// Removes the node's own files from a volume that holds nothing else, so that its top can be removed. Returns busy if
-/// replaced files that programs may have open are still kept there, and not_empty if there are other files.
+/// Removes `.lockstep` from an otherwise empty volume, so that the directory `top` can be removed. Returns busy if
+/// staging still holds files, such as old versions that may be open. Returns not_empty if `top` has other files.
 template <file_system FileSystem>
 result<> clear_volume(FileSystem& fs, typename FileSystem::directory& top) {
     const auto items = fs.list(top);

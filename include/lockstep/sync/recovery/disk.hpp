@@ -1,4 +1,4 @@
-// The open directories and the records that all steps of a recovery work on. Blocking.
+// State that all phases of recovery share: the open directories, and the local records being corrected. Blocking.
 #pragma once
 
 #include <lockstep/sync/journal_records.hpp>
@@ -19,11 +19,11 @@ namespace lockstep::sync {
 
 struct recovered_disk {
     error_code root_error;
-    bool final = false;   ///< nobody knows what is durable: nothing more may be written
-    journal_state state;  ///< what the disk holds, and the intents that are still needed
+    bool final = false;   ///< an fsync failed: the node must stop instead of retrying
+    journal_state state;  ///< the corrected local records, and the intents that are still needed
     /// Files in staging that count as users' edits until a check shows otherwise.
     std::vector<displaced_item> displaced;
-    std::set<entry_id> unsynced;  ///< entries whose state is not durable yet and not in the synced records
+    std::set<entry_id> unsynced;  ///< entries that need an fsync before their local records go to the journal
 };
 
 template <file_system FileSystem>
@@ -34,12 +34,12 @@ struct recovering_disk {
     recovered_disk out{};
     std::shared_ptr<directory> root{};
     std::map<std::string, std::shared_ptr<directory>> volumes{};  ///< staging directories, by volume
-    std::set<std::string> away{};                                 ///< mounted disks that are missing
-    std::shared_ptr<directory> staging{};  ///< staging directory of the disk that use_volume() selected
+    std::set<std::string> away{};                                 ///< known volumes that are not mounted
+    std::shared_ptr<directory> staging{};  ///< staging directory of the volume that use_volume() selected
     std::string staging_volume{};
     std::set<std::string> unsynced{};  ///< directories whose latest changes a power failure could still undo
 
-    /// Opens the staging directories of the disks that are mounted below the root.
+    /// Opens the staging directories of the volumes that are mounted below the root.
     void open_volumes(open_root_result<FileSystem>& opened) {
         out.state.synced.for_each_marked([&](const local_record& record, const std::string& path) {
             if (record.disk.mount != mount_point::yes || record.type != folder::entry_type::directory) return;
@@ -50,8 +50,8 @@ struct recovering_disk {
             else if (!is_there) away.insert(path);
         });
     }
-    /// Selects the staging directory of a mounted disk, or the root's own if that disk has none yet. Returns false if
-    /// the disk is not mounted.
+    /// Selects the staging directory of `volume`, or the root's if the volume has none yet. Returns false if the volume
+    /// is not mounted.
     bool use_volume(const std::string& volume) {
         if (away.contains(volume)) return false;
         const auto at = volumes.find(volume);
@@ -83,7 +83,7 @@ struct recovering_disk {
         if (!parent) return std::nullopt;
         auto status = fs.status_at(*parent, at.name);
         if (!status) return std::nullopt;
-        // If the file system ignores case, this may be a file with another name.
+        // If the file system ignores case, the stat of `a` may have found `A`. Then `a` counts as missing.
         if constexpr (tells_case<FileSystem>)
             if (fs.ignores_case(*parent, at.name) && !lists_name(fs, *parent, at.name)) return std::nullopt;
         return *status;

@@ -1,5 +1,5 @@
-// Completes or undoes the writes that the last run had announced in its journal, but had not recorded as done.
-// Blocking.
+// Completes or undoes the writes that were interrupted when the last run ended. Each has an intent: a journal record
+// that announced the write. Blocking.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -17,16 +17,18 @@ class intent_recovery {
 public:
     explicit intent_recovery(recovering_disk<FileSystem>& disk) : disk_(disk) {}
 
-    /// Completes one intent. The inode that is in staging now tells three cases apart. If it is the new file, nothing
-    /// had happened yet. If it is another one, the exchange happened, and this is the old file. Staging may also hold
-    /// neither.
+    /// Completes one intent. The file at `intent.staged` shows how far the step came:
+    /// - The new file: it was never renamed into place, and is deleted.
+    /// - A different file: the rename happened, and this is the old file, which may hold a user's edit.
+    /// - No file: only the file at `intent.path` can tell whether the step happened.
     void complete(intent_record intent) {
         const std::string volume = volume_of(records_, intent.path);
         if (is_displaced_intent(intent)) return find_displaced(std::move(intent), volume);
         if (!disk_.use_volume(volume)) return wait_for_disk(std::move(intent), volume);
         if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
         auto in_staging = fs_.status_at(*disk_.staging, intent.staged);
-        // The file may be there with an edit in it. The intent protects it until the next start.
+        // The stat failed, so staging may hold a file with a user's edit. Keep the intent, or that file would be
+        // deleted.
         if (!in_staging && in_staging.error() != errc::not_found) return wait_for_disk(std::move(intent), volume);
         const bool nothing_happened = in_staging && !intent.removal && same_inode(*in_staging, intent.built);
         sometimes(probe::intent_never_began, nothing_happened);
@@ -34,18 +36,19 @@ public:
         const auto at_path = disk_.status_of(intent.path);
         disk_.unsynced.insert(split_path(intent.path).parent);
         const local_record* const known = records_.find(intent.record.id);
-        // If the new file is at the path, the disk holds that version, even if a later record describes the file that
-        // it replaced.
+        // A local record with a later version normally overrides the intent. The exception: that record describes
+        // another inode, and the file that the intent built is at the path. The disk then holds the intent's version.
         const bool replaced = known && !intent.removal && at_path && same_inode(*at_path, intent.built) &&
                               !same_inode(known->disk, intent.built);
         if (known && is_later(*known, intent.record) && !replaced) {
-            // Only the displaced file still needs a check.
+            // The local record is newer than the intent, and stays. Only the old file in staging needs a check, below.
         } else if (!intent.removal) {
             if (at_path && same_inode(*at_path, intent.built)) {
                 sometimes(probe::intent_done_unrecorded);
                 if (intent.record.type == folder::entry_type::directory) place_directory(intent, *at_path);
                 else place(intent, *at_path);
-                // The step was done, and then a user changed the path: the scan finds that.
+                // Next branch: the exchange happened, but a user has replaced or removed the new file. A scan finds
+                // that.
             } else if (in_staging) place(intent, intent.built);
         } else if (in_staging || !at_path) {
             records_.erase(intent.record.id);
@@ -54,8 +57,8 @@ public:
     }
 
 private:
-    /// Searches all disks for a displaced file. Its path suggests the volume `likely`, but the entry or a directory
-    /// above the disk may have moved since.
+    /// Searches the staging directories of all volumes for the old file of `intent`. Its path suggests the volume
+    /// `likely`, but the entry, or an ancestor of the mount point, may have moved since.
     void find_displaced(intent_record intent, const std::string& likely) {
         if (disk_.use_volume(likely) && keep_on(intent)) return;
         for (const auto& [volume, staging] : disk_.volumes)
@@ -70,8 +73,8 @@ private:
         return top ? top->volume : 0;
     }
 
-    /// Keeps an intent whose disk is not mounted. A displaced file is checked as soon as the disk is mounted. All other
-    /// intents are completed at the next start that finds the disk.
+    /// Keeps an intent whose volume is not accessible. If the intent only protects an old file in staging, that file is
+    /// checked as soon as the volume is back. Other intents are completed at the next start that finds the volume.
     void wait_for_disk(intent_record intent, const std::string& volume) {
         if (is_displaced_intent(intent)) {
             displaced_item item{intent.staged, intent.path, *intent.expected, false, volume};
@@ -82,8 +85,9 @@ private:
         disk_.out.state.intents.emplace(name, std::move(intent));
     }
 
-    /// Recovers an interrupted replacement on file systems that cannot exchange names. There, the old file is moved to
-    /// staging before the new one takes its place. Returns true if the old file stays the current one.
+    /// Recovers an interrupted replacement on file systems without RENAME_EXCHANGE. There, the old file is moved to
+    /// staging before the new one takes its place. Returns true if the replacement was abandoned, which ends the
+    /// intent.
     bool undo_half_replacement(const intent_record& intent) {
         const std::string old = replaced_name(intent.staged);
         const auto replaced = fs_.status_at(*disk_.staging, old);
@@ -104,8 +108,8 @@ private:
         }
         (void)fs_.rename(*disk_.staging, old, *disk_.staging, intent.staged, rename_mode::no_replace);
         if (is_new_one_there) return false;
-        // Either the path is inaccessible, and the committed file is written once access returns. Or a user created
-        // another file there, which counts as an edit of the old one.
+        // The old file could not return to its path. If the path is inaccessible, erase the local record, so that the
+        // committed file is written later. If a user created a file there, the record stays, and a scan finds an edit.
         if (!at_path) records_.erase(intent.record.id);
         if (intent.expected) examine(intent);
         return true;
@@ -116,8 +120,8 @@ private:
         return parent && fs_.rename(*disk_.staging, staged, *parent, at.name, rename_mode::no_replace);
     }
 
-    /// Recovers an interrupted rename on file systems where renaming creates a hard link first. A run may end before
-    /// the old name is removed. Returns true if the intent needs nothing more.
+    /// Recovers an interrupted rename on file systems where it takes a link and an unlink. If the file has both names,
+    /// removes the name in staging. Returns true if that undid a removal, which ends the intent.
     bool undo_half_rename(const intent_record& intent) {
         const auto at_path = disk_.status_of(intent.path);
         const auto staged = fs_.status_at(*disk_.staging, intent.staged);
@@ -131,15 +135,16 @@ private:
         return a.content_version > b.content_version || a.placement_version > b.placement_version;
     }
 
-    /// The directory may have been filled since the step, and may still have the temporary mode that permitted this.
+    /// Updates the local tree for a directory that the last run created. The directory was built with full access for
+    /// its owner. If it still has that temporary mode, sets the committed mode.
     void place_directory(intent_record intent, file_status disk) {
         const std::uint32_t mode = with_special_bits(intent.record.mode, disk.mode);
         if ((disk.mode & 0777) == (intent.built.mode & 0777) && disk.mode != mode) {
             auto opened = fs_.open_directory_at(*disk_.root, intent.path);
-            // The planner sets the mode later.
+            // On failure, put the actual mode in the local record, so that a later batch tries again.
             if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & 0777;
         }
-        // Any other mode was set by a user: the first scan finds it.
+        // Store the expected mode. If a user has set a different one, the first scan then sees the difference.
         disk.mode = with_special_bits(intent.record.mode, disk.mode);
         place(intent, disk);
     }
@@ -158,14 +163,15 @@ private:
         if (state == displaced_state::expected && fs_.remove_file(*disk_.staging, intent.staged)) return;
         sometimes(probe::intent_left_an_edit);
         displaced_item item{intent.staged, intent.path, *intent.expected};
-        // In the record of a displaced file, `doubted` would mean that the file is from before a reboot.
+        // For a file in staging, `doubted` means that a reboot has closed it. Here the flag may be older than the move
+        // to staging, so the file may still be open.
         item.expected.doubted = false;
         if (state == displaced_state::maybe_open) item = keep_unchanged(fs_, *disk_.staging, std::move(item));
         remember(std::move(item));
     }
 
-    /// Keeps a file that an earlier run displaced. If its status is unchanged, its check can wait. Returns false if
-    /// the file is not in the selected staging directory.
+    /// Resumes tracking an old file that an earlier run left in staging. If its stat result is unchanged, the file
+    /// needs no immediate check. Returns false if the file is not in the selected staging directory.
     bool keep_on(const intent_record& intent) {
         const auto now = fs_.status_at(*disk_.staging, intent.staged);
         if (!now && now.error() == errc::not_found) return false;

@@ -1,5 +1,5 @@
-// Corrects the records for committed moves, removals and edits that reached the disk, but not the journal. A scan would
-// take them for edits of a user. Blocking.
+// Corrects the local records for committed moves, removals and edits that reached the disk, but not the journal.
+// Otherwise a scan would take these changes for new edits by a user. Blocking.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -30,9 +30,9 @@ public:
     }
 
 private:
-    /// Finds moves that were committed and done on this disk, but not recorded before the run ended. A user may have
-    /// created another file at the old path since. A scan alone would take that file for an edit of the moved entry,
-    /// and the cluster would write it over the file at the new path.
+    /// Finds committed moves that reached the disk, but not the journal. Suppose that `a` was moved to `b`, and a user
+    /// has created a new `a` since. A scan would take the new `a` for an edit of the moved file, and that edit would
+    /// overwrite `b`.
     void find_moved() {
         std::map<std::string, local_record> found;  // in order of path, so that parents come first
         std::vector<entry_id> unknown;
@@ -59,16 +59,17 @@ private:
         }
         sometimes(probe::copied_move_unrecorded, !unknown.empty());
         for (entry_id id : unknown) records_.erase(id);
-        // Entries may have exchanged their places. The scan finds those again that cannot be put at their new place.
+        // Erase all records before adding any, since two files may have swapped paths. A record whose new parent is not
+        // at the expected path stays erased, and the first scan finds its file again.
         for (const auto& [path, record] : found) records_.erase(record.id);
         for (const auto& [path, record] : found)
             if (record.parked || stands_at(record.where.parent, split_path(path).parent)) disk_.put(record);
         sometimes(probe::move_done_unrecorded, !found.empty());
     }
 
-    /// Whether the move may have been done as a copy to another disk, and its record lost in a power failure. The
-    /// copy's inode is then unknown, and a file at the old path may be a new one. So the entry is forgotten: the scan
-    /// recognises the copy by its content, or the cluster's content is written again.
+    /// Whether the move may have been done as a copy to another volume, with a power failure before the journal was
+    /// durable. The copy's inode is then unknown, and a file at the old path may be a new one. So the caller erases the
+    /// local record. A scan then recognises the copy by its content, or the committed file is written again.
     bool is_moved_by_copy(const committed_move& move, const local_record& old) {
         if (!old.doubted || !move.maybe_done) return false;
         const auto path = records_.path_of(old.where);
@@ -76,21 +77,22 @@ private:
         return !now || !same_inode(*now, old.disk);
     }
 
-    /// Whether the local tree has this directory at this path. Another directory may have the path, while the entry is
-    /// recorded elsewhere, even inside that other one.
+    /// Whether the local tree has the directory `id` at `path`. If not, `id` may still be recorded inside the directory
+    /// that moved, and making `id` its parent would form a cycle.
     bool stands_at(entry_id id, const std::string& path) const {
         const auto believed = records_.path_of(id);
         return believed && *believed == path;
     }
 
-    /// Finds files and directories that were parked when the run ended, before that was recorded. If a record has the
-    /// same inode, the entry is parked. Otherwise it is a user's edit that had just been committed, and later changes
-    /// to it may not be in the cluster. It is then checked as an edit of its entry, or returns to the top level.
+    /// Finds files and directories that the last run parked in staging without writing that to the journal. If the
+    /// entry's local record has the same inode, the record is set to `parked`. Otherwise the file is a user's edit that
+    /// had just been committed, and the user may have written more to it since. It is then checked for such writes. If
+    /// the committed tree has no matching file, it moves to the top directory of the volume, where a scan finds it.
     void find_parked() {
         const auto items = fs_.list(*disk_.staging);
         if (!items) return;
         for (const auto& item : *items) {
-            // Skip a displaced file that was about to become this entry.
+            // A file with an intent was already handled by intent_recovery.
             if (disk_.out.state.intents.contains(item.name)) continue;
             const auto id = entry_of_parked(item.name);
             const auto status = id ? fs_.status_at(*disk_.staging, item.name) : make_error_code(errc::not_found);
@@ -100,7 +102,7 @@ private:
             const auto at_path = path ? disk_.status_of(*path) : std::nullopt;
             if (at_path && status->type != file_type::directory && same_inode(*at_path, *status)) {
                 (void)fs_.remove_file(*disk_.staging,
-                                      item.name);  // both names are the same file: the rename was half done
+                                      item.name);  // a rename by link and unlink was interrupted before the unlink
                 continue;
             }
             if (record && same_inode(*status, record->disk)) {
@@ -121,9 +123,9 @@ private:
         }
     }
 
-    /// Builds a record of the committed entry that matches a file by content only, not by stamps. Nobody knows from
-    /// which version the user's edit was made, and others may have edited the file since. So the record has no base
-    /// version, and a different content becomes a conflict copy.
+    /// Builds a local record for comparing a file in staging with the committed entry `now`, by hash. The base version
+    /// of the user's edit is unknown, and other nodes may have edited the file since. So `content_version` stays unset,
+    /// which makes a different content a conflict copy.
     static local_record unseen(const folder::entry& now, const file_status& disk) {
         local_record record;
         record.id = now.id;
@@ -139,10 +141,10 @@ private:
         return record;
     }
 
-    /// Forgets entries that the cluster removed, unless their file is unchanged at its place. Such a file is removed by
-    /// the planner. Otherwise a user of this disk removed or moved it. A move must win over the removal, because this
-    /// node may have mistaken the move for a removal when it saw only the old path. So a scan treats whatever it finds
-    /// of the entry as new.
+    /// Handles entries that the cluster has removed. If the file is still at its path, its local record stays, and a
+    /// later batch deletes the file. Otherwise a user may have moved the file, and this node may have proposed the
+    /// removal by mistake, having seen only the old path. So the record is erased: a scan then finds the moved file as
+    /// a new one, and it is not deleted.
     void forget_removed() {
         std::vector<entry_id> elsewhere;
         for (entry_id id : changes_.removed) {
@@ -158,11 +160,13 @@ private:
         for (entry_id id : elsewhere) records_.erase(id);
     }
 
-    /// Forgets the inode of an entry if another file is at its path and the committed content has changed. That change
-    /// may be an edit from this node, which was committed but not recorded. If the recorded file still exists
-    /// elsewhere, it no longer belongs to the entry. Otherwise it would be taken for the moved entry, and overwritten
-    /// with the new content. If no edit of this node is missing in the records, the change came from another node. If a
-    /// user has moved the file, that change is then written at the new path.
+    /// Clears the inode in a local record if the committed content has changed and that inode has left its path.
+    ///
+    /// Suppose that an editor saved with `mv f f~` and a new `f`, and the edit was committed but did not reach the
+    /// journal. With the old inode in the record, `f~` could be taken for the moved `f`, and be overwritten.
+    ///
+    /// The inode stays if no file is at the path and the change is known to come from another node. A user may then
+    /// have really moved the file, and the change belongs at the new path.
     void forget_replaced() {
         for (entry_id id : changes_.written) {
             const local_record* known = records_.find(id);

@@ -22,7 +22,8 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     if (!action.expected || !same_state(*before, action.expected->disk)) return step.retry();
     const std::uint32_t mode = file_mode(action.record.mode, before->mode);
     if (auto set = fs.set_mode(*file, mode); !set) return step.fail(set.error());
-    // An mtime that nobody changed stays as it is on this disk, since the log may not be able to represent it.
+    // Set the mtime only if the committed one has changed. Replicated times are clamped to the years 1677 to 2262, so
+    // setting it again could alter a file's real mtime.
     const bool is_timed = action.record.mtime_ns != action.expected->mtime_ns;
     if (auto set = is_timed ? fs.set_mtime(*file, action.record.mtime_ns) : result<>(); !set)
         return step.fail(set.error());
@@ -32,10 +33,12 @@ void set_file_attributes(disk_batch<FileSystem, Journal>& batch, disk_step& step
     }
     auto now = fs.status(*file);
     if (!now) return step.fail(now.error());
-    // If the mode is neither the old nor the new one, a user set it, and the next scan finds that. If it is still the
-    // old one, the file system cannot store the new one.
+    // A user may have run chmod just after set_mode(). Put our mode in the local record, so that the next scan sees the
+    // difference. If the mode did not change at all, the file system cannot store it, and the record keeps the old
+    // mode.
     if (now->mode != before->mode) now->mode = mode;
-    // A user who writes meanwhile sets mtime and ctime alike. The next scan has to find that mtime, too.
+    // A user may also have written to the file meanwhile, which makes mtime and ctime equal. Keep that mtime out of the
+    // local record, so that the next scan sees it as part of the edit.
     const bool is_written = now->mtime_ns == now->ctime_ns && !keeps_mtime(*now, action.record.mtime_ns);
     if (!is_timed) now->mtime_ns = before->mtime_ns;
     else if (is_written) now->mtime_ns = action.record.mtime_ns;
@@ -52,10 +55,10 @@ void set_directory_mode(disk_batch<FileSystem, Journal>& batch, disk_step& step)
     auto now = batch.fs.status(**opened);
     if (!now) return step.fail(now.error());
     if (!action.expected || !same_inode(*now, action.expected->disk)) return step.retry();
-    // A user set another mode, and no scan has found it yet.
+    // Do not overwrite a user's chmod that no scan has found yet.
     if (batch.rights.mode_of(action.path, *now) != action.expected->disk.mode) return step.retry();
-    // Later steps and syncs may need to open the directory. So a mode that denies its owner access is set at the end of
-    // the batch.
+    // Later steps and fsyncs may need to open the directory. So a mode that denies its owner access is set at the end
+    // of the batch.
     const std::uint32_t mode = with_special_bits(action.record.mode, now->mode);
     if ((mode & 0700) == 0700) {
         const bool opens = (now->mode & 0700) != 0700;

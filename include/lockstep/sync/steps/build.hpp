@@ -1,5 +1,5 @@
-// Builds and syncs in staging the file, link or directory that a step puts into place. It gets the attributes that each
-// node keeps for itself.
+// Builds a new file, link or directory in staging, and fsyncs it. Also sets the attributes that are not replicated,
+// such as the owner (local_attributes.hpp).
 #pragma once
 
 #include <lockstep/sync/local_attributes.hpp>
@@ -26,7 +26,8 @@ result<file_status> build_link(disk_batch<FileSystem, Journal>& batch, const dis
     return batch.fs.status_at(*batch.staging, step.staged.name);
 }
 
-/// A large file was built earlier, as `action.built`. It only gets its name and attributes here.
+/// Writes a small file from `action.content`. A large file is already in staging as `action.built`, and only gets its
+/// name, mode and mtime here.
 template <file_system FileSystem, class Journal>
 result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
     FileSystem& fs = batch.fs;
@@ -49,7 +50,7 @@ result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, const dis
     return fs.status(*file);
 }
 
-/// Syncs the new file or directory again after a change of its attributes.
+/// Fsyncs the new file or directory again after a change of its attributes.
 template <file_system FileSystem, class Journal>
 result<> sync_staged(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     FileSystem& fs = batch.fs;
@@ -98,9 +99,9 @@ void build_in_staging(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
         batch.drop_and_fail(step, make_error_code(errc::corrupt));
 }
 
-/// Gives the new file the attributes of the file that it replaces, or those that it inherits from its directory.
-/// Returns false if that failed; then the step has failed. Call this before comparing the old file with its record.
-/// Then the comparison also finds a user's change of an attribute in between.
+/// Gives the new file the attributes of the file that it replaces, or those that it inherits from its directory. On an
+/// error, fails the step and returns false. Call this before is_as_expected(), so that the latter detects a chown or
+/// similar change made after the attributes were copied.
 template <file_system FileSystem, class Journal>
 bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step& step,
                                typename FileSystem::directory& parent, const std::string& name) {

@@ -1,5 +1,5 @@
-// Makes a user's committed edit durable before the journal records that disk and log agree. Otherwise a power failure
-// could bring the old content back, and it would look like an edit.
+// Fsyncs a user's committed edit before its local record is written to the journal. Otherwise a power failure could
+// bring the old content back, which would differ from the record and look like a new edit.
 #pragma once
 
 #include <lockstep/sync/steps/batch.hpp>
@@ -10,7 +10,8 @@
 
 namespace lockstep::sync {
 
-/// Syncs a file's content if the name still has the known inode. Returns false if that failed; `step.outcome` says why.
+/// Fsyncs the file `name`; does nothing for directories and links. On an error, or if the file's inode differs from
+/// `known`, ends the step and returns false.
 template <file_system FileSystem, class Journal>
 bool sync_content(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& parent,
                   const std::string& name, const file_status& known) {
@@ -35,8 +36,8 @@ bool sync_content(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
 
 namespace detail {
 
-/// Writes a number to a newly mounted file system. It distinguishes the disk from others mounted here later. A
-/// read-only or full disk gets no number, and is recognised only by the inode of its top directory.
+/// Gives a newly mounted volume a number (volume_identity.hpp), to tell it from others that are mounted here later. A
+/// read-only or full volume gets no number, and is recognised only by the inode of its top directory.
 template <file_system FileSystem, class Journal>
 void identify_volume(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& parent,
                      const std::string& name) {
@@ -49,8 +50,8 @@ void identify_volume(disk_batch<FileSystem, Journal>& batch, disk_step& step, ty
 
 }  // namespace detail
 
-/// If the entry has left its path, nothing is recorded until a scan finds it again. A user may have moved it, or an
-/// earlier step of this batch moved its directory.
+/// Makes a user's edit durable. The file may have left its path: a user moved it, or an earlier step moved its
+/// directory. The step is then retried after a scan has found the file.
 template <file_system FileSystem, class Journal>
 void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
@@ -65,8 +66,8 @@ void confirm(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     step.done(action.record.disk);
     now = batch.fs.status_at(**parent, at.name);
     if (!now || !same_thing(*now, action.record.disk)) {
-        // A user has changed the file again. The durable content is at least as new as the committed one, so the record
-        // is valid. But its status matches no file.
+        // A user has changed the file again. The local record may still go to the journal, since the durable content is
+        // at least as new as the committed one. But its stat result is out of date, so a scan must read the file.
         step.outcome.record.stamps_trusted = false;
         step.outcome.scan_again = true;
     } else if (now->mount == mount_point::yes && now->type == file_type::directory) {

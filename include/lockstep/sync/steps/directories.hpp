@@ -35,8 +35,8 @@ void make_directory(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
 
 namespace detail {
 
-/// Removes a parked directory. If a user has put a file into it meanwhile, it returns to the top level, where a scan
-/// finds it.
+/// Removes a directory that is parked in staging. If a user has put a file into it meanwhile, moves it to the top
+/// directory of the volume instead, where a scan finds it.
 template <file_system FileSystem, class Journal>
 void remove_parked_directory(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const std::string name = parked_name(step.action.entry);
@@ -54,7 +54,7 @@ void remove_parked_directory(disk_batch<FileSystem, Journal>& batch, disk_step& 
     batch.staging_touched = true;
 }
 
-/// Restores the number of a volume after clear_volume(). Without it, the volume would look like another disk.
+/// Writes `.lockstep/volume` again after clear_volume(). Without that file, the volume would look like a different one.
 template <file_system FileSystem>
 void restore_volume(FileSystem& fs, typename FileSystem::directory& top, const local_record& known) {
     if (known.volume != 0 && detail::subdirectory(fs, top, control_directory, true))
@@ -76,16 +76,17 @@ void remove_directory(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     if (!action.expected || !same_inode(*before, action.expected->disk)) return step.retry();
     const auto remove = [&] { return fs.remove_directory(**parent, at.name); };
     auto removed = batch.rights.writable(at.parent, **parent, remove);
-    // For a mount point, the kernel would return another error. So this is a Btrfs subvolume that contains only the
-    // node's own files.
+    // rmdir of a mount point fails with EBUSY. So a volume that gives not_empty is a Btrfs subvolume, which can be
+    // removed once the node's own `.lockstep` is gone from it.
     if (!removed && removed.error() == errc::not_empty && action.path == batch.request.volume) {
-        // The removal of its files must be recorded first. Otherwise a crash could leave a volume with recorded files
-        // but no number.
+        // If this batch removed files here, wait for the next batch, when the journal has these removals. Otherwise a
+        // crash could leave records of files on a volume without `.lockstep/volume`, which looks like a different
+        // volume.
         if (batch.staging_touched) return step.skip();
         auto top = fs.open_directory_at(**parent, at.name);
         const auto cleared = top ? clear_volume(fs, *top) : result<>(top.error());
         removed = cleared ? batch.rights.writable(at.parent, **parent, remove) : cleared;
-        // A user has put a file there meanwhile.
+        // The subvolume stays, for example because a user has just put a file into it.
         if (cleared && !removed) detail::restore_volume(fs, *top, *action.expected);
     }
     if (!removed) {

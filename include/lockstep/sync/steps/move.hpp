@@ -1,4 +1,5 @@
-// Moves an entry to its new path, or parks it in staging while others need its name.
+// Moves a file or directory to its new path, or "parks" it: moves it to staging to free its path, for example while two
+// files swap names.
 #pragma once
 
 #include <lockstep/sync/steps/confirm.hpp>
@@ -19,8 +20,8 @@ bool is_same_name(FileSystem& fs, const split_path& from, const split_path& to, 
     return there && same_inode(*there, moved) && !lists_name(fs, parent, to.name);
 }
 
-/// Renames in two steps, through staging. After a crash in between, recovery finds the entry in staging as if it was
-/// parked.
+/// Renames in two steps through staging, for `mv a A` on a file system that ignores case. After a crash in between,
+/// recovery finds the file under its parked_name().
 template <file_system FileSystem, class Journal>
 result<> rename_by_staging(disk_batch<FileSystem, Journal>& batch, typename FileSystem::directory& parent,
                            const std::string& from, const std::string& to, const disk_action& action) {
@@ -38,8 +39,8 @@ result<> rename_by_staging(disk_batch<FileSystem, Journal>& batch, typename File
     return moved ? batch.rights.writable(action.path, **moved, rename) : result<>(moved.error());
 }
 
-/// Sets the outcome of a move. A rename changes only the ctime. Any other difference from the record is an edit, which
-/// the next scan finds.
+/// Sets the outcome of a move. A rename changes only the ctime, so any other difference is a user's edit. The local
+/// record then keeps the old stat result, so that the next scan finds the edit.
 template <file_system FileSystem, class Journal>
 void finish_moved(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& where,
                   const std::string& name, const file_status& before) {
@@ -48,14 +49,14 @@ void finish_moved(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
     const bool unchanged = same_thing(before, expected.disk) && now && same_thing_but_ctime(*now, before) &&
                            batch.rights.mode_of(step.action.path, *now) == expected.disk.mode;
     step.done(unchanged ? *now : expected.disk);
-    step.outcome.record.disk.mode = expected.disk.mode;  // without the rights that this batch gives the owner
+    step.outcome.record.disk.mode = expected.disk.mode;  // without the temporary permissions of this batch
     step.outcome.record.stamps_trusted = expected.stamps_trusted && unchanged;
     if (!unchanged) step.outcome.scan_again = true;
 }
 
-/// Handles the case that another file was parked, because a user moved it over the entry a moment before. Nobody looks
-/// for a user's edit in staging. So the file returns to its path, or to the top level if the path is taken. A scan
-/// finds it there.
+/// Undoes park() after it moved the wrong file: a user replaced the file between the stat and the rename. Scans do not
+/// look into staging, so the user's file would be lost there. It returns to its path, or to the top directory of the
+/// volume if the path is taken.
 template <file_system FileSystem, class Journal>
 void put_back(disk_batch<FileSystem, Journal>& batch, disk_step& step, const std::string& parked,
               typename FileSystem::directory& source, const std::string& name) {
@@ -71,7 +72,7 @@ void put_back(disk_batch<FileSystem, Journal>& batch, disk_step& step, const std
 
 }  // namespace detail
 
-/// Moves an entry from its path, or from staging if it is parked.
+/// Moves a file or directory to `action.to_path`. An empty `action.path` means that it is parked in staging.
 template <file_system FileSystem, class Journal>
 void move_entry(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     using directory = typename FileSystem::directory;
@@ -103,7 +104,7 @@ void move_entry(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     detail::finish_moved(batch, step, **target, to.name, *before);
 }
 
-/// Moves an entry into staging.
+/// Moves a file or directory to staging, to free its path until a later step moves or removes it.
 template <file_system FileSystem, class Journal>
 void park(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     FileSystem& fs = batch.fs;

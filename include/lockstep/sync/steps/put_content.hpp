@@ -1,5 +1,5 @@
-// Moves a new file or link from staging to its place. If it replaces an old one, the two exchange names. So readers
-// always find one of them, and the old file comes out with any edit of the last moment.
+// Moves a new file or link from staging to its path. If it replaces an old file, the two exchange names atomically. So
+// readers never find the path missing, and the old file can be checked in staging for a user's last-moment edit.
 #pragma once
 
 #include <lockstep/sync/steps/build.hpp>
@@ -31,7 +31,8 @@ result<> exchange(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
     if (!placed) {
         const auto back = fs.rename(staging, old, parent, name, rename_mode::no_replace);
         if (back) return placed;
-        // A user has taken the name, or removed the directory.
+        // The old file cannot return either. That is expected if a user took the name or removed the directory. Any
+        // other error stops the node.
         const bool by_user = back.error() == errc::already_exists || back.error() == errc::not_found;
         if (!by_user) {
             batch.stop(back.error(), step.action.path);
@@ -47,8 +48,8 @@ result<> exchange(disk_batch<FileSystem, Journal>& batch, disk_step& step, typen
     return placed;
 }
 
-/// Records the new file with the status from when it was built. If a user has changed it since, the next scan finds
-/// that.
+/// Sets the local record of the new file. If a user has already changed the file, the record gets the stat result from
+/// staging, so that the next scan sees the difference.
 template <file_system FileSystem, class Journal>
 void finish_in_place(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& parent,
                      const std::string& name) {
@@ -59,8 +60,8 @@ void finish_in_place(disk_batch<FileSystem, Journal>& batch, disk_step& step, ty
         step.done(step.staged.disk);
         step.outcome.scan_again = true;
     }
-    // A user's write could leave the same times if it comes within the clock's resolution of ours. So the file is
-    // scanned again after that time.
+    // A user's write within the same clock tick as ours might not change the timestamps. So the file is hashed again
+    // after that tick.
     step.outcome.record.stamps_trusted = false;
 }
 

@@ -1,5 +1,5 @@
-// Takes removed and replaced files out of the replicated directory, into staging. An old file is deleted only if it is
-// unchanged and closed. Otherwise it is kept, because it holds a user's edit or a program may have it open.
+// Moves removed and replaced files from the replicated directory to staging. There, an old file is deleted only if it
+// is unchanged and closed. Otherwise it stays, because it holds a user's edit or a program may still write to it.
 #pragma once
 
 #include <lockstep/sync/keep.hpp>
@@ -11,8 +11,8 @@
 
 namespace lockstep::sync {
 
-/// Whether the file may be moved to staging. It may not if it would have to be kept there because a program may have it
-/// open, and there is no more space for such files.
+/// Whether the file may be moved to staging. If the kernel cannot tell whether a file is open, the file must stay in
+/// staging for a while. Returns false for such a file once the space for them (`keep_bytes`) is used up.
 template <file_system FileSystem, class Journal>
 bool may_take_away(disk_batch<FileSystem, Journal>& batch, typename FileSystem::directory& parent,
                    const std::string& name, const local_record& expected) {
@@ -31,8 +31,8 @@ bool may_begin(disk_batch<FileSystem, Journal>& batch, const disk_action& action
     return !parent || may_take_away(batch, *parent, at.name, *action.expected);
 }
 
-/// Deletes the old file, which now has the step's name in staging, if it is unchanged and closed. Otherwise keeps it as
-/// a displaced file.
+/// Deletes the old file, now at `step.staged.name` in staging, if it is unchanged and closed. Otherwise reports it in
+/// `step.outcome.displaced`, to be checked again later.
 template <file_system FileSystem, class Journal>
 void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const disk_action& action = step.action;
@@ -46,7 +46,8 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     displaced_item item{step.staged.name, action.path, *action.expected};
     item.volume = batch.request.volume;
     item.volume_number = batch.request.volume_number;
-    // In the record of a displaced file, `doubted` would mean that the file is from before a reboot.
+    // For a file in staging, `doubted` means that it was moved there before a reboot, and so cannot be open. This file
+    // was moved just now.
     item.expected.doubted = false;
     if (keeps) {
         item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
