@@ -1,7 +1,7 @@
-// The main of every test executable.
+// The main() of every test executable.
 //
-// A failed assertion of the library aborts the process; Catch then reports SIGABRT without saying where.
-// The handler here prints the running test's name beside the assertion first.
+// A failed library assertion aborts the process, and Catch reports SIGABRT without its location. So the assertion
+// handler first prints the assertion and the name of the running test.
 #if __has_include(<catch2/catch_all.hpp>)
 #include <tests/catch.hpp>
 #else

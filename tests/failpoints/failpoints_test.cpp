@@ -1,5 +1,5 @@
-// The program as it is shipped, on a real disk, killed or failed at numbered calls: what the simulator claims of any call
-// is confirmed for a sample of them. Users edit on all nodes meanwhile, and nothing that they closed may be lost.
+// Runs the real program on a real disk, and kills it or injects an error at the Nth intercepted call. This spot-checks
+// the simulator's results. Meanwhile files are edited on all nodes, and no closed file may be lost.
 #include <tests/program/cluster.hpp>
 
 #include <sys/mman.h>
@@ -11,7 +11,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// What the shim counts, readable while the process runs and after it was killed.
+/// The shim's counters. They are readable while the process runs and after it was killed.
 class counts {
 public:
     explicit counts(const scratch& s) : path_((s.path / "counts").string()) {
@@ -21,7 +21,7 @@ public:
     std::uint64_t met() const { return at(0); }
     std::uint64_t struck() const { return at(8); }
     void clear() const {
-        // In place: the file may be mapped.
+        // Do not truncate the file: it may be mapped.
         std::fstream(path_, std::ios::in | std::ios::out | std::ios::binary) << std::string(16, '\0');
     }
 
@@ -36,7 +36,7 @@ private:
     std::string path_;
 };
 
-/// Three nodes, of which one has a failpoint; and all that users closed so far.
+/// Three nodes, one of them with a failpoint. Records the expected content of every saved file.
 struct failing_cluster : cluster {
     counts calls{host};
 
@@ -47,13 +47,13 @@ struct failing_cluster : cluster {
     }
     void disarm(std::size_t id) { wrapper[id].clear(); }
 
-    /// Starts it, and waits until it is ready or gone.
+    /// Starts a node, and waits until it is ready or its failpoint has triggered.
     void start_armed(std::size_t id) {
         start(id);
         REQUIRE(within(seconds(20), [&] { return calls.struck() != 0 || is(id, "state", "ready"); }));
     }
 
-    /// What a user closes on a node: files, one of them large, a directory, a rename, a removal.
+    /// Makes one round of edits on a node: small files, a large file, a directory, a rename and a removal.
     void edit(std::size_t id, int round) {
         const std::string name = "n" + std::to_string(id) + "-" + std::to_string(round);
         save(id, name, "small " + name);
@@ -69,7 +69,7 @@ struct failing_cluster : cluster {
         closed_.erase(name + "-gone");
     }
 
-    /// All alike, and everything there. A file has one writer only, so it has its own name.
+    /// Checks that all nodes are equal and have every saved file. Each file has one writer, so none is in conflict.
     void check_nothing_lost() {
         settle();
         for (const auto& [name, text] : closed_) {
@@ -89,11 +89,11 @@ private:
 
 }  // namespace
 
-TEST_CASE("a node that is killed at any call that changes a file has everything once it is started again") {
+TEST_CASE("a node killed at any call that changes a file has lost nothing after a restart") {
     failing_cluster nodes;
     nodes.start();
     int round = 0;
-    // The calls of one round, with a start and an end of the node: the numbers that there are.
+    // Count the calls of a restart and one round of edits, to find the range of failpoint numbers.
     nodes.node[3]->end(SIGKILL);
     nodes.arm(3, "short:any::1000000000");
     nodes.start_armed(3);
@@ -110,7 +110,7 @@ TEST_CASE("a node that is killed at any call that changes a file has everything 
         nodes.arm(3, "kill:any::" + std::to_string(number));
         nodes.start_armed(3);
         for (std::size_t id : {1u, 2u, 3u}) nodes.edit(id, round);
-        // What it writes differs from round to round, as batches do, more so on a busy machine: the last numbers may not be reached.
+        // The number of calls varies with batching, especially on a busy machine. High numbers may not be reached.
         if (within(seconds(3), [&] { return nodes.calls.struck() != 0; })) {
             ++killed;
             CHECK(nodes.node[3]->wait().code == 128 + SIGKILL);
@@ -124,8 +124,7 @@ TEST_CASE("a node that is killed at any call that changes a file has everything 
     CHECK(killed >= 15);
 }
 
-TEST_CASE(
-    "a write or sync of its own records that fails ends a node, and what it did not acknowledge is not believed") {
+TEST_CASE("a node stops when a write or sync of its state fails, and has lost nothing after a restart") {
     failing_cluster nodes;
     nodes.start();
     int round = 0;
@@ -154,7 +153,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("writes that do less than they were asked are gone on with") {
+TEST_CASE("a node completes short writes") {
     failing_cluster nodes;
     nodes.arm(3, "short:write::0");
     nodes.start();
@@ -165,7 +164,7 @@ TEST_CASE("writes that do less than they were asked are gone on with") {
     CHECK(nodes.node[3]->end(SIGTERM).code == 0);
 }
 
-TEST_CASE("a disk that is full for one call stops a node in order or is waited for, and nothing is lost") {
+TEST_CASE("after a single ENOSPC a node retries or stops cleanly, and nothing is lost") {
     failing_cluster nodes;
     nodes.start();
     int round = 0;
@@ -177,7 +176,7 @@ TEST_CASE("a disk that is full for one call stops a node in order or is waited f
         nodes.start_armed(3);
         for (std::size_t id : {1u, 2u, 3u}) nodes.edit(id, round);
         REQUIRE(within(seconds(20), [&] { return nodes.calls.struck() != 0; }));
-        // Either it goes on by itself, or it ends with one line and is started again.
+        // The node either recovers by itself, or exits with a one-line error and is restarted.
         if (!within(seconds(5), [&] { return nodes.barrier(3, "1s").code == 0; })) {
             check_refused(nodes.node[3]->wait(), {"no space left on device"});
             nodes.disarm(3);

@@ -1,13 +1,13 @@
-// Numbered failpoints for the program as it is shipped: a library that is loaded before libc (LD_PRELOAD) and counts the
-// calls that change files. At the one that it was told, the process ends as by kill -9, or the call fails, or writes less.
+// An LD_PRELOAD library that adds failpoints to the unmodified program. It counts the calls that change files. At the
+// selected call it kills the process with SIGKILL, returns an error, or does a short write.
 //
 //   LOCKSTEP_FAILPOINT=HOW:CALL:PART:N    HOW   kill | eio | enospc | short
-//                                         CALL  any | write | sync | name (what makes, moves and removes names)
-//                                         PART  of the path that the call is about; nothing: any
-//                                         N     which of those, from 1 on; 0: each of them
-//   LOCKSTEP_FAILPOINT_COUNTS=FILE        16 bytes, mapped: how many such calls there were, and how often it struck
+//                                         CALL  any | write | sync | name (calls that create, rename or remove)
+//                                         PART  a substring of the call's path; empty matches every path
+//                                         N     trigger at the Nth matching call, counted from 1; 0: at every one
+//   LOCKSTEP_FAILPOINT_COUNTS=FILE        a mapped file of 16 bytes that counts matching calls and triggered calls
 //
-// One whose process is to be killed ends before the call is made, as the simulator's crash at a call does.
+// `kill` ends the process before the call is made, like a crash in the simulator.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -32,7 +32,7 @@ struct counts {
     std::atomic<std::uint64_t> struck;
 };
 
-counts own_counts;  // where nobody else looks
+counts own_counts;  // used if LOCKSTEP_FAILPOINT_COUNTS is not set
 
 struct failpoint {
     std::string how, calls, part;
@@ -72,7 +72,7 @@ failpoint& the_failpoint() {
     return f;
 }
 
-/// The next definition of a function, which is libc's.
+/// Returns libc's definition of a function.
 template <class F>
 F* real(const char* name) {
     return reinterpret_cast<F*>(::dlsym(RTLD_NEXT, name));
@@ -86,7 +86,7 @@ std::string path_of(int fd, const char* name) {
     return name == nullptr ? path : path + "/" + name;
 }
 
-/// Whether the call is the one. A process that is to be killed does not come back from here.
+/// Returns whether this call triggers the failpoint. A triggered `kill` does not return.
 bool strikes(call c, int fd, const char* name = nullptr) {
     failpoint& f = the_failpoint();
     if (f.how.empty()) return false;
@@ -102,7 +102,7 @@ bool strikes(call c, int fd, const char* name = nullptr) {
     return true;
 }
 
-/// -1 with the error, if it is to fail now.
+/// Sets errno and returns true if this call must fail.
 bool fails(call c, int fd, const char* name = nullptr) {
     if (!strikes(c, fd, name)) return false;
     errno = the_failpoint().how == "enospc" ? ENOSPC : EIO;

@@ -239,7 +239,7 @@ TEST_CASE("a client may disconnect before its barrier ends") {
     CHECK(client(s).ask("GET", "/status").result_int() == 200);
 }
 
-TEST_CASE("clients that give up their barriers free their connections") {
+TEST_CASE("clients that abandon their barriers free their connections") {
     served s;
     s.verdict.reset();
     for (std::size_t i = 0; i < admin_server::connections_max + 10; ++i) {
@@ -250,7 +250,7 @@ TEST_CASE("clients that give up their barriers free their connections") {
     CHECK(client(s).ask("GET", "/status").result_int() == 200);
 }
 
-TEST_CASE("the node is told which barrier was given up") {
+TEST_CASE("a client that disconnects cancels only its own barrier") {
     served s;
     s.verdict.reset();
     std::vector<int> given_up;
@@ -306,7 +306,7 @@ TEST_CASE("a request sent during a barrier is answered after it") {
     CHECK(c.receive().result_int() == 404);
 }
 
-TEST_CASE("/status answers even with the most barriers open") {
+TEST_CASE("/status answers while the maximum number of barriers is open") {
     served s;
     s.verdict.reset();
     std::list<client> many;

@@ -1,5 +1,5 @@
-// Enforces the table of layers (docs/architecture.md, "Layers") on the sources and on what the compiler
-// reads, and shows that each rule can fail.
+// Enforces the layer table (docs/architecture.md, "Layers") on direct and transitive includes. Also checks that each
+// rule detects violations.
 #include <tests/layers/rules.hpp>
 
 #include <tests/catch.hpp>
@@ -55,11 +55,11 @@ TEST_CASE("every include points down", "[layers]") {
     for (const auto& path : all_sources()) CHECK(joined(check_includes(path, read(source_dir / path))) == "");
 }
 
-TEST_CASE("what the simulator runs has no clock, randomness, thread or order of its own", "[layers]") {
+TEST_CASE("simulated code uses no real clock, randomness, threads or nondeterministic order", "[layers]") {
     for (const auto& path : all_sources()) CHECK(joined(check_names(path, read(source_dir / path))) == "");
 }
 
-TEST_CASE("the compiler reads nothing for an area that its layer may not reach", "[layers]") {
+TEST_CASE("transitive includes obey the layer table", "[layers]") {
     std::size_t areas = 0;
     for (const auto& item : fs::directory_iterator(dependency_dir)) {
         if (item.path().extension() != ".d") continue;
@@ -71,7 +71,7 @@ TEST_CASE("the compiler reads nothing for an area that its layer may not reach",
     CHECK(areas >= 4);
 }
 
-TEST_CASE("src.hpp collects every body", "[layers]") {
+TEST_CASE("src.hpp includes every .ipp file", "[layers]") {
     for (const auto& [source, folder, prefix] :
          {std::tuple{"include/lockstep/src.hpp", "include", "include/"}, std::tuple{"sim/src.hpp", "sim", ""}}) {
         std::vector<std::string> bodies;
@@ -86,7 +86,7 @@ TEST_CASE("src.hpp collects every body", "[layers]") {
     }
 }
 
-TEST_CASE("every header says what it owns and guards itself", "[layers]") {
+TEST_CASE("every header starts with a comment and has #pragma once", "[layers]") {
     for (const auto& path : all_sources()) {
         if (!path.ends_with(".hpp")) continue;
         const auto text = read(source_dir / path);
@@ -98,7 +98,7 @@ TEST_CASE("every header says what it owns and guards itself", "[layers]") {
     }
 }
 
-TEST_CASE("an area comes from a path", "[layers][rules]") {
+TEST_CASE("area_of() derives the area from a path", "[layers][rules]") {
     CHECK(area_of("include/lockstep/raft/impl/core.ipp") == "raft");
     CHECK(area_of("include/lockstep/fwd.hpp") == "");
     CHECK(area_of("sim/disk/impl/sim_disk.ipp") == "sim");
@@ -127,7 +127,7 @@ TEST_CASE("the rules refuse an include that points up or sideways", "[layers][ru
     CHECK(bad("include/lockstep/new_area/a.hpp", "vector"));
 }
 
-TEST_CASE("the rules keep each dependency in its place", "[layers][rules]") {
+TEST_CASE("the rules restrict each external dependency to its permitted areas", "[layers][rules]") {
     const auto bad = [](const char* path, const char* include) {
         return check_includes(path, std::string("#include <") + include + ">\n").size() == 1;
     };
@@ -179,7 +179,7 @@ TEST_CASE("the rules refuse banned names", "[layers][rules]") {
     CHECK(complaints.at(0).find("a.hpp:2:") != std::string::npos);
 }
 
-TEST_CASE("the rules refuse what the compiler should not have read", "[layers][rules]") {
+TEST_CASE("the rules refuse forbidden transitive includes", "[layers][rules]") {
     const auto files = parse_dependencies(
         "raft.o: /s/raft.cpp \\\n /s/include/lockstep/raft/core.hpp \\\n /usr/include/boost/x.hpp\n");
     REQUIRE(files.size() == 3);

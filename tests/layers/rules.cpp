@@ -8,7 +8,7 @@
 namespace lockstep::layers {
 namespace {
 
-// Headers with these beginnings belong to nobody in particular; "boost/" is the rest of Boost.
+// Path prefixes of third-party headers. "boost/" matches the rest of Boost.
 const std::vector<std::string> foreign_roots = {
     "boost/asio",   "boost/beast", "boost/json", "boost/locale", "boost/smart_ptr",
     "boost/system", "boost/",      "cereal/",    "range/v3",     "openssl/",
@@ -22,7 +22,7 @@ bool starts_with_any(std::string_view text, const names& beginnings) {
 
 bool is_body(std::string_view path) { return path.ends_with(".ipp") || path.ends_with(".cpp"); }
 
-/// The area that an included name lies in; false if it is not one of ours.
+/// Sets `area` to the area of an included header. Returns false if the header is not part of this project.
 bool own_area(std::string_view include, std::string& area) {
     if (include.starts_with("lockstep/")) area = area_of("include/" + std::string(include));
     else if (include.starts_with("sim/")) area = area_of(include);
@@ -72,7 +72,7 @@ std::size_t line_at(std::string_view text, std::size_t position) {
     return 1 + static_cast<std::size_t>(std::count(before.begin(), before.end(), '\n'));
 }
 
-/// The area's own areas and, by the table, all that those may include in turn.
+/// Returns the area itself and all areas that it may include, directly or transitively.
 names reachable_areas(const std::string& area) {
     names reached{area};
     std::vector<std::string> todo{area};
@@ -171,7 +171,7 @@ std::string without_comments_and_literals(std::string_view text) {
                     out[i] = out[i + 1] = ' ';
                     ++i;
                 } else if ((c == '"' || c == '\'') && !include_line) {
-                    // An apostrophe between digits separates them.
+                    // An apostrophe after a digit is a digit separator.
                     const bool separator = c == '\'' && i > 0 && std::isxdigit(static_cast<unsigned char>(text[i - 1]));
                     if (!separator) {
                         now = state::literal;
@@ -274,7 +274,7 @@ std::vector<std::string> check_reached(std::string_view area, const std::vector<
         }
         for (const char* root : {"boost/asio", "boost/beast", "boost/json", "cereal/", "spdlog/", "catch2/"})
             if (reads(std::string("/") + root) && !any_may_use(root)) complain(file);
-        // Of <filesystem> the header that it reads: clang also lists what only a __has_include asked for.
+        // Detect <filesystem> by an internal header, because clang also lists headers that only __has_include names.
         if (pure && (reads("/sys/inotify.h") || reads("/sys/socket.h") || file.ends_with("/bits/fs_path.h")))
             complain(file);
     }

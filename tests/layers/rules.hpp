@@ -1,5 +1,5 @@
-// The table of layers and the banned names, as functions from a file's path and text to complaints.
-// Pure: layers_test.cpp reads the tree and feeds it in.
+// Checks a source file against the layer table and the banned names. These functions do no I/O: layers_test.cpp reads
+// the files and passes in their paths and texts.
 #pragma once
 
 #include <map>
@@ -12,11 +12,11 @@ namespace lockstep::layers {
 
 using names = std::set<std::string, std::less<>>;
 
-/// What an area may include beside itself and the standard library.
+/// The headers that an area may include besides its own and the standard library's.
 struct area_rule {
     names areas;                ///< areas of the library
-    names foreign;              ///< beginnings of other projects' headers
-    bool deterministic = true;  ///< runs in the simulator: neither clocks, randomness, threads nor the environment
+    names foreign;              ///< path prefixes of third-party headers
+    bool deterministic = true;  ///< runs in the simulator, so may not use clocks, randomness, threads or getenv
 };
 
 /// The area of "include/lockstep/raft/core.hpp" is "raft", that of "sim/world.hpp" is "sim", that of the simulator's
@@ -26,19 +26,20 @@ std::string area_of(std::string_view path);
 /// The table of docs/architecture.md, by area.
 const std::map<std::string, area_rule, std::less<>>& layer_table();
 
-/// The text with comments blanked, and the insides of literals too but for those of #include lines.
+/// Replaces comments and the contents of literals with spaces. Quoted paths in #include lines are kept.
 std::string without_comments_and_literals(std::string_view text);
 
 /// The targets of the #include lines of a text, without brackets or quotes.
 std::vector<std::string> includes_of(std::string_view text);
 
-/// Complaints about the edges from one file to what it includes.
+/// Returns a message for each forbidden #include in a file.
 std::vector<std::string> check_includes(std::string_view path, std::string_view text);
 
-/// Complaints about names that a file's area may not use.
+/// Returns a message for each use of a name that is banned in the file's area.
 std::vector<std::string> check_names(std::string_view path, std::string_view text);
 
-/// Complaints about what a compiler read to compile all headers of an area; `files` are absolute paths.
+/// Returns a message for each forbidden transitive include. `files` has the absolute paths of all files that the
+/// compiler read for the area's headers.
 std::vector<std::string> check_reached(std::string_view area, const std::vector<std::string>& files);
 
 /// The paths in a make rule as the compiler's -M writes it.

@@ -85,7 +85,7 @@ TEST_CASE("next_data() finds the data after a hole") {
     CHECK(w.fs.next_data(file, far + far / 2).value() >= 2 * far);
 }
 
-TEST_CASE("a sparse checksum depends on the bytes alone, not on holes or pieces") {
+TEST_CASE("a sparse checksum depends only on the bytes, not on holes or read sizes") {
     constexpr std::size_t size = 500'000, zeros_from = 100'001, zeros_to = 400'003;
     byte_buffer bytes(size, std::byte{7});
     std::fill(bytes.begin() + zeros_from, bytes.begin() + zeros_to, std::byte{0});
@@ -116,7 +116,7 @@ TEST_CASE("a sparse checksum depends on the bytes alone, not on holes or pieces"
     CHECK(sum.finish() != one_block);
 }
 
-TEST_CASE("a large hole is cut in a few steps, and the next look at it costs nothing") {
+TEST_CASE("a large hole is chunked in a few steps, and checking it again produces no chunks") {
     world w;
     constexpr std::uint64_t size = 1 << 30;
     constexpr std::size_t piece = 4 << 20;

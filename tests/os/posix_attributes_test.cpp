@@ -54,7 +54,7 @@ struct world {
         return found;
     }
     std::uint32_t mode(const std::string& name) const { return status(name).st_mode & 07777; }
-    /// With the permissions of the owning group instead of the mask of an ACL.
+    /// Returns the mode with the owning group's permissions in place of the ACL mask.
     std::uint32_t real_mode(const std::string& directory_name, const std::string& name) {
         return fs.status_at(open(directory_name), name).value().mode;
     }
@@ -195,7 +195,7 @@ TEST_CASE("a new file gets the exact mtime of the old one, even outside the 64-b
     CHECK(os::detail::nanoseconds(-1, 999'999'999) == -1);
 }
 
-TEST_CASE("the mode of a file with an ACL has the permissions of its group, and changing it leaves the mask") {
+TEST_CASE("with an ACL, the mode shows the owning group's permissions, and set_mode() keeps the mask") {
     world w;
     w.make("place", "file", 0640);
     if (!w.set("place/file", access_acl, acl_for_user_1234())) return;
@@ -208,7 +208,7 @@ TEST_CASE("the mode of a file with an ACL has the permissions of its group, and 
         CHECK(w.fs.status(*file).value().mode == mode);
         CHECK(w.mode("place/file") == (mode | 070u));
     }
-    // chmod() by a user narrows the mask. Then the group's permissions decide how far it opens again.
+    // A user's chmod() narrows the mask. set_mode() then widens it only as far as the group's permissions need.
     REQUIRE(::chmod(w.path("place/file").c_str(), 0600) == 0);
     CHECK(w.real_mode("place", "file") == 0600);
     REQUIRE(w.fs.set_mode(*file, 0640));

@@ -54,7 +54,7 @@ TEST_CASE("posix_file_system passes the conformance tests without openat2") {
     for (const auto& failure : check_file_system<posix_fixture>(os::path_resolution::components)) FAIL_CHECK(failure);
 }
 
-TEST_CASE("a name in another case finds nothing where the file system tells case, but for a hard link") {
+TEST_CASE("ignores_case() is false on a case-sensitive file system, unless a hard link has the other case") {
     world w;
     (void)w.open("f1", open_mode::create_new);
     (void)w.open("1", open_mode::create_new);

@@ -1,4 +1,5 @@
-// Access control lists (ACLs) belong to each node's disk. They give nobody rights on other nodes, and edits by other nodes leave them.
+// Tests that access control lists (ACLs) are local to a node. They grant no permissions on other nodes, and edits from
+// other nodes preserve them.
 #include <tests/program/cluster.hpp>
 
 #include <sys/stat.h>
@@ -11,7 +12,7 @@ namespace fs = std::filesystem;
 namespace {
 
 struct nodes : cluster {
-    /// False: nothing can be tested here.
+    /// Runs setfacl. Warns and returns false if it fails, so that the test can be skipped.
     static bool set(const std::string& change, const fs::path& path) {
         if (std::system(("setfacl " + change + " " + path.string() + " >/dev/null 2>&1").c_str()) == 0) return true;
         WARN("not run: setfacl fails here");
@@ -40,7 +41,7 @@ struct nodes : cluster {
 
 }  // namespace
 
-TEST_CASE("rights that an ACL gives stay on their node, and edits by other nodes leave them") {
+TEST_CASE("ACL permissions are not replicated, and edits from other nodes preserve them") {
     nodes n;
     n.replace(1, "page", "one\n", 0644);
     n.start();
@@ -64,7 +65,7 @@ TEST_CASE("rights that an ACL gives stay on their node, and edits by other nodes
     CHECK(n.mode(3, "page") == 0600);
 }
 
-TEST_CASE("what another node adds gets the rights that the default ACL of its directory gives to new files") {
+TEST_CASE("files from another node inherit the default ACL of their directory") {
     nodes n;
     fs::create_directory(n.dir[1] / "uploads");
     n.start();

@@ -1,4 +1,4 @@
-// What a user may get wrong: one clear line, a failure, and nothing lost or half started.
+// Tests user errors. The program must fail with a clear one-line message, without losing data or starting partly.
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
 
@@ -9,7 +9,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// A right command line for `dir`, but for what is replaced.
+/// Returns a valid command line for `dir`, with `option` set to `value`.
 arguments run_with(const std::string& dir, const std::string& option = {}, const std::string& value = {}) {
     arguments all{"run", "--id", "1", "--dir", dir, "--listen", free_address(), "--admin", free_address()};
     for (std::size_t i = 1; i < all.size(); i += 2)
@@ -18,7 +18,7 @@ arguments run_with(const std::string& dir, const std::string& option = {}, const
     return all;
 }
 
-/// A small durable file as a much later version would write it: the byte at `at` is 200, and the checksum is right.
+/// Makes a small state file appear to have a future version: sets the byte at `at` to 200 and updates the checksum.
 std::string of_newer_version(const std::string& bytes, std::size_t at) {
     lockstep::byte_buffer file(lockstep::as_bytes(bytes).begin(), lockstep::as_bytes(bytes).end());
     file.at(at) = std::byte{200};
@@ -28,7 +28,7 @@ std::string of_newer_version(const std::string& bytes, std::size_t at) {
 
 }  // namespace
 
-TEST_CASE("an unknown option is named first, whatever else is missing or wrong") {
+TEST_CASE("an unknown option is reported before any other error") {
     scratch s;
     check_refused(run(s, {"run", "--frobnicate"}), {"--frobnicate"});
     check_refused(run(s, {"run", "--id", "1", "--frobnicate=3", "--listen"}), {"unknown", "--frobnicate"});
@@ -40,7 +40,7 @@ TEST_CASE("an unknown option is named first, whatever else is missing or wrong")
     check_refused(run(s, {"--frobnicate", "run"}), {"--frobnicate"});
 }
 
-TEST_CASE("what is required is asked for by name") {
+TEST_CASE("a missing required argument is named in the error") {
     scratch s;
     const auto dir = s.make("d");
     check_refused(run(s, {}), {"run", "status", "barrier"});
@@ -53,7 +53,7 @@ TEST_CASE("what is required is asked for by name") {
     check_refused(run(s, {"barrier"}), {"--admin"});
 }
 
-TEST_CASE("values that make no sense are refused, with the option and the value") {
+TEST_CASE("invalid values are refused, and the error names the option and the value") {
     scratch s;
     const auto dir = s.make("d");
     for (const char* bad : {"nonsense", "127.0.0.1", "127.0.0.1:", "127.0.0.1:0", "127.0.0.1:65536", "127.0.0.1:80x",
@@ -80,7 +80,7 @@ TEST_CASE("values that make no sense are refused, with the option and the value"
     CHECK(fs::is_empty(dir));
 }
 
-TEST_CASE("a member is named once, and a cluster has at most nine") {
+TEST_CASE("duplicate members and clusters of more than nine are refused") {
     scratch s;
     const auto dir = s.make("d");
     auto twice = run_with(dir, "--peer", "2=127.0.0.1:5001");
@@ -129,7 +129,7 @@ TEST_CASE("a port in use is named with its option") {
     CHECK(works.barrier().code == 0);
 }
 
-TEST_CASE("a directory that is missing, a file or unreadable is refused") {
+TEST_CASE("a --dir that is missing or is a file is refused") {
     scratch s;
     const auto missing = (s.path / "missing").string();
     check_refused(run(s, run_with(missing)), {"--dir", missing, "not found"});
@@ -140,8 +140,8 @@ TEST_CASE("a directory that is missing, a file or unreadable is refused") {
     CHECK(text_of(file) == "content");
 }
 
-TEST_CASE("a directory or state that may not be read or written is refused") {
-    // Nothing is closed to root: then it is somebody else who tries.
+TEST_CASE("a directory or state directory without read or write permission is refused") {
+    // Root bypasses permission checks, so run the program as another user.
     arguments as_user;
     if (::geteuid() == 0) {
         as_user = {"setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"};
@@ -169,7 +169,7 @@ TEST_CASE("a directory or state that may not be read or written is refused") {
     CHECK(fs::is_empty(closed));
 }
 
-TEST_CASE("without inotify instances it says which limit, and polls; where inotify was asked for it is refused") {
+TEST_CASE("without inotify instances a node names the limit and polls, but --watcher inotify is refused") {
     const std::string limit = "echo 0 >/proc/sys/user/max_inotify_instances";
     if (std::system(("unshare --user --map-root-user sh -c '" + limit + "' 2>/dev/null").c_str()) != 0) {
         WARN("not run: a user namespace with a limit of its own cannot be made here");
@@ -190,7 +190,7 @@ TEST_CASE("without inotify instances it says which limit, and polls; where inoti
     CHECK(said.find("polling every second (raise fs.inotify.max_user_instances)") != std::string::npos);
 }
 
-TEST_CASE("a state directory that cannot be one is refused") {
+TEST_CASE("an invalid state directory path is refused") {
     scratch s;
     const auto dir = s.make("d");
     const auto file = (s.path / "file").string();
@@ -201,7 +201,7 @@ TEST_CASE("a state directory that cannot be one is refused") {
     check_refused(run(s, run_with(dir, "--state", "")), {"--state", "empty"});
 }
 
-TEST_CASE("a state directory inside the replicated one is refused, by whatever name") {
+TEST_CASE("a state directory inside the replicated directory is refused, even through a symlink") {
     scratch s;
     const auto dir = s.make("d");
     s.make("d/below");
@@ -215,7 +215,7 @@ TEST_CASE("a state directory inside the replicated one is refused, by whatever n
         check_refused(run(s, run_with(dir, "--state", state)), {"--state " + state, "inside the replicated directory"});
     }
     CHECK(fs::is_empty(below));
-    single beside(s, s.make("d2"), {"--state", s.make("d2-state")});  // a name that begins alike
+    single beside(s, s.make("d2"), {"--state", s.make("d2-state")});  // shares only a name prefix
     CHECK(beside.barrier().code == 0);
 }
 
@@ -234,7 +234,7 @@ TEST_CASE("the state of another node, cluster or format is refused and left as i
                   {"--peer", "a cluster of nodes 1 and 2", dir, "belongs to a cluster of node 1"});
     CHECK(text_of(identity) == before);
 
-    for (const std::size_t version_at : {16u, 24u}) {  // of the file's format, and of what it holds
+    for (const std::size_t version_at : {16u, 24u}) {  // the versions of the file format and of its payload
         const auto newer = of_newer_version(before, version_at);
         std::ofstream(identity, std::ios::binary) << newer;
         check_refused(run(s, run_with(dir)), {"identity", "newer version"});
@@ -248,7 +248,7 @@ TEST_CASE("the state of another node, cluster or format is refused and left as i
     CHECK(!fs::exists(identity));
 
     std::ofstream(identity, std::ios::binary) << before;
-    // Without its log it would vote against its own votes, and lack what it acknowledged.
+    // Without its log, the node could vote twice in a term and would lack entries that it acknowledged.
     const auto log = fs::path(dir) / ".lockstep" / "wal", aside = s.path / "wal";
     fs::rename(log, aside);
     check_refused(run(s, run_with(dir)), {"the Raft log in", "is missing"});
@@ -259,7 +259,7 @@ TEST_CASE("the state of another node, cluster or format is refused and left as i
     CHECK(again.barrier().code == 0);
 }
 
-TEST_CASE("a second process on the same state or directory is refused, and the first goes on") {
+TEST_CASE("a second process on the same state or directory is refused, and the first keeps running") {
     scratch s;
     const auto dir = s.make("d");
     const auto state = (s.path / "state").string();
@@ -272,11 +272,11 @@ TEST_CASE("a second process on the same state or directory is refused, and the f
     CHECK(first.barrier().code == 0);
 }
 
-TEST_CASE("asking where nobody answers fails with one line, and a barrier within its time") {
+TEST_CASE("status and barrier fail with a one-line error when no node answers") {
     scratch s;
     const auto nobody = free_address();
     check_refused(run(s, {"status", "--admin", nobody}), {nobody});
     check_refused(run(s, {"barrier", "--admin", nobody, "--timeout", "200ms"}), {nobody});
-    taken_port silent;  // accepts, and never says anything
+    taken_port silent;  // accepts connections but never answers
     check_refused(run(s, {"barrier", "--admin", silent.address(), "--timeout", "200ms"}), {silent.address()});
 }

@@ -1,5 +1,5 @@
-// What `lockstep barrier` promises on real nodes: exit status 0 only once every edit closed before is on the others, and what it
-// says where that cannot be. Watching and polling.
+// Tests `lockstep barrier` on real nodes, with inotify and with polling. It may exit with 0 only once all earlier edits
+// of closed files have reached the other nodes. Otherwise it must report the reason.
 #include <tests/program/cluster.hpp>
 
 #include <sys/mount.h>
@@ -10,7 +10,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Three nodes, all watching or all polling.
+/// Three nodes that all use inotify or all poll.
 struct nodes : cluster {
     nodes() {
         const std::string watcher = GENERATE("inotify", "polling");
@@ -18,7 +18,7 @@ struct nodes : cluster {
     }
 };
 
-/// A descriptor that is open for appending, as a program has its log.
+/// Keeps a file open for appending, like a program that writes a log.
 struct writer {
     explicit writer(const fs::path& path) : fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)) {
         REQUIRE(fd >= 0);
@@ -33,7 +33,8 @@ struct writer {
     int fd;
 };
 
-/// Runs a node as root without root's right to read and write everything. False: that cannot be had here, and the test says so.
+/// Sets `wrapper` to run a node as root without the capabilities that bypass file permissions. Warns and returns false
+/// if that is not possible here.
 bool limit_rights(arguments& wrapper) {
     if (::geteuid() != 0 || std::system("command -v setpriv >/dev/null") != 0) {
         WARN("not run: it needs root and setpriv");
@@ -43,7 +44,7 @@ bool limit_rights(arguments& wrapper) {
     return true;
 }
 
-/// A file system with stamps of whole seconds on `at`.
+/// Mounts a file system with whole-second timestamps on `at`.
 class coarse_disk {
 public:
     explicit coarse_disk(const fs::path& at) : at_(at) {
@@ -73,7 +74,7 @@ std::int64_t ms_of_second() {
 
 }  // namespace
 
-TEST_CASE("a barrier covers what is written through a name that a log was rotated away from") {
+TEST_CASE("a barrier covers writes to an open log that was rotated by link and unlink") {
     nodes n;
     n.start();
     writer log(n.dir[1] / "log");
@@ -85,17 +86,17 @@ TEST_CASE("a barrier covers what is written through a name that a log was rotate
         within(seconds(10), [&] { return text_of(n.dir[2] / "log.1") == "one\n" && !fs::exists(n.dir[2] / "log"); }));
     REQUIRE(n.barrier(1).code == 0);
     log.add("two\n");
-    SECTION("and closed") {
+    SECTION("the log is closed") {
         log.close();
         REQUIRE(n.barrier(1).code == 0);
         CHECK(text_of(n.dir[2] / "log.1") == "one\ntwo\n");
     }
-    SECTION("and kept open: it comes without a barrier too, line after line") {
+    SECTION("the log stays open, and each line arrives without a barrier") {
         CHECK(within(seconds(15), [&] { return text_of(n.dir[2] / "log.1") == "one\ntwo\n"; }));
         log.add("three\n");
         CHECK(within(seconds(15), [&] { return text_of(n.dir[2] / "log.1") == "one\ntwo\nthree\n"; }));
     }
-    SECTION("also after a restart of the node") {
+    SECTION("the node is restarted") {
         REQUIRE(n.node[1]->end(SIGTERM).code == 0);
         n.start(1);
         REQUIRE(within(seconds(20), [&] { return n.is(1, "state", "ready"); }));
@@ -107,7 +108,7 @@ TEST_CASE("a barrier covers what is written through a name that a log was rotate
     }
 }
 
-TEST_CASE("a barrier covers what is written through a hard link outside of the directory") {
+TEST_CASE("a barrier covers writes through a hard link outside the directory") {
     nodes n;
     const int others = GENERATE(0, 2000);
     for (int i = 0; i < others; ++i) n.write(1, "other" + std::to_string(i), "x");
@@ -127,7 +128,7 @@ TEST_CASE("a barrier covers what is written through a hard link outside of the d
     CHECK(within(seconds(10), [&] { return text_of(n.dir[3] / "inside") == "without a barrier\n"; }));
 }
 
-TEST_CASE("a save is seen where times are whole seconds") {
+TEST_CASE("an edit is detected on a file system with whole-second timestamps") {
     nodes n;
     coarse_disk disk(n.dir[2]);
     if (!disk) return;
@@ -138,13 +139,13 @@ TEST_CASE("a save is seen where times are whole seconds") {
             pause(milliseconds(1000 - ms_of_second()));
             n.write(1, name, old_text);
             REQUIRE(n.barrier(1).code == 0);
-            pause(milliseconds(100));  // longer than stamps of fine steps are doubted
+            pause(milliseconds(100));  // long enough for a fine-grained timestamp to become trusted
             n.write(2, name, new_text);
             REQUIRE(n.barrier(2).code == 0);
             CHECK(text_of(n.dir[1] / name) == new_text);
         }
     }
-    // What the disk cannot keep of a time is no edit.
+    // An mtime that the file system rounded does not count as an edit.
     n.write(1, "timed", "x");
     REQUIRE(n.barrier(1).code == 0);
     struct stat before {
@@ -160,7 +161,7 @@ TEST_CASE("a save is seen where times are whole seconds") {
     CHECK(n.node[1]->end(SIGTERM).out.find("whole seconds") == std::string::npos);
 }
 
-TEST_CASE("a barrier names a file that its node cannot read, once all else is everywhere") {
+TEST_CASE("a barrier reports a file that its node cannot read, after replicating all other files") {
     nodes n;
     if (!limit_rights(n.wrapper[1])) return;
     n.start();
@@ -181,7 +182,7 @@ TEST_CASE("a barrier names a file that its node cannot read, once all else is ev
     CHECK(text_of(n.dir[2] / "secret") == "newer text\n");
 }
 
-TEST_CASE("a barrier names a path that another node cannot write, once all else is everywhere") {
+TEST_CASE("a barrier reports a path that another node cannot write, after replicating all other files") {
     nodes n;
     if (!limit_rights(n.wrapper[3])) return;
     n.start();
@@ -197,7 +198,7 @@ TEST_CASE("a barrier names a path that another node cannot write, once all else 
     for (int i = 0; i < 100; ++i) REQUIRE(fs::file_size(n.dir[3] / ("f" + std::to_string(i))) == 50'000);
 }
 
-TEST_CASE("what is never replicated fails no barrier") {
+TEST_CASE("paths that are never replicated do not fail a barrier") {
     nodes n;
     if (!limit_rights(n.wrapper[1])) return;
     n.start();
@@ -215,7 +216,7 @@ TEST_CASE("what is never replicated fails no barrier") {
     INFO(reached.err);
     CHECK(reached.code == 0);
     CHECK(text_of(n.dir[2] / "f") == "x");
-    // Nor where another node removes the directory that holds it, which stays here.
+    // The barrier also passes if another node removes their parent directories, which remain on node 1.
     for (const char* name : {"agent", "d"}) fs::remove_all(n.dir[2] / name);
     const auto removed = n.barrier(2);
     INFO(removed.err);

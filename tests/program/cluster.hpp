@@ -1,4 +1,4 @@
-// Three nodes that run as the program runs, where a test says which directories each of them is given, and what runs it.
+// A cluster of three real processes. A test can set each node's directories, options and wrapper command.
 #pragma once
 
 #include <tests/program/process.hpp>
@@ -32,7 +32,7 @@ inline std::map<std::string, std::string> tree_of(const std::filesystem::path& r
     return out;
 }
 
-/// Nodes 1 to 3. What is set for a node counts from its next start.
+/// Nodes 1 to 3. A changed setting takes effect at the node's next start.
 struct cluster {
     cluster() {
         for (std::size_t id : {1u, 2u, 3u}) {
@@ -78,7 +78,7 @@ struct cluster {
                                    [&](const auto& file) { return file.second.find(text) != std::string::npos; });
     }
 
-    /// Brings every edit everywhere, and compares the three directories.
+    /// Runs a barrier on each node, then checks that the three directories are equal.
     void settle() const {
         for (std::size_t id : {1u, 2u, 3u}) {
             const auto reached = barrier(id);
@@ -91,12 +91,12 @@ struct cluster {
     }
 
     scratch host;
-    std::array<std::filesystem::path, 4> dir;    ///< from 1 on, like all of these
-    std::array<std::filesystem::path, 4> state;  ///< empty: below dir
-    std::array<arguments, 4> options;            ///< more of `lockstep run`
+    std::array<std::filesystem::path, 4> dir;    ///< indexed by node id, like all arrays here
+    std::array<std::filesystem::path, 4> state;  ///< if empty, the default inside `dir`
+    std::array<arguments, 4> options;            ///< extra options for `lockstep run`
     std::array<arguments, 4> wrapper;
     std::array<std::string, 4> program;
-    std::array<arguments, 4> more;  ///< options of `lockstep run`
+    std::array<arguments, 4> more;  ///< like `options`, but placed last
     std::array<std::string, 4> listen;
     std::array<std::string, 4> admin;
     std::array<std::unique_ptr<process>, 4> node;

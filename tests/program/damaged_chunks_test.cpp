@@ -1,4 +1,4 @@
-// Chunks that rot on a node's disk: what they hold is fetched from the others, before anything of it is put in place.
+// Tests corrupt chunks on a node's disk. The node must fetch them from its peers before it installs a file.
 #include <tests/program/cluster.hpp>
 
 #include <random>
@@ -15,7 +15,7 @@ std::string random_content(std::size_t bytes) {
     return text;
 }
 
-/// In every pack of a node, in each piece of so many bytes behind the first one, a byte becomes another.
+/// Flips one bit every `every` bytes in each pack of a node, starting at offset `every`.
 void damage_packs(const fs::path& state, std::streamoff every) {
     int damaged = 0;
     for (const auto& file : fs::directory_iterator(state / "chunks")) {
@@ -35,14 +35,14 @@ void damage_packs(const fs::path& state, std::streamoff every) {
 
 }  // namespace
 
-TEST_CASE("a file is put together from what others have where the chunks here are damaged") {
+TEST_CASE("a file is built from a peer's chunks when the local chunks are damaged") {
     cluster nodes;
     nodes.start();
     const std::string content = random_content(3 << 20);
     nodes.write(1, "first", content);
     nodes.settle();
     damage_packs(nodes.dir[3] / ".lockstep", 200'000);
-    nodes.write(1, "copy", content);  // no content is sent for it: node 3 has it, it believes
+    nodes.write(1, "copy", content);  // node 3 already stores these chunks, so at first none are sent
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "copy") == content);
     CHECK(text_of(nodes.dir[3] / "first") == content);

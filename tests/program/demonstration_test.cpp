@@ -9,10 +9,10 @@ namespace {
 
 constexpr const char* scripts = LOCKSTEP_SOURCE_DIR "/examples/live_replication/";
 
-/// The commands of the demonstration, on data and ports of the test.
+/// Runs the demonstration's scripts with the test's own data directory and ports.
 struct demonstration {
     demonstration() {
-        // Below the ports that the system gives to connections, and other ones for each process of tests.
+        // The ports are below the ephemeral range, and differ between test processes.
         const int first = 11'000 + ::getpid() % 2'000 * 8;
         settings = {"env", "LOCKSTEP_DEMO_PROGRAM=" LOCKSTEP_PROGRAM, "LOCKSTEP_DEMO_DATA=" + data.string(),
                     "LOCKSTEP_DEMO_RAFT_PORT=" + std::to_string(first),
@@ -68,7 +68,7 @@ TEST_CASE("the demonstration's status line fits a terminal of 80 columns") {
     process running(demo.host, {}, on_terminal, scripts + std::string("run_live_replication.sh"));
     const std::string begin_of_line = "\r\x1b[K";
     REQUIRE(within(seconds(60), [&] { return running.said().find(begin_of_line) != std::string::npos; }));
-    // Without two nodes the status has most to say.
+    // The status line is longest when two nodes are down.
     for (const char* id : {"2", "3"}) {
         const int pid = std::stoi(text_of(demo.data / "run" / ("node" + std::string(id) + ".pid")));
         REQUIRE(pid > 1);

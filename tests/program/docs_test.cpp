@@ -58,7 +58,7 @@ std::vector<std::string> shown_parts(const std::string& file) {
 
 }  // namespace
 
-TEST_CASE("the pages show the examples that are compiled") {
+TEST_CASE("the examples in the docs match the compiled sources") {
     struct example {
         const char *page, *source;
         std::size_t parts;
@@ -76,7 +76,7 @@ TEST_CASE("the pages show the examples that are compiled") {
     }
 }
 
-TEST_CASE("a state machine and a checker of one's own go through a thousand seeds in under 60 lines of code") {
+TEST_CASE("the simulate_yours example has fewer than 60 lines of code") {
     std::istringstream source(program_test::text_of(LOCKSTEP_SOURCE_DIR "/examples/simulate_yours/main.cpp"));
     int lines = 0;
     for (std::string line; std::getline(source, line);) {

@@ -1,4 +1,4 @@
-// The example of how to embed the library, run as a reader would.
+// Runs the example program that embeds the library.
 #include <tests/program/process.hpp>
 
 #include <algorithm>
@@ -11,7 +11,7 @@ arguments on(const std::string& directory) { return {directory, free_address(), 
 
 outcome run_embed(const scratch& s, const arguments& given) { return process(s, given, {}, LOCKSTEP_EMBED).wait(); }
 
-/// The lines in order, for the nodes answer in any.
+/// Sorts the lines, because the nodes answer in any order.
 std::string sorted(const std::string& text) {
     std::istringstream in(text);
     std::vector<std::string> lines;
@@ -24,7 +24,7 @@ std::string sorted(const std::string& text) {
 
 }  // namespace
 
-TEST_CASE("the embedding example counts alike on its three nodes, and goes on from its logs") {
+TEST_CASE("the embedding example reaches the same count on three nodes, and resumes from its logs") {
     scratch s;
     const std::string data = s.make("data");
     for (int run = 1; run <= 2; ++run) {
@@ -37,7 +37,7 @@ TEST_CASE("the embedding example counts alike on its three nodes, and goes on fr
     }
 }
 
-TEST_CASE("the embedding example says why it cannot start, and ends") {
+TEST_CASE("the embedding example exits with an error message if it cannot start") {
     scratch s;
     const taken_port taken;
     auto given = on(s.make("data"));

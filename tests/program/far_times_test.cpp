@@ -1,4 +1,5 @@
-// Times that a node's format or another node's disk cannot hold: the node that set them keeps them. Mounting needs root.
+// Tests mtimes that Lockstep's format or another node's file system cannot represent. The node on which such an mtime
+// was set must keep it. Mounting needs root.
 #include <tests/program/cluster.hpp>
 
 #include <fcntl.h>
@@ -46,7 +47,7 @@ struct old_disk {
 
 }  // namespace
 
-TEST_CASE("a file of the year 2300 stays of that year where it was set, whatever others change") {
+TEST_CASE("an mtime in the year 2300 survives a restart and a chmod on another node") {
     constexpr time_t in_2300 = 10'413'792'000;
     cluster nodes;
     nodes.write(1, "file", "one\n");
@@ -69,7 +70,7 @@ TEST_CASE("a file of the year 2300 stays of that year where it was set, whatever
     CHECK(time_of(nodes.dir[1] / "file").tv_sec == in_2300);
 }
 
-TEST_CASE("a disk that keeps whole seconds up to 2038 sends no rounded time back") {
+TEST_CASE("mtimes rounded or clamped by a file system are not replicated back") {
     cluster nodes;
     const old_disk disk(nodes.host.path / "old.image", nodes.dir[2]);
     if (!disk.is_mounted) return;
@@ -102,7 +103,8 @@ TEST_CASE("a disk that keeps whole seconds up to 2038 sends no rounded time back
     check_times("a change of permissions");
     for (const example& each : files) CHECK(fs::status(path(1, each)).permissions() == fs::perms(0600));
 
-    // As `cp --preserve` and `sed -i` with a restored time do. The node does not see the time in between.
+    // Edit the files and restore their mtimes, as with `cp --preserve`, or `sed -i` and `touch`. The node is stopped,
+    // so it does not see the intermediate mtime.
     REQUIRE(nodes.node[2]->end(SIGTERM).code == 0);
     for (const example& each : files) {
         const timespec old = time_of(path(2, each));
@@ -119,7 +121,7 @@ TEST_CASE("a disk that keeps whole seconds up to 2038 sends no rounded time back
     REQUIRE(within(seconds(20), [&] { return nodes.is(2, "state", "ready"); }));
     check_times("a restart");
 
-    // An edit has its own time, and a time that somebody sets is replicated.
+    // The mtime of a normal edit is replicated, and so is an mtime that a user sets.
     append(path(2, files[0]), "three\n");
     set_time(path(2, files[1]), 1'600'000'000, 0);
     REQUIRE(nodes.barrier(2).code == 0);

@@ -1,5 +1,5 @@
-// File systems that lack something: directories that cannot be renamed, names that cannot be exchanged, two names that differ in case
-// only; and directories that another node uses. Mounting needs root.
+// Tests file systems with limitations, such as no directory renames or no RENAME_EXCHANGE. Also tests directories that
+// another node uses. Mounting needs root.
 #include <tests/program/cluster.hpp>
 
 #include <sys/mount.h>
@@ -11,10 +11,10 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// What a command mounts at a directory, for as long as the test runs.
+/// A mount that lasts as long as this object.
 class mounted {
 public:
-    /// `make`: a shell's words, which end with what is mounted where.
+    /// `make` is a shell command that mounts a file system on `at`.
     mounted(const std::string& make, fs::path at) : at_(std::move(at)) {
         is_mounted_ = ::geteuid() == 0 && std::system(("(" + make + ") >/dev/null 2>&1").c_str()) == 0;
         if (!is_mounted_) WARN("not run: this fails here: " + make);
@@ -47,7 +47,8 @@ struct nodes : cluster {
     }
 };
 
-/// A container's directory: what is below `image` came with its image. Layers on an overlayfs would not do: they are in memory.
+/// Returns a command that mounts an overlayfs as a container does, with `image` as the lower layer. Callers put
+/// `layers` on a tmpfs, because the upper layer cannot be on another overlayfs.
 std::string overlay(const fs::path& layers, const fs::path& at) {
     const std::string l = layers.string();
     return "mkdir -p " + l + "/image/site/css " + l + "/image/old " + l + "/changes " + l + "/work && echo page > " +
@@ -58,7 +59,7 @@ std::string overlay(const fs::path& layers, const fs::path& at) {
 
 }  // namespace
 
-TEST_CASE("a directory that came with a container's image gets its new name") {
+TEST_CASE("a rename is applied to a directory in the lower layer of an overlayfs") {
     nodes n;
     const fs::path layers = n.host.make("layers");
     const mounted below("mount -t tmpfs none " + layers.string(), layers);
@@ -67,8 +68,8 @@ TEST_CASE("a directory that came with a container's image gets its new name") {
     n.start();
     REQUIRE(n.barrier(2).code == 0);
     SECTION("renamed") { fs::rename(n.dir[1] / "site", n.dir[1] / "www"); }
-    SECTION("moved into another one") { fs::rename(n.dir[1] / "site", n.dir[1] / "old/www"); }
-    SECTION("changed places with another one") {
+    SECTION("moved into another directory") { fs::rename(n.dir[1] / "site", n.dir[1] / "old/www"); }
+    SECTION("swapped with another directory") {
         fs::rename(n.dir[1] / "old", n.dir[1] / "away");
         fs::rename(n.dir[1] / "site", n.dir[1] / "old");
         fs::rename(n.dir[1] / "away", n.dir[1] / "site");
@@ -79,7 +80,7 @@ TEST_CASE("a directory that came with a container's image gets its new name") {
     n.settle();
 }
 
-TEST_CASE("a file that came with a container's image and is removed while its node is stopped is removed everywhere") {
+TEST_CASE("a lower-layer overlayfs file that is removed while its node is stopped is removed everywhere") {
     nodes n;
     const fs::path layers = n.host.make("layers");
     const mounted below("mount -t tmpfs none " + layers.string(), layers);
@@ -97,7 +98,7 @@ TEST_CASE("a file that came with a container's image and is removed while its no
     n.settle();
 }
 
-TEST_CASE("what is made in a directory that is mounted at two paths is replicated at both") {
+TEST_CASE("a file created in a directory that is mounted at two paths is replicated at both") {
     nodes n;
     for (const char* name : {"a", "b"}) fs::create_directory(n.dir[2] / name);
     const std::string a = (n.dir[2] / "a").string(), b = (n.dir[2] / "b").string();
@@ -117,7 +118,7 @@ TEST_CASE("what is made in a directory that is mounted at two paths is replicate
     CHECK(within(seconds(10), [&] { return !fs::exists(n.dir[1] / "a/new") && !fs::exists(n.dir[1] / "b/new"); }));
 }
 
-TEST_CASE("files get the time of their last change on a FUSE file system") {
+TEST_CASE("mtimes are replicated to a FUSE file system") {
     nodes n;
     const fs::path below = n.host.make("below");
     const mounted fuse("bindfs " + below.string() + " " + n.dir[2].string(), n.dir[2]);
@@ -132,7 +133,7 @@ TEST_CASE("files get the time of their last change on a FUSE file system") {
     CHECK(fs::last_write_time(n.dir[2] / "page") == fs::last_write_time(n.dir[1] / "page"));
 }
 
-TEST_CASE("a directory that cannot be renamed stays for what is never replicated, and is named") {
+TEST_CASE("an overlayfs directory whose rename is blocked by a socket stays in place and is reported") {
     nodes n;
     const fs::path layers = n.host.make("layers");
     const mounted below("mount -t tmpfs none " + layers.string(), layers);
@@ -152,7 +153,7 @@ TEST_CASE("a directory that cannot be renamed stays for what is never replicated
     n.settle();
 }
 
-TEST_CASE("a node works where names cannot be exchanged") {
+TEST_CASE("a node works on a file system without RENAME_EXCHANGE") {
     nodes n;
     const fs::path below = n.host.make("below");
     const mounted fuse("bindfs " + below.string() + " " + n.dir[2].string(), n.dir[2]);
@@ -180,7 +181,7 @@ TEST_CASE("a node works where names cannot be exchanged") {
     CHECK(n.status(2).find("\"kept_files\":" + std::to_string(staged) + ",") != std::string::npos);
 }
 
-TEST_CASE("a node does not start inside the directory of another one that runs") {
+TEST_CASE("a node refuses to start inside the directory of a running node") {
     nodes n;
     n.start(1);
     REQUIRE(within(seconds(20), [&] { return fs::exists(n.dir[1] / ".lockstep/marker"); }));
@@ -193,7 +194,7 @@ TEST_CASE("a node does not start inside the directory of another one that runs")
     CHECK(fs::is_empty(n.dir[2]));
 }
 
-TEST_CASE("the directory of another node that runs is left out and named") {
+TEST_CASE("the nested directory of another running node is skipped and reported") {
     nodes n;
     const fs::path inner = n.dir[1] / "inner";
     fs::create_directory(inner);
@@ -210,7 +211,7 @@ TEST_CASE("the directory of another node that runs is left out and named") {
     CHECK_FALSE(fs::exists(n.dir[2] / "inner/file"));
 }
 
-TEST_CASE("of a copied node its files are replicated, and not its records") {
+TEST_CASE("a nested copy of a node's directory is replicated without its .lockstep") {
     nodes n;
     n.write(2, "file", "a file\n");
     n.start();
@@ -224,7 +225,7 @@ TEST_CASE("of a copied node its files are replicated, and not its records") {
     CHECK_FALSE(fs::exists(n.dir[2] / "copy/.lockstep"));
 }
 
-TEST_CASE("a directory that is bound to a second place keeps no barrier from passing") {
+TEST_CASE("a directory that is bind-mounted at a second path does not block barriers") {
     nodes n;
     fs::create_directories(n.dir[1] / "one/deep");
     fs::create_directory(n.dir[1] / "two");
@@ -259,7 +260,7 @@ TEST_CASE("a directory that is bound to a second place keeps no barrier from pas
     CHECK(text_of(n.dir[3] / "one/file") == "of node 2\n");
 }
 
-TEST_CASE("paths beyond the limits are named or moved back, and keep nothing else from arriving") {
+TEST_CASE("paths that are too long or deep are reported or moved back, and do not block other files") {
     nodes n;
     bool is_moved = false;
     const auto deep = [](int levels, const std::string& name) {
@@ -268,12 +269,12 @@ TEST_CASE("paths beyond the limits are named or moved back, and keep nothing els
         return path;
     };
     n.start();
-    SECTION("made there") {
+    SECTION("created too deep") {
         fs::create_directories(n.dir[1] / deep(140, "d"));
         n.write(1, deep(140, "d") + "/file", "too deep\n");
         n.write(1, "d/file", "not deep\n");
     }
-    SECTION("moved there") {
+    SECTION("moved too deep") {
         fs::create_directories(n.dir[1] / deep(100, "d"));
         fs::create_directories(n.dir[1] / deep(60, "e"));
         n.write(1, deep(100, "d") + "/file", "deep\n");
@@ -285,7 +286,7 @@ TEST_CASE("paths beyond the limits are named or moved back, and keep nothing els
     SECTION("a long path") {
         const std::string name(250, 'l');
         for (int levels : {12, 14}) {
-            // Longer than the kernel takes at once: made from inside.
+            // Create the path one component at a time, because the absolute path may exceed PATH_MAX.
             const int top = ::open(n.dir[1].c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
             int at = top;
             for (int i = 0; i < levels; ++i) {
@@ -312,7 +313,7 @@ TEST_CASE("paths beyond the limits are named or moved back, and keep nothing els
     CHECK(text_of(n.dir[1] / "after") == "it\n");
 }
 
-TEST_CASE("a Btrfs subvolume below the directory takes files of other nodes") {
+TEST_CASE("a nested Btrfs subvolume receives files from other nodes") {
     nodes n;
     const std::string image = (n.host.path / "image").string();
     const mounted disk("truncate -s 200M " + image + " && mkfs.btrfs -q " + image + " && mount -o loop " + image + " " +
@@ -334,7 +335,7 @@ TEST_CASE("a Btrfs subvolume below the directory takes files of other nodes") {
     CHECK_FALSE(fs::exists(n.dir[1] / "outside"));
 }
 
-TEST_CASE("on FUSE, what a program writes to a file that another node has replaced is kept") {
+TEST_CASE("on FUSE, writes to an open file that another node has replaced are kept") {
     nodes n;
     const mounted fuse("bindfs " + n.host.make("below") + " " + n.dir[2].string(), n.dir[2]);
     if (!fuse) return;
@@ -366,7 +367,7 @@ TEST_CASE("a barrier covers an edit of another client that the attribute cache h
     n.write(2, "page", "old");
     n.start();
     n.settle();
-    // No scan that would read the file is left, and the next barrier fills the cache.
+    // Wait until no pending scan could read the file. The next barrier then fills the attribute cache.
     REQUIRE(within(seconds(20), [&] { return n.status(2).find("\"hints\":0,") != std::string::npos; }));
     REQUIRE(n.barrier(2).code == 0);
     std::ofstream(below / "page") << "by another client";
@@ -421,7 +422,7 @@ TEST_CASE("a barrier names a file that belongs on a FUSE mount whose process has
     CHECK(fs::exists(n.dir[1] / "remote/old"));
 }
 
-TEST_CASE("an empty disk that the node may not write to fails no barrier") {
+TEST_CASE("an empty disk without write permission does not fail a barrier") {
     nodes n;
     const fs::path at = n.dir[2] / "disk";
     fs::create_directory(at);

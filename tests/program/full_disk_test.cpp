@@ -1,5 +1,5 @@
-// A disk that is full: the node on it stops taking what it cannot keep and says so, the others go on, nothing is lost,
-// and once there is room again all are alike. The disks are small ones in memory.
+// Tests full disks, using small tmpfs mounts. The affected node must report the problem and accept no data that it
+// cannot store. The other nodes continue, nothing is lost, and all converge once there is space again.
 #include <tests/program/cluster.hpp>
 
 #include <arpa/inet.h>
@@ -10,7 +10,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// A file system of a few megabytes on `at`; where none can be mounted, the test says so and is not run.
+/// Mounts a tmpfs of a few megabytes on `at`. If mounting fails, it warns and converts to false.
 class small_disk {
 public:
     small_disk(const fs::path& at, int megabytes) : at_(at) {
@@ -34,7 +34,7 @@ public:
         while (file.write(piece.data(), 4096).flush()) {
         }
     }
-    /// Of what fill() took, how much is left free.
+    /// Frees `bytes` of the space that fill() used.
     void leave(std::uintmax_t bytes) const {
         const auto file = at_ / "in_the_way";
         fs::resize_file(file, fs::file_size(file) - bytes);
@@ -55,13 +55,13 @@ std::size_t count(const std::string& text, const std::string& part) {
 
 std::string block(int number) { return std::string(500'000, static_cast<char>('a' + number % 26)); }
 
-/// What a person removes later, so that there is some room: on the disk of node 3 before that is full.
+/// Replicates a file to node 3 before its disk is full. The test removes it later to free some space.
 void write_first(const cluster& nodes) {
     nodes.write(1, "first", block(0));
     REQUIRE(within(seconds(10), [&] { return text_of(nodes.dir[3] / "first") == block(0); }));
 }
 
-/// Of which no two pieces are alike.
+/// Returns pseudo-random bytes, so that no two chunks are equal.
 std::string noise(std::size_t bytes, std::uint64_t seed) {
     std::string text;
     for (text.reserve(bytes + 8); text.size() < bytes; seed = seed * 6364136223846793005u + 1442695040888963407u) {
@@ -72,7 +72,7 @@ std::string noise(std::size_t bytes, std::uint64_t seed) {
     return text;
 }
 
-/// What /healthz answers: the line with the status.
+/// Returns the HTTP response to GET /healthz, including the status line.
 std::string health(const cluster& nodes, std::size_t id) {
     const auto& address = nodes.admin[id];
     const std::size_t colon = address.find(':');
@@ -93,7 +93,7 @@ std::string health(const cluster& nodes, std::size_t id) {
     return answer;
 }
 
-/// The node ended by itself, with one line that says why.
+/// Checks that the node exits by itself with a one-line error about the full disk.
 void check_stopped(process& node) {
     const auto ended = node.wait();
     check_refused(ended, {"no space left on device", "this node stops"});
@@ -103,7 +103,7 @@ void check_stopped(process& node) {
 
 }  // namespace
 
-TEST_CASE("where only the replicated directory is full, the node says so, waits, and goes on by itself") {
+TEST_CASE("a node whose replicated directory is full reports it, waits, and resumes by itself") {
     cluster nodes;
     small_disk disk(nodes.dir[3], 3);
     if (!disk) return;
@@ -118,7 +118,7 @@ TEST_CASE("where only the replicated directory is full, the node says so, waits,
     CHECK(health(nodes, 3).find("no space left on device") != std::string::npos);
     CHECK(health(nodes, 1).find(" 200 ") != std::string::npos);
 
-    // The others go on, and so do its own edits: removing something is how a person makes room.
+    // The other nodes continue. Node 3 still replicates its own edits, so that a user can free space by a removal.
     nodes.write(2, "small", "small");
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
     REQUIRE(fs::remove(nodes.dir[3] / "first"));
@@ -136,10 +136,9 @@ TEST_CASE("where only the replicated directory is full, the node says so, waits,
     CHECK(count(ended.out, "no space left") <= 2);
 }
 
-TEST_CASE(
-    "where there is no room for the contents of large files the node waits, however often it starts, and goes on") {
+TEST_CASE("a node without space for large files waits, even across a restart, and then resumes") {
     cluster nodes;
-    small_disk disk(nodes.dir[3], 20);  // the first segment of the log, and a little
+    small_disk disk(nodes.dir[3], 20);  // slightly more than the first log segment
     if (!disk) return;
     nodes.start();
     write_first(nodes);
@@ -153,7 +152,7 @@ TEST_CASE(
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "large meanwhile") == block(0) + block(1); }));
     CHECK(text_of(nodes.dir[1] / "meanwhile") == "meanwhile");
 
-    // What its own users write waits too, and is not lost. Less than that is in the way of a small file.
+    // A large file written on the full node waits too, and is not lost. A small file would need no chunk space.
     const std::string own = "written on the full disk " + std::string(70'000, 'o');
     REQUIRE(fs::remove(nodes.dir[3] / "first"));
     nodes.write(3, "own", own);
@@ -174,19 +173,19 @@ TEST_CASE(
     CHECK(fs::is_empty(nodes.dir[3] / ".lockstep" / "staging"));
 }
 
-TEST_CASE("where there is no room for the log the node stops in order, and has everything once there is room") {
+TEST_CASE("a node without space for its log stops cleanly, and catches up once there is space") {
     cluster nodes;
-    small_disk disk(nodes.dir[3], 20);  // the first segment of the log, and a little
+    small_disk disk(nodes.dir[3], 20);  // slightly more than the first log segment
     if (!disk) return;
     nodes.start();
     for (int i = 0; i < 400; ++i)
         nodes.write(1, "f" + std::to_string(i), std::string(60'000, static_cast<char>('a' + i % 26)));
     check_stopped(*nodes.node[3]);
-    CHECK(nodes.barrier(1).code == 0);  // without node 3, which is gone
+    CHECK(nodes.barrier(1).code == 0);  // passes without the stopped node 3
     nodes.write(2, "meanwhile", "meanwhile");
     CHECK(nodes.barrier(2).code == 0);
 
-    nodes.start(3);  // as full as before: the same, and the log is whole
+    nodes.start(3);  // the disk is still full: the node stops again, with its log intact
     check_stopped(*nodes.node[3]);
     disk.grow(100);
     nodes.start(3);
@@ -195,7 +194,7 @@ TEST_CASE("where there is no room for the log the node stops in order, and has e
     CHECK(text_of(nodes.dir[3] / "meanwhile") == "meanwhile");
 }
 
-TEST_CASE("where the chunk store has no room the node says so, waits with what needs it, and goes on by itself") {
+TEST_CASE("a node whose chunk store is full reports it, delays large files, and resumes by itself") {
     cluster nodes;
     nodes.state[3] = nodes.host.path / "small" / "state";
     small_disk disk(nodes.host.path / "small", 28);
@@ -204,7 +203,7 @@ TEST_CASE("where the chunk store has no room the node says so, waits with what n
     const auto full = [&] { return nodes.is(3, "state", "disk_full"); };
     const auto ready = [&] { return nodes.is(3, "state", "ready"); };
 
-    // What its user wrote is not in the cluster yet. All else goes on, also what this user does.
+    // Node 3 cannot replicate its large file yet. Small files still replicate in both directions.
     nodes.write(3, "mine", noise(15'000'000, 1));
     CHECK(within(seconds(10), full));
     check_refused(nodes.barrier(3, "1s"), {nodes.state[3].string(), "no space left on device"});
@@ -214,20 +213,20 @@ TEST_CASE("where the chunk store has no room the node says so, waits with what n
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[1] / "small") == "small"; }));
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[3] / "other") == "other"; }));
     CHECK_FALSE(fs::exists(nodes.dir[1] / "mine"));
-    SECTION("its user removes it") {
+    SECTION("the user removes the large file") {
         fs::remove(nodes.dir[3] / "mine");
         CHECK(within(seconds(15), ready));
     }
-    SECTION("there is more room") {
+    SECTION("the disk is enlarged") {
         disk.grow(100);
         CHECK(within(seconds(15), ready));
     }
-    SECTION("what another wrote waits, too") {
+    SECTION("a large file from another node waits too") {
         nodes.write(1, "theirs", noise(15'000'000, 2));
         check_refused(nodes.barrier(1), {"node 3 cannot write", nodes.state[3].string(), "no space left on device"});
         CHECK(within(seconds(10), [&] { return fs::exists(nodes.dir[2] / "theirs"); }));
         CHECK(full());
-        nodes.node[3]->end(SIGKILL);  // as full after a start, with nothing lost
+        nodes.node[3]->end(SIGKILL);  // after a restart the disk is still full, and nothing is lost
         nodes.start(3);
         CHECK(within(seconds(20), full));
         disk.grow(100);
@@ -242,7 +241,7 @@ TEST_CASE("where the chunk store has no room the node says so, waits with what n
     CHECK(count(ended.out, "no space left") <= 2);
 }
 
-TEST_CASE("a file that has no room on a majority keeps no barrier waiting once it is removed") {
+TEST_CASE("a file that a majority has no space for stops blocking barriers once it is removed") {
     cluster nodes;
     std::vector<std::unique_ptr<small_disk>> disks;
     for (std::size_t id : {2u, 3u}) {
@@ -261,7 +260,7 @@ TEST_CASE("a file that has no room on a majority keeps no barrier waiting once i
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir[2] / "small") == "small"; }));
 }
 
-TEST_CASE("a full chunk store makes room of what was removed, though the log names it yet") {
+TEST_CASE("a full chunk store frees the chunks of a removed file that the log still refers to") {
     cluster nodes;
     nodes.state[3] = nodes.host.path / "small" / "state";
     small_disk disk(nodes.host.path / "small", 110);
@@ -272,7 +271,7 @@ TEST_CASE("a full chunk store makes room of what was removed, though the log nam
     fs::remove(nodes.dir[1] / "old");
     nodes.write(2, "new", noise(50'000'000, 2));
     CHECK(within(seconds(10), [&] { return nodes.is(3, "state", "disk_full"); }));
-    // Snapshots and collections that are asked for come ten seconds apart, and it takes some.
+    // Requested snapshots and chunk collections run ten seconds apart, and several are needed.
     const bool healed = within(seconds(180), [&] { return nodes.is(3, "state", "ready"); });
     INFO(nodes.status(3));
     REQUIRE(healed);
@@ -280,7 +279,7 @@ TEST_CASE("a full chunk store makes room of what was removed, though the log nam
     CHECK(nodes.status(3).find("\"collections\":0") == std::string::npos);
 }
 
-TEST_CASE("where only the state is full the node waits or stops in order, and loses nothing") {
+TEST_CASE("a node whose state directory is full waits or stops cleanly, and loses nothing") {
     cluster nodes;
     nodes.state[3] = nodes.host.path / "small" / "state";
     small_disk disk(nodes.host.path / "small", 20);
@@ -290,14 +289,15 @@ TEST_CASE("where only the state is full the node waits or stops in order, and lo
     nodes.write(3, "mine", "before");
     nodes.settle();
     disk.fill();
-    // Its log has room yet, its journal has not: before something is done that is waited for, after it not.
+    // The log still has space, but the journal has none. If a journal write fails before a step, the node waits. If it
+    // fails after the step, the node stops.
     const auto ready = [&] { return nodes.is(3, "state", "ready"); };
     const auto full = [&] { return nodes.is(3, "state", "disk_full"); };
     for (int i = 0; i < 1000 && ready(); ++i) nodes.write(1, "f" + std::to_string(i), std::to_string(i));
     if (full()) nodes.node[3]->end(SIGKILL);
     else check_stopped(*nodes.node[3]);
     nodes.write(3, "mine", "while it was down");
-    CHECK(nodes.barrier(1).code == 0);  // without node 3, which is gone
+    CHECK(nodes.barrier(1).code == 0);  // passes without the stopped node 3
 
     const auto check_waits = [&] {
         nodes.start(3);
@@ -308,7 +308,7 @@ TEST_CASE("where only the state is full the node waits or stops in order, and lo
     };
     check_waits();
     nodes.node[3]->end(SIGKILL);
-    disk.leave(8192);  // room for a few words, not for a journal
+    disk.leave(8192);  // enough for small writes, but not for a journal
     check_waits();
     disk.empty();
     CHECK(within(seconds(10), ready));

@@ -1,4 +1,4 @@
-// Names that are missing without a trace of a removal: how nodes tell of them, and what their person may do.
+// Tests files that are missing without evidence of a removal: how nodes report them, and how a user resolves them.
 #include <tests/program/cluster.hpp>
 
 #include <sys/stat.h>
@@ -8,14 +8,14 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Node 1 lacks docs/plan, as after a file system check: the directory does not tell that anybody removed it.
+/// Node 1 has lost docs/plan, as after fsck: the directory's mtime shows no removal.
 struct with_lost_file : cluster {
     with_lost_file() {
         fs::create_directory(dir[1] / "docs");
         for (const char* name : {"docs/plan", "docs/stays"}) write(1, name, name);
         start();
         settle();
-        // The node has to find its directory complete at a time that tells later changes.
+        // Retry until the node has seen the complete directory with a trusted timestamp.
         REQUIRE(within(seconds(20), [&] {
             REQUIRE(node[1]->end(SIGTERM).code == 0);
             struct stat before {};
@@ -37,7 +37,7 @@ struct with_lost_file : cluster {
 
 }  // namespace
 
-TEST_CASE("a barrier of any node names what another one lacks, also after that was renamed") {
+TEST_CASE("a barrier reports a file that is held on another node, even after a rename") {
     with_lost_file nodes;
     const outcome missing = nodes.barrier(2);
     CHECK(missing.code == 3);
@@ -55,7 +55,7 @@ TEST_CASE("a barrier of any node names what another one lacks, also after that w
     nodes.settle();
 }
 
-TEST_CASE("an empty path accepts no removal") {
+TEST_CASE("accept-removals refuses an empty path") {
     with_lost_file nodes;
     for (const char* path : {"", "/"}) {
         const outcome refused = run(nodes.host, {"accept-removals", path, "--admin", nodes.admin[1]});

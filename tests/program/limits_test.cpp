@@ -1,4 +1,4 @@
-// Nodes that may use little: few open files, small files, an output that nobody reads, and peers with addresses that do not answer.
+// Tests nodes under constraints: limits on open files and file size, blocked output, and unresponsive peer addresses.
 #include <tests/program/cluster.hpp>
 
 using namespace program_test;
@@ -8,7 +8,7 @@ namespace {
 
 arguments limited_by(const std::string& command) { return {"bash", "-c", command + " && exec \"$@\"", "bash"}; }
 
-/// A pipe by name that is full from the beginning.
+/// A named pipe whose buffer is full from the start.
 class full_pipe {
 public:
     explicit full_pipe(fs::path at) : path(std::move(at)) {
@@ -23,7 +23,7 @@ public:
     full_pipe& operator=(const full_pipe&) = delete;
     ~full_pipe() { ::close(fd_); }
 
-    /// What came since the last call.
+    /// Returns the data written since the last call.
     std::string read() {
         std::string text(1 << 20, ' ');
         const auto got = ::read(fd_, text.data(), text.size());
@@ -38,27 +38,27 @@ private:
 
 }  // namespace
 
-TEST_CASE("a node whose output nobody reads goes on, and ends when it is told to") {
+TEST_CASE("a node whose output is blocked keeps working, and exits on SIGTERM") {
     cluster n;
     full_pipe output(n.host.path / "output");
     n.wrapper[1] = limited_by("exec >" + output.path.string() + " 2>&1");
     n.start();
     n.write(2, "file", "text");
     n.settle();
-    SECTION("its lines are written once somebody reads") {
+    SECTION("its log lines appear once the pipe is read") {
         std::string text;
         CHECK(within(seconds(10), [&] { return (text += output.read()).find("serving ") != std::string::npos; }));
         n.node[1]->end(SIGTERM);
         CHECK((text + output.read()).find("info: stopping") != std::string::npos);
     }
-    SECTION("it ends without a reader") {
+    SECTION("it exits even if the pipe is never read") {
         const auto began = steady::now();
         CHECK(n.node[1]->end(SIGTERM).code == 0);
         CHECK(steady::now() - began < seconds(10));
     }
 }
 
-TEST_CASE("a file larger than a node may write is named, and all others arrive") {
+TEST_CASE("a file above a node's file size limit is reported, and other files still arrive") {
     cluster n;
     n.wrapper[3] = limited_by("ulimit -f 20480");  // 20 MiB
     n.start();
@@ -78,7 +78,7 @@ TEST_CASE("a file larger than a node may write is named, and all others arrive")
     n.settle();
 }
 
-TEST_CASE("a node that may open few files gets many directories, and its own are replicated") {
+TEST_CASE("a node with a low limit on open files receives and sends many directories") {
     cluster n;
     const auto [open_files, directories] = GENERATE(std::pair(128, 200), std::pair(40, 60));
     n.wrapper[3] = limited_by("ulimit -n " + std::to_string(open_files));
@@ -101,7 +101,7 @@ TEST_CASE("a peer is reached by a name whose first address does not answer") {
         WARN("not run: it needs a mount name space of its own");
         return;
     }
-    // The queue of its first address is full, or whoever is there accepts and says nothing.
+    // The peer's first address either has a full listen queue, or accepts connections and never answers.
     const bool accepts = GENERATE(false, true);
     const taken_port first;
     std::vector<int> callers;

@@ -1,4 +1,5 @@
-// Owner, group, ACL, extended attributes and set-id bits belong to each node's disk: an edit by another node leaves them as they are.
+// Tests how edits from other nodes affect attributes that are not replicated: owner, group, extended attributes and
+// set-id bits.
 #include <tests/program/cluster.hpp>
 
 #include <sys/mount.h>
@@ -35,7 +36,7 @@ bool is_root() {
 
 }  // namespace
 
-TEST_CASE("an edit by another node keeps owner, group and attributes of a file, and takes its set-id bits") {
+TEST_CASE("an edit from another node keeps a file's owner, group and attributes, but clears its set-id bits") {
     if (!is_root()) return;
     cluster nodes;
     nodes.write(1, "tool", "one\n");
@@ -50,7 +51,7 @@ TEST_CASE("an edit by another node keeps owner, group and attributes of a file, 
     const bool has_note = ::setxattr(tool.c_str(), "user.note", "mine", 4, 0) == 0;
     REQUIRE(nodes.barrier(2).code == 0);
 
-    // A new time or the same permissions are no reason to take anything away.
+    // A new mtime with unchanged permissions does not clear the set-id bits.
     fs::last_write_time(nodes.dir[1] / "tool", fs::file_time_type::clock::now());
     REQUIRE(nodes.barrier(1).code == 0);
     CHECK(mode_of(tool) == 06755);
@@ -71,7 +72,7 @@ TEST_CASE("an edit by another node keeps owner, group and attributes of a file, 
     CHECK((ended.out + ended.err).find("tool: lost its set-id bits") != std::string::npos);
 }
 
-TEST_CASE("what other nodes add to a setgid directory gets its group, and the directory stays one") {
+TEST_CASE("files from other nodes inherit the group of a setgid directory, which keeps its setgid bit") {
     if (!is_root()) return;
     cluster nodes;
     fs::create_directory(nodes.dir[1] / "shared");
@@ -96,7 +97,7 @@ TEST_CASE("what other nodes add to a setgid directory gets its group, and the di
     CHECK(mode_of(nodes.dir[1] / "shared/more/below") == 0755);
 }
 
-TEST_CASE("a file whose owner the node may not restore stays as it is, and is named") {
+TEST_CASE("a file whose owner the node cannot preserve is left unchanged and reported") {
     if (!is_root()) return;
     cluster nodes;
     nodes.write(1, "report", "one\n");

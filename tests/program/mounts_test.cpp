@@ -1,5 +1,5 @@
-// Disks that are mounted below a node's directory: what happens to their files on the other nodes while one is away, and afterwards.
-// Watching and polling. Mounting needs root.
+// Tests disks mounted below a node's directory, and how unmounting and remounting them affects the other nodes. Runs
+// with inotify and with polling. Mounting needs root.
 #include <tests/program/cluster.hpp>
 
 #include <sys/mount.h>
@@ -10,7 +10,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// An ext4 file system in a file, mounted where a test says.
+/// An ext4 image file that a test can mount.
 class disk {
 public:
     explicit disk(fs::path image, const std::string& options = {}) : image_(std::move(image)) {
@@ -22,7 +22,7 @@ public:
     disk& operator=(const disk&) = delete;
     ~disk() { unmount(); }
 
-    /// False: nothing can be mounted here, and the test says so.
+    /// Warns and returns false if mounting is not possible here.
     bool mount(const fs::path& at, const std::string& options = "loop") {
         unmount();
         const std::string command =
@@ -71,7 +71,7 @@ struct nodes : cluster {
 
 }  // namespace
 
-TEST_CASE("a disk that is unmounted removes nothing elsewhere, and takes what it missed when it is back") {
+TEST_CASE("an unmounted disk causes no removals, and catches up when it is mounted again") {
     nodes n;
     disk media(n.host.path / "media.image");
     if (!n.start_with_photo(media)) return;
@@ -101,7 +101,7 @@ TEST_CASE("a disk that is unmounted removes nothing elsewhere, and takes what it
     CHECK(text_of(n.dir[3] / "media/film") == "cut\n");
 }
 
-TEST_CASE("a mounted disk whose directory another node renames keeps its files until it is mounted at the new name") {
+TEST_CASE("a disk whose mount point another node renames keeps its files until it is mounted at the new path") {
     nodes n;
     disk media(n.host.path / "media.image");
     if (!n.start_with_photo(media)) return;
@@ -129,7 +129,7 @@ TEST_CASE("a mounted disk whose directory another node renames keeps its files u
     CHECK(!fs::exists(n.dir[2] / "media"));
 }
 
-TEST_CASE("a mounted disk whose directory another node removes is named until it is unmounted") {
+TEST_CASE("a disk whose mount point another node removes is reported until it is unmounted") {
     nodes n;
     disk media(n.host.path / "media.image");
     if (!n.start_with_photo(media)) return;
@@ -145,7 +145,7 @@ TEST_CASE("a mounted disk whose directory another node removes is named until it
     for (std::size_t id : {1u, 2u, 3u}) CHECK(!fs::exists(n.dir[id] / "media"));
 }
 
-TEST_CASE("a file system that is mounted over a full directory removes nothing elsewhere") {
+TEST_CASE("mounting over a non-empty directory removes nothing on other nodes") {
     nodes n;
     disk other(n.host.path / "other.image");
     n.write(1, "full/report", "a report\n");
@@ -160,7 +160,7 @@ TEST_CASE("a file system that is mounted over a full directory removes nothing e
     CHECK(text_of(n.dir[2] / "full/report") == "a report\n");
 }
 
-TEST_CASE("an older copy of a disk removes and replaces nothing elsewhere") {
+TEST_CASE("mounting an older copy of a disk removes and replaces nothing on other nodes") {
     nodes n;
     disk media(n.host.path / "media.image"), older(n.host.path / "older.image");
     if (!n.start_with_photo(media)) return;
@@ -182,7 +182,7 @@ TEST_CASE("an older copy of a disk removes and replaces nothing elsewhere") {
     for (std::size_t id : {1u, 2u, 3u}) CHECK(text_of(n.dir[id] / "media/photo") == "a better photo\n");
 }
 
-TEST_CASE("a device that is mounted over a file removes nothing elsewhere") {
+TEST_CASE("mounting a device over a file removes nothing on other nodes") {
     nodes n;
     n.write(1, "full/report", "a report\n");
     n.start();
@@ -226,9 +226,9 @@ TEST_CASE("a file that is mounted over two others is replicated under both names
     for (const char* name : {"x", "y"}) REQUIRE(::umount((n.dir[1] / name).c_str()) == 0);
 }
 
-TEST_CASE("another disk in the place of one removes nothing elsewhere") {
+TEST_CASE("mounting a different disk at the same path removes nothing on other nodes") {
     nodes n;
-    // Inodes of 128 bytes have no time of birth: the tops of both disks look alike.
+    // Inodes of 128 bytes have no birth time, so the root directories of both disks appear identical.
     disk first(n.host.path / "first.image", "-I 128"), second(n.host.path / "second.image", "-I 128");
     if (!first.mount(n.dir[1] / "media")) return;
     n.write(1, "media/photo", "a photo\n");
@@ -251,8 +251,7 @@ TEST_CASE("another disk in the place of one removes nothing elsewhere") {
     CHECK(text_of(n.dir[3] / "media/photo") == "a photo\n");
 }
 
-TEST_CASE(
-    "of a disk that is mounted read-only its files are replicated, and only what belongs there cannot be written") {
+TEST_CASE("files on a read-only disk are replicated, and only writes to that disk fail") {
     nodes n;
     disk media(n.host.path / "media.image");
     if (!media.mount(n.dir[1] / "media")) return;
@@ -270,7 +269,7 @@ TEST_CASE(
     CHECK(n.status(1).find("\"state\":\"ready\"") != std::string::npos);
 }
 
-TEST_CASE("a barrier covers what was written to a disk that was mounted a moment ago") {
+TEST_CASE("a barrier covers writes to a disk that was just mounted") {
     nodes n;
     disk media(n.host.path / "media.image");
     n.start();
@@ -281,7 +280,7 @@ TEST_CASE("a barrier covers what was written to a disk that was mounted a moment
     CHECK(text_of(n.dir[2] / "media/song") == "a song\n");
 }
 
-TEST_CASE("a removed tree stays removed, also one that was removed while its node was down") {
+TEST_CASE("a removed tree stays removed, even if its node was down during the removal") {
     nodes n;
     for (int i = 0; i < 200; ++i) n.write(1, "full/f" + std::to_string(i), "x");
     n.start();
@@ -321,7 +320,7 @@ TEST_CASE("the lost+found of a file system is not replicated, any other director
     CHECK(text_of(n.dir[1] / "lost+found/#12") == "lost+found/#12");
 }
 
-TEST_CASE("a lost+found that the cluster has stays everywhere") {
+TEST_CASE("a lost+found that is already in the committed tree is replicated on all nodes") {
     nodes n;
     disk top(n.host.path / "top.image");
     const bool from_the_start = GENERATE(true, false);
@@ -347,7 +346,7 @@ TEST_CASE("a lost+found that the cluster has stays everywhere") {
     CHECK(text_of(n.dir[3] / "lost+found/found") == "found\n");
 }
 
-TEST_CASE("an edit of a replaced file is kept and named after the node has lost its state") {
+TEST_CASE("an edit of a replaced file is kept and reported after the node has lost its state") {
     nodes n;
     n.state[1] = n.host.path / "state";
     disk media(n.host.path / "media.image");
@@ -399,5 +398,5 @@ TEST_CASE("a replaced file that is still open is found after a directory above i
     std::fclose(open);
     CHECK(n.barrier(1).code == 0);
     CHECK(n.has_text(2, "the last line"));
-    fs::rename(n.dir[1] / "renamed", n.dir[1] / "above");  // where the disk is unmounted
+    fs::rename(n.dir[1] / "renamed", n.dir[1] / "above");  // ~disk() unmounts the original path
 }

@@ -1,4 +1,4 @@
-// Barriers, status and the log name every path that a person has to help with.
+// Tests that barriers, the status and the log report every path that needs a user's attention.
 #include <tests/program/cluster.hpp>
 
 #include <sys/stat.h>
@@ -6,7 +6,7 @@
 using namespace program_test;
 namespace fs = std::filesystem;
 
-TEST_CASE("a barrier names ten of the paths that a node cannot write, and how many more there are") {
+TEST_CASE("a barrier lists ten unwritable paths and counts the rest") {
     cluster n;
     constexpr int count = 12;
     const auto page = [](int i) { return "page" + std::to_string(10 + i); };
@@ -22,7 +22,7 @@ TEST_CASE("a barrier names ten of the paths that a node cannot write, and how ma
     const outcome refused = n.barrier(1);
     const std::string status = n.status(2);
     CHECK(std::system(("chattr -i " + all).c_str()) == 0);
-    CHECK(n.barrier(1).code == 0);  // at once after the repair
+    CHECK(n.barrier(1).code == 0);  // passes immediately after the repair
     CHECK(refused.code == 3);
     INFO(refused.err);
     for (int i = 0; i < 10; ++i) CHECK(refused.err.find(page(i) + ": ") != std::string::npos);
@@ -30,7 +30,7 @@ TEST_CASE("a barrier names ten of the paths that a node cannot write, and how ma
     for (int i = 0; i < count; ++i) CHECK(status.find(page(i)) != std::string::npos);
 }
 
-TEST_CASE("a directory with a FIFO in it that another node replaces by something else is named") {
+TEST_CASE("a directory that contains a FIFO is reported when another node replaces it") {
     cluster n;
     fs::create_directory(n.dir[1] / "box");
     n.write(1, "box/page", "page\n");
@@ -50,7 +50,7 @@ TEST_CASE("a directory with a FIFO in it that another node replaces by something
     n.settle();
 }
 
-TEST_CASE("a directory that is moved to where its paths are too deep returns, and the log says so") {
+TEST_CASE("a directory move that makes paths too deep is undone and logged") {
     cluster n;
     fs::path low = "low", high = "high";
     for (int i = 0; i < 70; ++i) low /= "d", high /= "d";

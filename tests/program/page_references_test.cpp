@@ -1,4 +1,4 @@
-// The pages may only refer to files and headings that exist.
+// Checks that the documentation refers only to files and headings that exist.
 #include <tests/catch.hpp>
 #include <tests/program/process.hpp>
 
@@ -23,7 +23,7 @@ std::vector<fs::path> pages() {
     return found;
 }
 
-/// The texts between `begin` and `end`, within a line each.
+/// Returns all substrings enclosed by `begin` and `end` on one line.
 std::vector<std::string> between(const std::string& text, std::string_view begin, char end) {
     std::vector<std::string> found;
     for (std::size_t at = text.find(begin); at != std::string::npos; at = text.find(begin, at)) {
@@ -36,7 +36,7 @@ std::vector<std::string> between(const std::string& text, std::string_view begin
     return found;
 }
 
-/// A page without its blocks of code, in which "](" is no link.
+/// Removes the code blocks from a page, because "](" in code is not a link.
 std::string without_code(const std::string& text) {
     std::string kept;
     bool is_code = false;
@@ -48,7 +48,7 @@ std::string without_code(const std::string& text) {
     return kept;
 }
 
-/// The names by which links reach the headings of a page, as GitHub forms them.
+/// Returns the anchors that GitHub generates for the headings of a page.
 std::set<std::string> anchors(const std::string& text) {
     std::set<std::string> found;
     std::istringstream lines(without_code(text));
@@ -73,7 +73,7 @@ bool is_source(const std::string& name) {
 
 }  // namespace
 
-TEST_CASE("links in the pages lead to existing files and headings") {
+TEST_CASE("links in the docs lead to existing files and headings") {
     for (const fs::path& page : pages()) {
         for (const std::string& link : between(without_code(program_test::text_of(page)), "](", ')')) {
             if (link.starts_with("http")) continue;
@@ -86,7 +86,7 @@ TEST_CASE("links in the pages lead to existing files and headings") {
     }
 }
 
-TEST_CASE("source files that the pages name exist") {
+TEST_CASE("source files named in the docs exist") {
     for (const fs::path& page : pages()) {
         for (const std::string& name : between(without_code(program_test::text_of(page)), "`", '`')) {
             if (!is_source(name)) continue;

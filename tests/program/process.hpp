@@ -1,4 +1,4 @@
-// Runs the program itself, as a user would: to its end, or in the background until the test is over.
+// Runs the real program as a child process, either to completion or in the background.
 #pragma once
 
 #include <tests/catch.hpp>
@@ -35,7 +35,7 @@ using std::chrono::seconds;
 
 inline void pause(milliseconds time) { ::poll(nullptr, 0, static_cast<int>(time.count())); }
 
-/// Polls until `f` holds; false once `time` is over. What takes long to look at is looked at less often.
+/// Polls until `f` returns true. Returns false after `time`. A slow `f` is polled less often.
 inline bool within(milliseconds time, const std::function<bool()>& f) {
     const auto deadline = steady::now() + time;
     for (;;) {
@@ -49,12 +49,12 @@ inline bool within(milliseconds time, const std::function<bool()>& f) {
 }
 
 struct outcome {
-    int code = -1;  ///< 128 + signal where one ended it
+    int code = -1;  ///< the exit status, or 128 + the number of the fatal signal
     std::string out;
     std::string err;
 };
 
-/// A directory that goes with the test.
+/// A temporary directory, which is removed with its contents.
 struct scratch {
     scratch() {
         std::string name = (std::filesystem::temp_directory_path() / "lockstep-program-XXXXXX").string();
@@ -100,7 +100,7 @@ struct taken_port {
     int number = 0;
 };
 
-/// A program, started; killed with the object if it still runs. `wrapper`: the words of a command that runs it.
+/// A child process, which the destructor kills if it still runs. `wrapper` is prepended to its command line.
 class process {
 public:
     process(const scratch& s, const arguments& given, const arguments& wrapper = {},
@@ -131,7 +131,7 @@ public:
         if (pid_ > 0) end(SIGKILL);
     }
 
-    /// Waits until it ends by itself, for a bounded time: one that hangs is killed, and fails the test.
+    /// Waits for the process to exit. After 30 seconds it is killed, and the outcome shows SIGKILL.
     outcome wait() {
         REQUIRE(pid_ > 0);
         const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
@@ -155,10 +155,10 @@ public:
         ::kill(pid_, number);
     }
 
-    /// Its standard output so far.
+    /// Returns the standard output so far.
     std::string said() const { return text_of(out_); }
 
-    /// Processor time that it took so far.
+    /// Returns the CPU time used so far.
     long cpu_ms() const {
         const std::string all = text_of("/proc/" + std::to_string(pid_) + "/stat");
         std::istringstream fields(all.substr(all.rfind(')') + 2));
@@ -182,7 +182,7 @@ private:
 
 inline outcome run(const scratch& s, const arguments& given) { return process(s, given).wait(); }
 
-/// Failed with one line on stderr that holds all of `words`, and said nothing else.
+/// Checks that the program failed with exactly one line on stderr, which contains all of `words`.
 inline void check_refused(const outcome& o, const std::vector<std::string>& words) {
     CAPTURE(o.code, o.out, o.err);
     CHECK(o.code > 0);
@@ -195,7 +195,7 @@ inline void check_refused(const outcome& o, const std::vector<std::string>& word
     }
 }
 
-/// A cluster of one on `dir`.
+/// A single-node cluster on `dir`.
 struct single {
     explicit single(const scratch& s, std::string directory, const arguments& more = {})
         : dir(std::move(directory)), admin(free_address()), listen(free_address()), host(s), node(s, command(more)) {}

@@ -1,4 +1,4 @@
-// Publishing: a release is written into a directory of its own and switched on by a link, or by two renames.
+// Tests publishing: a release is written to a new directory, then activated by a symlink or by two renames.
 #include <tests/program/cluster.hpp>
 
 #include <atomic>
@@ -20,7 +20,7 @@ void write_release(const cluster& nodes, const std::string& name) {
 
 }  // namespace
 
-TEST_CASE("whoever follows a link on another node finds the whole release, at any moment") {
+TEST_CASE("a replicated symlink always points to a complete release") {
     cluster nodes;
     for (auto& each : nodes.options) each = {"--watcher", "inotify"};
     nodes.start();
@@ -52,7 +52,7 @@ TEST_CASE("whoever follows a link on another node finds the whole release, at an
     nodes.settle();
 }
 
-TEST_CASE("a directory that is renamed is whole on another node, however soon after it was written") {
+TEST_CASE("a directory renamed right after it was written is never incomplete on another node") {
     cluster nodes;
     for (auto& each : nodes.options) each = {"--watcher", "inotify"};
     nodes.start();
@@ -96,7 +96,7 @@ TEST_CASE("a directory that is renamed is whole on another node, however soon af
     CHECK((!replaces || gone < 20000));
 }
 
-TEST_CASE("a directory that is replaced by two renames arrives as it is") {
+TEST_CASE("a directory that is replaced by two renames is replicated without extra files") {
     cluster nodes;
     nodes.start();
     write_release(nodes, "site");
@@ -112,7 +112,7 @@ TEST_CASE("a directory that is replaced by two renames arrives as it is") {
     CHECK(tree_of(nodes.dir[3]).size() == pages + 1);
 }
 
-TEST_CASE("a site with subdirectories and a large file stays whole when its old release is removed at once") {
+TEST_CASE("a site with subdirectories and a large file stays complete when its old release is removed at once") {
     const bool by_link = GENERATE(true, false);
     const std::string circumstance = GENERATE("inotify", "polling", "the reader was down");
     CAPTURE(by_link, circumstance);

@@ -1,4 +1,4 @@
-// Copies of a node's directory that are put back where the node did not expect them: without its state, or over the same directory.
+// Tests restoring a node's directory from a backup, either without its state or over the existing directory.
 #include <tests/program/cluster.hpp>
 
 using namespace program_test;
@@ -19,7 +19,7 @@ bool has_text(const cluster& nodes, std::size_t id, const std::string& text) {
 
 }  // namespace
 
-TEST_CASE("a directory that is put back while its state was kept takes nothing from the other nodes") {
+TEST_CASE("restoring a directory without its state loses no data on the other nodes") {
     cluster nodes;
     for (std::size_t id : {1u, 2u, 3u}) nodes.state[id] = nodes.host.path / ("state" + std::to_string(id));
     nodes.start();
@@ -42,13 +42,13 @@ TEST_CASE("a directory that is put back while its state was kept takes nothing f
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "plan") == "the newest version");
     CHECK(text_of(nodes.dir[3] / "made since") == "the backup");
-    CHECK(has_text(nodes, 3, "the first version"));  // it may be an edit of its user: kept beside
+    CHECK(has_text(nodes, 3, "the first version"));  // it may be a user's edit, so it becomes a conflict copy
     CHECK(tree_of(nodes.dir[3]).size() == 4);
     const outcome ended = nodes.node[1]->end(SIGTERM);
     CHECK((ended.out + ended.err).find("was restored from a backup: files that differ") != std::string::npos);
 }
 
-TEST_CASE("a copy that was made while its node ran is recognised, also put back over the same directory") {
+TEST_CASE("a backup of a running node is detected, even when restored over the existing directory") {
     cluster nodes;
     nodes.start();
     nodes.write(1, "plan", "the first version");
@@ -63,7 +63,7 @@ TEST_CASE("a copy that was made while its node ran is recognised, also put back 
     nodes.node[2]->end(SIGTERM);
     nodes.start(1);
     nodes.start(3);
-    CHECK(nodes.barrier(3, "3s").code != 0);  // nobody may lead before node 2 is back
+    CHECK(nodes.barrier(3, "3s").code != 0);  // no leader may be elected before node 2 is back
     nodes.start(2);
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "plan") == "agreed by nodes 1 and 2");

@@ -1,4 +1,4 @@
-// A node whose state directory is a copy: put back from a backup, or moved.
+// Tests nodes whose state directory was restored from a backup or moved.
 #include <tests/program/cluster.hpp>
 
 #include <sys/mount.h>
@@ -45,7 +45,7 @@ bool has_conflict_copy(const cluster& nodes) {
     return false;
 }
 
-/// The lines that a node logged, once it has ended.
+/// Stops a node and returns its log output.
 std::string log_of(cluster& nodes, std::size_t id) {
     const outcome ended = nodes.node[id]->end(SIGTERM);
     return ended.out + ended.err;
@@ -53,9 +53,9 @@ std::string log_of(cluster& nodes, std::size_t id) {
 
 }  // namespace
 
-TEST_CASE("a node put back from a backup catches up without a vote, and keeps what is edited there since") {
+TEST_CASE("a node restored from a backup catches up without voting, and keeps edits made after the restore") {
     cluster nodes;
-    const bool apart = GENERATE(false, true);  // the state alone is put back
+    const bool apart = GENERATE(false, true);  // true: only the state directory is restored
     INFO((apart ? "--state elsewhere" : "state in the directory"));
     if (apart)
         for (std::size_t id : {1u, 2u, 3u}) nodes.state[id] = nodes.host.path / ("state" + std::to_string(id));
@@ -94,13 +94,13 @@ TEST_CASE("a node put back from a backup catches up without a vote, and keeps wh
     CAPTURE(log);
     CHECK(log.find("was restored from a backup or copied") != std::string::npos);
     CHECK(log.find("--state-moved") != std::string::npos);
-    nodes.start(id);  // it stays what it is, and says no more that it is a copy
+    nodes.start(id);  // the node still does not vote, but does not log the restore again
     nodes.settle();
     CHECK(nodes.is(id, "state", "following"));
     CHECK(log_of(nodes, id).find("was restored") == std::string::npos);
 }
 
-TEST_CASE("a node put back from a backup does not make the cluster forget what it had agreed to") {
+TEST_CASE("a node restored from a backup does not make the cluster lose committed edits") {
     cluster nodes;
     nodes.start();
     nodes.settle();
@@ -115,13 +115,13 @@ TEST_CASE("a node put back from a backup does not make the cluster forget what i
     put_copy(nodes.host.path / "backup", nodes.dir[2]);
     nodes.start(2);
     nodes.start(3);
-    CHECK(nodes.barrier(3, "3s").code != 0);  // nobody may lead before node 1 is back
+    CHECK(nodes.barrier(3, "3s").code != 0);  // no leader may be elected before node 1 is back
     nodes.start(1);
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "agreed") == "by nodes 1 and 2");
 }
 
-TEST_CASE("each start gives the identity another mtime in seconds, so that rsync does not skip it in a restore") {
+TEST_CASE("each start changes the identity file's mtime in seconds, so that a restore by rsync copies it") {
     scratch s;
     const auto dir = s.make("d");
     constexpr std::size_t starts = 8;
@@ -135,7 +135,7 @@ TEST_CASE("each start gives the identity another mtime in seconds, so that rsync
     CHECK(times.size() == starts);
 }
 
-TEST_CASE("a backup that was made after a node had been restored can be put back, too") {
+TEST_CASE("a backup of a restored node can be restored too") {
     cluster nodes;
     nodes.start();
     nodes.write(1, "file", "first");
@@ -183,7 +183,7 @@ TEST_CASE("a restored node that has caught up votes again after a start with --s
     CHECK(text_of(nodes.dir[3] / "file") == "agreed by nodes 1 and 3");
 }
 
-TEST_CASE("nodes that are restored together say that none can vote, and go on with --state-moved") {
+TEST_CASE("nodes that are restored together report that none can vote, and resume with --state-moved") {
     cluster nodes;
     nodes.start();
     nodes.write(1, "file", "as of the backup");
@@ -211,7 +211,7 @@ TEST_CASE("nodes that are restored together say that none can vote, and go on wi
     CHECK(!has_conflict_copy(nodes));
 }
 
-TEST_CASE("a stopped node that is moved goes on voting with --state-moved, and keeps what was edited meanwhile") {
+TEST_CASE("a moved node keeps its vote with --state-moved, and keeps edits made while it was stopped") {
     cluster nodes;
     nodes.start();
     nodes.write(2, "file", "before");
@@ -233,7 +233,7 @@ TEST_CASE("a stopped node that is moved goes on voting with --state-moved, and k
     REQUIRE(within(seconds(20), [&] { return nodes.is(2, "state", "ready"); }));
 }
 
-TEST_CASE("a cluster of one goes on with a restored state") {
+TEST_CASE("a single-node cluster resumes from a restored state") {
     scratch s;
     const auto dir = s.make("d");
     {
@@ -266,14 +266,14 @@ TEST_CASE("a node restored from a Btrfs snapshot does not vote") {
     nodes.restore_snapshot();
     nodes.start(2);
     nodes.start(3);
-    CHECK(nodes.barrier(3, "3s").code != 0);  // nobody may lead before node 1 is back
+    CHECK(nodes.barrier(3, "3s").code != 0);  // no leader may be elected before node 1 is back
     nodes.start(1);
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "agreed") == "by nodes 1 and 2");
     CHECK(nodes.is(2, "state", "following"));
 }
 
-TEST_CASE("a directory restored from a Btrfs snapshot takes nothing from the other nodes") {
+TEST_CASE("restoring a directory from a Btrfs snapshot loses no data on the other nodes") {
     btrfs_cluster nodes;
     if (!nodes.is_made) return;
     nodes.state[2] = nodes.host.path / "state";

@@ -1,4 +1,4 @@
-// The program at work, as a cluster of one: the smallest thing that a user can run.
+// Tests basic operation of the program, mostly as a single-node cluster.
 #include <lockstep/version.hpp>
 
 #include <tests/program/cluster.hpp>
@@ -6,7 +6,7 @@
 using namespace program_test;
 namespace fs = std::filesystem;
 
-TEST_CASE("a cluster of one takes edits, says how it stands, and ends cleanly") {
+TEST_CASE("a single-node cluster accepts edits, reports its status, and exits cleanly") {
     scratch s;
     const auto dir = s.make("d");
     single one(s, dir);
@@ -28,7 +28,7 @@ TEST_CASE("a cluster of one takes edits, says how it stands, and ends cleanly") 
     CHECK(ended.err.empty());
 }
 
-TEST_CASE("the node's own directory is there, closed to others, and one that was copied below is named and left out") {
+TEST_CASE(".lockstep is accessible only to its owner, and a nested .lockstep is skipped and reported") {
     scratch s;
     const auto dir = s.make("d");
     single one(s, dir, {"--state", (s.path / "state").string()});
@@ -44,7 +44,7 @@ TEST_CASE("the node's own directory is there, closed to others, and one that was
     CHECK(run(s, {"status", "--admin", one.admin, "--json"}).out.find("below/.lockstep") != std::string::npos);
 }
 
-TEST_CASE("a killed node has everything when it is back, and finds what was edited meanwhile") {
+TEST_CASE("a killed node keeps its files, and finds edits made while it was down") {
     scratch s;
     const auto dir = s.make("d");
     {
@@ -60,7 +60,7 @@ TEST_CASE("a killed node has everything when it is back, and finds what was edit
     CHECK(text_of(fs::path(dir) / "kept") == "kept");
 }
 
-TEST_CASE("a node that waits for the others says for whom, and a barrier on it says so too") {
+TEST_CASE("a node without its peers is in state waiting, and its barrier names them") {
     scratch s;
     const auto dir = s.make("d");
     single alone(s, dir, {"--peer", "2=" + free_address(), "--peer", "3=" + free_address()});
@@ -71,7 +71,7 @@ TEST_CASE("a node that waits for the others says for whom, and a barrier on it s
     CHECK(alone.node.end(SIGINT).code == 0);
 }
 
-TEST_CASE("the log of level debug names each change, and that of level info does not") {
+TEST_CASE("each change is logged at level debug, but not at level info") {
     for (const bool debug : {true, false}) {
         scratch s;
         const auto dir = s.make("d");
@@ -85,7 +85,7 @@ TEST_CASE("the log of level debug names each change, and that of level info does
     }
 }
 
-TEST_CASE("the version is printed on stdout, with success") {
+TEST_CASE("--version prints to stdout and exits with 0") {
     scratch s;
     const auto version = run(s, {"--version"});
     CHECK(version.code == 0);
@@ -93,7 +93,7 @@ TEST_CASE("the version is printed on stdout, with success") {
     CHECK(version.out == "lockstep " LOCKSTEP_VERSION "\n");
 }
 
-TEST_CASE("help is given on stdout, with success") {
+TEST_CASE("--help prints to stdout and exits with 0") {
     scratch s;
     for (const arguments& asked : {arguments{"--help"}, {"run", "--help"}, {"status", "--help"}, {"barrier", "-h"}}) {
         const auto help = run(s, asked);
@@ -103,7 +103,7 @@ TEST_CASE("help is given on stdout, with success") {
     }
 }
 
-TEST_CASE("a node whose state is another cluster's ends and says so, the others go on, and with them it works again") {
+TEST_CASE("a node with another cluster's state exits with an error, and neither cluster is harmed") {
     cluster ours;
     cluster theirs;
     ours.start();

@@ -1,4 +1,4 @@
-// Files with holes: they take no more room on the other nodes than where they were made.
+// Tests that sparse files use no more disk space on other nodes than on the node that created them.
 #include <tests/program/cluster.hpp>
 
 #include <sys/stat.h>
@@ -14,7 +14,7 @@ struct stat status_of(const fs::path& path) {
     return found;
 }
 
-/// Of `size` bytes, with text at its beginning, in the middle and at its end.
+/// Creates a sparse file of `size` bytes, with text at the start, in the middle and at the end.
 void make_sparse(const fs::path& path, off_t size) {
     std::ofstream file(path, std::ios::binary);
     for (const off_t at : {off_t{0}, size / 2 + 1, size - 4}) {
@@ -27,7 +27,7 @@ void make_sparse(const fs::path& path, off_t size) {
 
 }  // namespace
 
-TEST_CASE("sparse files arrive sparse, small ones and large ones") {
+TEST_CASE("small and large sparse files stay sparse on other nodes") {
     cluster nodes;
     nodes.start();
     const std::map<std::string, off_t> files{{"small", 300'000}, {"large", 256 << 20}};

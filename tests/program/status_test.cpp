@@ -1,4 +1,4 @@
-// What `lockstep status` and a node's log tell a person.
+// Tests the output of `lockstep status` and a node's log messages.
 #include <tests/program/cluster.hpp>
 
 #include <examples/lockstep/printable.hpp>
@@ -48,7 +48,7 @@ TEST_CASE("the status begins with whether all nodes hold the same files") {
     CHECK(sentence(status) == "In sync: 3 of 3 nodes hold the same file");
 }
 
-TEST_CASE("the status says which node lacks what, and since when") {
+TEST_CASE("the status says which node is out of sync, why, and since when") {
     object status = good_status();
     SECTION("an unreachable node") {
         node3(status)["connected"] = false;
@@ -83,7 +83,7 @@ TEST_CASE("the status says which node lacks what, and since when") {
         CHECK(text(status).ends_with("node 3: waits for its directory, which is gone\n"));
         return;
     }
-    SECTION("files that cannot be written on the node that is asked") {
+    SECTION("unwritable files on the queried node") {
         status["counters"].as_object()["unwritable_files"] = 2;
         CHECK(sentence(status).starts_with("Not in sync: 2 files cannot be written on node 1;"));
     }
@@ -93,7 +93,7 @@ TEST_CASE("the status says which node lacks what, and since when") {
         for (auto& peer : status["peers"].as_array()) peer.as_object()["silent_ms"] = 600'000;
         CHECK(sentence(status) == "Not in sync: only 1 of 3 nodes is reachable since HH:MM, so edits wait");
     }
-    SECTION("a node that does not work") {
+    SECTION("a node whose disk is full") {
         status["state"] = "disk_full";
         status["waiting_for"] = "the disk of /data: No space left on device";
         CHECK(sentence(status) == "Not in sync: node 1 waits for the disk of /data: No space left on device");
@@ -101,7 +101,7 @@ TEST_CASE("the status says which node lacks what, and since when") {
     CHECK(sentence(status).size() <= 80);
 }
 
-TEST_CASE("the status names what needs a person, with control characters escaped") {
+TEST_CASE("the status lists paths that need attention, with control characters escaped") {
     object status = good_status();
     status["conflict_copies"] =
         boost::json::parse(R"([{"path":"a\u001b[2J\n.conflict-n2-17", "node":2, "age_ms":60000}])");
@@ -119,7 +119,7 @@ TEST_CASE("the status names what needs a person, with control characters escaped
     CHECK(all.find('\x1b') == all.npos);
 }
 
-TEST_CASE("text for a terminal can be turned back into the bytes of a name") {
+TEST_CASE("a name escaped for the terminal can be converted back to its bytes") {
     for (const std::string name :
          {"plain", "caf\xc3\xa9", "\x1b[2J", "new\nline", "not\xffutf\xfe", "\x7f", "\xc2\x9b", "\xc3"}) {
         const std::string shown = program::printable(name);
@@ -130,7 +130,7 @@ TEST_CASE("text for a terminal can be turned back into the bytes of a name") {
     CHECK(program::printable("\xc2\x9b\xff") == "\\xc2\\x9b\\xff");
 }
 
-TEST_CASE("a node of the first release, which says less, is understood") {
+TEST_CASE("the status of a node of the first release is shown despite its missing fields") {
     object status = good_status();
     status.erase("behind_ms");
     for (auto& peer : status["peers"].as_array())
@@ -158,7 +158,7 @@ TEST_CASE("a node whose directory was moved away is not in sync, whichever node 
     }));
 }
 
-TEST_CASE("three nodes tell of a conflict, of an absent node and of a file that is skipped") {
+TEST_CASE("the status and the log report a conflict, an unreachable node and a skipped file") {
     cluster nodes;
     nodes.start();
     nodes.write(1, "both.txt", "base");

@@ -1,4 +1,5 @@
-// Btrfs subvolumes below a node's directory. They look like mounted disks, but their user can rename and delete them. Mounting needs root.
+// Tests Btrfs subvolumes below a node's directory. They resemble mounted disks, but a user can rename and delete them.
+// Mounting needs root.
 #include <tests/program/cluster.hpp>
 
 #include <sys/mount.h>
@@ -29,7 +30,7 @@ struct nodes : cluster {
     static bool shell(const std::string& command) {
         return std::system(("(" + command + ") >/dev/null 2>&1").c_str()) == 0;
     }
-    /// First what each node wrote, then whether all have the same.
+    /// Replicates the edits of nodes 2 and 1, then checks that all nodes are equal.
     void settle_all() const {
         for (const std::size_t id : {2u, 1u}) REQUIRE(barrier(id).code == 0);
         settle();
@@ -39,7 +40,7 @@ struct nodes : cluster {
 
 }  // namespace
 
-TEST_CASE("a subvolume that another node renames, moves or removes follows") {
+TEST_CASE("renames, moves and removals from another node are applied to a subvolume") {
     nodes n;
     if (!n.is_made) return;
     SECTION("renamed") { fs::rename(n.dir[1] / "sub", n.dir[1] / "new"); }
@@ -59,12 +60,12 @@ TEST_CASE("a subvolume that another node renames, moves or removes follows") {
     n.settle();
 }
 
-TEST_CASE("a subvolume that its user deletes is removed everywhere, also while the node is stopped") {
+TEST_CASE("a deleted subvolume is removed everywhere, even if its node was stopped") {
     nodes n;
     if (!n.is_made) return;
     const bool is_down = GENERATE(false, true);
     if (is_down) REQUIRE(n.node[2]->end(SIGTERM).code == 0);
-    pause(milliseconds(50));  // a change in the same tick of the clock as the last scan leaves no trace
+    pause(milliseconds(50));  // a change in the same clock tick as the last scan leaves the timestamps unchanged
     const std::string sub = (n.dir[2] / "sub").string();
     REQUIRE(nodes::shell("btrfs subvolume delete " + sub));
     const std::string anew = GENERATE("", "mkdir ", "btrfs subvolume create ");

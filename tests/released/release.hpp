@@ -1,4 +1,4 @@
-// Where a release's programs and the state that it stored lie, and a cluster that goes on with them.
+// Locates the binaries and stored state of releases, and sets up a cluster on that state.
 #pragma once
 
 #include <tests/program/cluster.hpp>
@@ -15,8 +15,8 @@ namespace released_test {
 using namespace program_test;
 namespace fs = std::filesystem;
 
-/// Of each release a directory with its program `lockstep` and the directories of three nodes, `state.tar.xz`. None: they are not on this
-/// machine, which is told.
+/// Returns one directory per release. Each has the binary `lockstep` and `state.tar.xz`, an archive of three nodes'
+/// directories. Prints a "skipped" message if there are none.
 inline std::vector<fs::path> releases() {
     const char* const said = std::getenv("LOCKSTEP_RELEASED_DIR");
     const fs::path all = said ? fs::path(said) : fs::path(LOCKSTEP_SOURCE_DIR) / "../shared/released";
@@ -28,7 +28,7 @@ inline std::vector<fs::path> releases() {
     return found;
 }
 
-/// Three nodes on what a release left behind when it was stopped in the midst of work.
+/// Three nodes on the state of a release that was stopped with edits still pending.
 struct stored_cluster : cluster {
     explicit stored_cluster(const fs::path& release) {
         const outcome unpacked =
@@ -41,7 +41,7 @@ struct stored_cluster : cluster {
         CHECK(files.contains("away.txt"));
         CHECK(files.contains("down.txt"));
     }
-    /// What the cluster has to have once it is in step.
+    /// The expected files once all nodes are in sync.
     std::map<std::string, std::string> files;
 };
 

@@ -1,11 +1,11 @@
-// A cluster of a release goes on with today's program: started anew as a whole, or one node after the other.
+// Tests upgrades from a release to the current program, on all nodes at once or one node at a time.
 #include <tests/released/release.hpp>
 
 #include <sys/mount.h>
 
 using namespace released_test;
 
-TEST_CASE("today's program opens what a release stored, and lacks nothing of it") {
+TEST_CASE("the current program opens the state of a release without losing files") {
     for (const fs::path& release : releases()) {
         INFO(release.string());
         stored_cluster c(release);
@@ -15,7 +15,7 @@ TEST_CASE("today's program opens what a release stored, and lacks nothing of it"
     }
 }
 
-TEST_CASE("the programs of a release are replaced one after the other while files are written") {
+TEST_CASE("a rolling upgrade works while files are written") {
     for (const fs::path& release : releases()) {
         INFO(release.string());
         stored_cluster c(release);
@@ -37,8 +37,7 @@ TEST_CASE("the programs of a release are replaced one after the other while file
     }
 }
 
-TEST_CASE(
-    "once the last program of a release is gone, permissions set on one node and text written on another both stay") {
+TEST_CASE("after the last node is upgraded, a concurrent chmod and content edit are both kept") {
     for (const fs::path& release : releases()) {
         INFO(release.string());
         stored_cluster c(release);
@@ -49,7 +48,7 @@ TEST_CASE(
         c.program[3] = LOCKSTEP_PROGRAM;
         c.start(3);
         c.settle();
-        // What node 2 does while it is away is in conflict with what the others do.
+        // Stop node 2, so that its edit is concurrent with the chmod on node 1.
         CHECK(c.node[2]->end(SIGTERM).code == 0);
         fs::permissions(c.dir[1] / "hello.txt", fs::perms(0640));
         REQUIRE(c.barrier(1).code == 0);

@@ -1,4 +1,4 @@
-// Directories that come, go, move and swap faster than anybody can watch them.
+// Tests directories that are created, removed, moved and swapped faster than a watcher can follow.
 #include <tests/traps/three_nodes.hpp>
 
 #include <lockstep/base/random.hpp>
@@ -29,7 +29,7 @@ std::map<std::string, std::string> files_in(const std::vector<fs::path>& directo
 
 }  // namespace
 
-TEST_CASE("row 1: whatever is in a directory before its watch exists arrives") {
+TEST_CASE("row 1: files created before their directory is watched are replicated") {
     three_nodes nodes;
     for (int i = 0; i < 1000; ++i) {
         const auto leaf = nodes.dir(1) / ("chain" + std::to_string(i % 50)) / std::to_string(i) / "deep";
@@ -45,7 +45,7 @@ TEST_CASE("row 1: whatever is in a directory before its watch exists arrives") {
     CHECK(text_of(nodes.dir(3) / "copy" / "7" / "deep" / "file") == "7");
 }
 
-TEST_CASE("row 1: a repository that git fills arrives whole") {
+TEST_CASE("row 1: a new git repository is replicated intact") {
     if (std::system("git --version >/dev/null 2>&1") != 0) {
         WARN("skipped: there is no git here");
         return;
@@ -64,7 +64,7 @@ TEST_CASE("row 1: a repository that git fills arrives whole") {
     shell("test -z \"$(" + git + there + "' status --porcelain)\"");
 }
 
-TEST_CASE("row 3: eight processes that rename in, out and across leave the same tree everywhere") {
+TEST_CASE("row 3: nodes converge after eight processes rename files into, out of and within the root") {
     three_nodes nodes;
     const std::vector<fs::path> places{nodes.dir(1) / "a", nodes.dir(1) / "b", nodes.outside() / "c"};
     for (const auto& place : places) fs::create_directories(place);
@@ -91,12 +91,12 @@ TEST_CASE("row 3: eight processes that rename in, out and across leave the same 
         });
     for (auto& mover : movers) CHECK(mover.wait());
     nodes.settle();
-    // Nothing came back, nothing went, nothing is anywhere twice.
+    // No file was resurrected, lost or duplicated.
     CHECK(files_in(places) == before);
     CHECK(nodes.number(1, "conflicts") == 0);
 }
 
-TEST_CASE("row 4: what happens in a directory that was moved out is nobody's business") {
+TEST_CASE("row 4: changes in a directory that was moved out of the root are ignored") {
     three_nodes nodes;
     fs::create_directories(nodes.dir(1) / "d" / "below");
     write(nodes.dir(1) / "d" / "below" / "x", "inside");
@@ -112,14 +112,14 @@ TEST_CASE("row 4: what happens in a directory that was moved out is nobody's bus
     CHECK(nodes.commands() == commands);
     CHECK(!fs::exists(nodes.dir(1) / "d"));
     CHECK(!fs::exists(nodes.dir(2) / "d"));
-    // It comes back as what it is by then.
+    // Once moved back, the directory is replicated with its current contents.
     fs::rename(nodes.outside() / "d", nodes.dir(1) / "d");
     nodes.settle();
     CHECK(text_of(nodes.dir(3) / "d" / "below" / "x") == "outside");
     CHECK(fs::is_directory(nodes.dir(3) / "d" / "more" / "still"));
 }
 
-TEST_CASE("row 5: a directory deleted and made again is watched again, at the normal latency") {
+TEST_CASE("row 5: a deleted and recreated directory is watched again, with normal latency") {
     three_nodes nodes;
     const auto d = nodes.dir(1) / "d";
     fs::create_directories(d);
@@ -130,7 +130,7 @@ TEST_CASE("row 5: a directory deleted and made again is watched again, at the no
         fs::create_directory(d);
         const std::string text = "again " + std::to_string(i);
         write(d / "f", text);
-        // No barrier: the events alone must bring it.
+        // No barrier here: kernel events alone must trigger replication.
         const auto began = steady::now();
         const bool arrived = within(seconds(10), [&] { return text_of(nodes.dir(3) / "d" / "f") == text; });
         INFO("round " << i << " took " << std::chrono::duration_cast<milliseconds>(steady::now() - began).count()
@@ -143,7 +143,7 @@ TEST_CASE("row 5: a directory deleted and made again is watched again, at the no
     nodes.settle();
 }
 
-TEST_CASE("row 12: hard links become files of their own, and links are never followed") {
+TEST_CASE("row 12: hard links become separate files, and symlinks are never followed") {
     three_nodes nodes;
     const auto d = nodes.dir(1);
     write(nodes.outside() / "secret", "not to be replicated");
@@ -166,7 +166,8 @@ TEST_CASE("row 12: hard links become files of their own, and links are never fol
     CHECK(fs::is_symlink(there / "secret"));
     CHECK(fs::is_symlink(there / "sub" / "out"));
 
-    // Edited under one name: that one follows, the other at its next look. Nothing else is promised.
+    // An edit is replicated under the hard link that it was made through. The other link is only required to follow at
+    // its next scan.
     write(d / "two", "edited as two");
     REQUIRE(nodes.barrier(1).code == 0);
     CHECK(text_of(there / "two") == "edited as two");
@@ -175,7 +176,7 @@ TEST_CASE("row 12: hard links become files of their own, and links are never fol
     CHECK(text_of(there / "one") == "edited as two");
 }
 
-TEST_CASE("row 12: a directory that becomes a link takes nothing along from where it leads") {
+TEST_CASE("row 12: replacing a directory with a symlink neither replicates nor changes the link's target") {
     three_nodes nodes;
     fs::create_directories(nodes.outside() / "target");
     write(nodes.outside() / "target" / "f", "outside");
@@ -198,7 +199,7 @@ TEST_CASE("row 12: a directory that becomes a link takes nothing along from wher
     CHECK(text_of(nodes.outside() / "target" / "f") == "outside");
 }
 
-TEST_CASE("row 17: names and watches used again and again end as the disk ends") {
+TEST_CASE("row 17: nodes converge after names and watches are reused many times") {
     three_nodes nodes;
     const auto d = nodes.dir(1);
     for (const char* name : {"a", "b", "c"}) {
@@ -221,21 +222,21 @@ TEST_CASE("row 17: names and watches used again and again end as the disk ends")
     nodes.settle();
     CHECK(difference(mine, tree_of(nodes.dir(2))) == "");
     CHECK(text_of(nodes.dir(3) / "brief" / "sub" / "n") == "99");
-    // The watches stand for the right paths: single edits arrive by their events alone.
+    // The watches must map to the right paths, so that kernel events alone replicate these edits.
     for (const char* name : {"a", "b", "c"}) {
         write(d / name / "sub" / "late", name);
         CHECK(within(seconds(3), [&] { return text_of(nodes.dir(2) / name / "sub" / "late") == name; }));
     }
 }
 
-TEST_CASE("row 19: a link planted on the way leads nobody out of the root") {
+TEST_CASE("row 19: a symlink swapped into a path does not let a node read or write outside its root") {
     three_nodes nodes;
     const auto trap = nodes.outside() / "trap";
     fs::create_directories(trap / "sub");
     write(trap / "sub" / "secret", "untouched");
     fs::create_directories(nodes.dir(1) / "d" / "sub");
     nodes.settle();
-    // Node 1's directory is exchanged with a link to a place outside, back and forth, while a peer fills it.
+    // Repeatedly swap node 1's directory with a symlink that leaves the root, while a peer adds files to it.
     fs::create_directory_symlink(trap, nodes.outside() / "link");
     child planter([&] {
         for (int i = 0; i < 400; ++i) {
@@ -246,7 +247,7 @@ TEST_CASE("row 19: a link planted on the way leads nobody out of the root") {
     });
     int written = 0;
     for (int i = 0; i < 200; ++i) {
-        // The link comes here too: this user does not follow it.
+        // The symlink is replicated to node 2 as well, and the test itself must not follow it.
         const int d = ::open((nodes.dir(2) / "d").c_str(), O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         const int sub = ::openat(d, "sub", O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         const int file = ::openat(sub, ("f" + std::to_string(i)).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);

@@ -1,9 +1,9 @@
-// What costs a command and what does not.
+// Tests which changes produce a command, and which do not.
 #include <tests/traps/three_nodes.hpp>
 
 using namespace traps_test;
 
-TEST_CASE("row 13: a thousand edits are a thousand commands, and an idle cluster's log stands still") {
+TEST_CASE("row 13: a thousand edits produce a thousand commands, and an idle cluster's log does not grow") {
     three_nodes nodes;
     const auto first = nodes.commands();
     for (int i = 0; i < 1000; ++i) write(nodes.dir(1) / std::to_string(i), "first " + std::to_string(i));
@@ -53,7 +53,7 @@ TEST_CASE("row 14: chmod and touch are one attribute command each, and send no c
     CHECK(nodes.bytes_sent() - sent < 256 << 10);
 }
 
-TEST_CASE("row 15: of writes with the same size and the same time, the last one wins") {
+TEST_CASE("row 15: the last of several writes with the same size and mtime is replicated") {
     three_nodes nodes;
     const auto d = nodes.dir(1);
     const timespec when[2] = {{1000000000, 5}, {1000000000, 5}};
@@ -63,7 +63,7 @@ TEST_CASE("row 15: of writes with the same size and the same time, the last one 
     };
     for (int i = 0; i < 200; ++i) save(d / std::to_string(i), "aaaa");
     nodes.settle();
-    // In place; two in a row; by rename; and between them, looks at any moment.
+    // Save once in place, twice in place, or by rename. A scan may run at any point in between.
     for (int i = 0; i < 200; ++i) {
         const auto path = d / std::to_string(i);
         if (i % 3 == 0) save(path, "bbbb");
@@ -80,7 +80,7 @@ TEST_CASE("row 15: of writes with the same size and the same time, the last one 
     for (int i = 0; i < 200; ++i)
         if (text_of(nodes.dir(3) / std::to_string(i)) != (i % 3 == 1 ? "dddd" : "cccc")) ++wrong;
     CHECK(wrong == 0);
-    // By its event alone.
+    // No barrier here: the kernel event alone must trigger replication.
     save(d / "7", "eeee");
     CHECK(within(seconds(3), [&] { return text_of(nodes.dir(2) / "7") == "eeee"; }));
 }

@@ -1,5 +1,5 @@
-// Programs that have files of another user open, on a node to which the kernel gives no leases on them, as in most containers: it
-// cannot find out whether a file is open.
+// Tests a node that cannot take leases on another user's files, as in most containers. Such a node cannot detect
+// whether a program has those files open.
 #include <tests/traps/three_nodes.hpp>
 
 using namespace traps_test;
@@ -8,7 +8,7 @@ namespace {
 
 constexpr unsigned another_user = 1000;
 
-/// Node 2 runs without the right to take leases, and with these options.
+/// Returns a wrapper command that runs a node without CAP_LEASE and with extra options.
 arguments without_leases(const std::string& options) {
     return {"sh", "-c", "exec setpriv --bounding-set=-lease \"$@\" " + options, "sh"};
 }
@@ -19,7 +19,7 @@ bool can_be_tried() {
     return can;
 }
 
-/// A file of another user on node 2, which all nodes have.
+/// Creates a file on node 2 that another user owns.
 void make(const three_nodes& nodes, const std::string& name, const std::string& text) {
     write(nodes.dir(2) / name, text);
     REQUIRE(::chown((nodes.dir(2) / name).c_str(), another_user, another_user) == 0);
@@ -29,7 +29,7 @@ void append(const opened& file, std::string_view text) {
     REQUIRE(::write(file.fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()));
 }
 
-/// What the files of node 1 hold.
+/// Returns the contents of node 1's files.
 std::multiset<std::string> texts(const three_nodes& nodes) {
     std::multiset<std::string> all;
     for (const auto& item : fs::directory_iterator(nodes.dir(1)))
@@ -41,7 +41,7 @@ using texts_type = std::multiset<std::string>;
 
 }  // namespace
 
-TEST_CASE("what a program writes to its open file survives a peer's edit or removal of it, without leases") {
+TEST_CASE("without leases, writes to an open file survive a peer's edit or removal of it") {
     if (!can_be_tried()) return;
     const std::string watcher = GENERATE("--watcher inotify", "--watcher polling");
     INFO(watcher);
@@ -66,7 +66,7 @@ TEST_CASE("what a program writes to its open file survives a peer's edit or remo
         nodes.settle();
         CHECK(texts(nodes) == texts_type{"by a peer", "edited, one,", "removed, one,"});
 
-        // What comes later is an edit of the same files.
+        // Later writes update the same files and create no further copies.
         append(edited, " two");
         append(removed, " two");
     }
@@ -76,7 +76,7 @@ TEST_CASE("what a program writes to its open file survives a peer's edit or remo
     CHECK(text_of(nodes.dir(1) / "removed") == "removed, one, two");
 }
 
-TEST_CASE("a newer version is named and waits while no more replaced files are kept that may be open") {
+TEST_CASE("a newer version is delayed and reported while --kept-max replaced files are kept") {
     if (!can_be_tried()) return;
     three_nodes nodes({{2, without_leases("--kept-max 1")}});
     make(nodes, "a", "old");
@@ -90,7 +90,7 @@ TEST_CASE("a newer version is named and waits while no more replaced files are k
     CHECK(late.code != 0);
     CHECK(late.err.find("node 2 cannot write b") != std::string::npos);
     CHECK(text_of(nodes.dir(2) / "b") == "old");
-    // Whoever gives the file to the node's user has it replaced: then the kernel tells.
+    // Once the node's user owns the file, a lease shows that it is not open, and the node replaces it.
     REQUIRE(::chown((nodes.dir(2) / "b").c_str(), 0, 0) == 0);
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir(2) / "b") == "new"; }));
     nodes.settle();

@@ -1,4 +1,4 @@
-// What the kernel or the administrator takes away: events, the root, watches.
+// Tests lost kernel events, a missing root, and a shortage of inotify watches.
 #include <tests/traps/three_nodes.hpp>
 
 #include <sys/mount.h>
@@ -10,7 +10,7 @@ using namespace traps_test;
 
 namespace {
 
-/// The files of a cluster that loses node 2's root: none of them may go anywhere.
+/// Creates the files that must survive the loss of node 2's root.
 void fill(const three_nodes& nodes) {
     fs::create_directories(nodes.dir(1) / "d");
     for (int i = 0; i < 20; ++i) write(nodes.dir(1) / "d" / std::to_string(i), "content " + std::to_string(i));
@@ -24,7 +24,7 @@ bool all_there(const three_nodes& nodes) {
     return true;
 }
 
-/// Node 2's root is gone: it says so, and the others lose nothing and go on.
+/// Checks that node 2 reports its missing root, and that the other nodes keep their files and continue.
 void check_missing(const three_nodes& nodes, std::uint64_t commands) {
     REQUIRE(within(seconds(10), [&] {
         (void)nodes.barrier(2, "100ms");
@@ -69,7 +69,7 @@ TEST_CASE("row 2: an overflow of the event queue costs one rescan and deletes no
             const auto name = d / "churn" / std::to_string(i), other = d / "churn" / ("x" + std::to_string(i));
             if (::rename((round % 2 ? other : name).c_str(), (round % 2 ? name : other).c_str()) != 0) FAIL("rename");
         }
-    // These events find the queue full.
+    // The queue is full, so the events of these changes are lost.
     for (int i = 0; i < 30; ++i) write(d / "churn" / std::to_string(i), "rewritten " + std::to_string(i));
     for (int i = 30; i < 60; ++i) fs::remove(d / "churn" / std::to_string(i));
     fs::create_directories(d / "fresh" / "deep");
@@ -93,7 +93,7 @@ TEST_CASE("row 2: an overflow of the event queue costs one rescan and deletes no
     CHECK(vanished == 0);
     const auto more = nodes.number(stopped, "overflows") - overflows;
     CHECK(more >= 1);
-    // One for each time that the queue was full.
+    // Each overflow causes one rescan.
     CHECK(nodes.number(stopped, "rescans") - rescans <= more + 1);
     nodes.settle();
     for (int i = 0; i < 100; ++i) {
@@ -103,7 +103,7 @@ TEST_CASE("row 2: an overflow of the event queue costs one rescan and deletes no
     }
 }
 
-TEST_CASE("row 6: a root that was moved away is an error and no deletion, until it is back") {
+TEST_CASE("row 6: a root that was moved away is an error until it is back, and deletes nothing") {
     three_nodes nodes;
     fill(nodes);
     const auto commands = nodes.commands();
@@ -113,7 +113,7 @@ TEST_CASE("row 6: a root that was moved away is an error and no deletion, until 
     check_back(nodes);
 }
 
-TEST_CASE("row 6: an empty directory in the root's place is an error and no deletion") {
+TEST_CASE("row 6: an empty directory in place of the root is an error, and deletes nothing") {
     three_nodes nodes;
     fill(nodes);
     const auto commands = nodes.commands();
@@ -126,18 +126,18 @@ TEST_CASE("row 6: an empty directory in the root's place is an error and no dele
     check_back(nodes);
 }
 
-TEST_CASE("row 6: a root that was emptied by accident is an error and no deletion") {
+TEST_CASE("row 6: a root that was emptied by accident is an error, and deletes nothing") {
     three_nodes nodes;
     fill(nodes);
     const auto commands = nodes.commands();
-    // The marker goes first, as it does in the order of names.
+    // Move the marker first, as a tool that works in name order would.
     for (const char* name : {".lockstep", "d"}) fs::rename(nodes.dir(2) / name, nodes.outside() / name);
     check_missing(nodes, commands);
     for (const char* name : {"d", ".lockstep"}) fs::rename(nodes.outside() / name, nodes.dir(2) / name);
     check_back(nodes);
 }
 
-TEST_CASE("row 6: a root that is unmounted is an error and no deletion, until it is mounted again") {
+TEST_CASE("row 6: an unmounted root is an error until it is mounted again, and deletes nothing") {
     three_nodes nodes;
     fill(nodes);
     nodes.end(2, SIGTERM);
@@ -166,8 +166,8 @@ TEST_CASE("row 6: a root that is unmounted is an error and no deletion, until it
     (void)unmount();
 }
 
-TEST_CASE("row 7: a node with too few watches says so, polls, and converges without spinning") {
-    // In a user namespace of its own the node has a limit of its own.
+TEST_CASE("row 7: a node with too few watches reports it, polls, and converges without a busy loop") {
+    // A separate user namespace gives the node its own watch limit.
     const std::string limited = "echo 20 >/proc/sys/user/max_inotify_watches && exec \"$@\"";
     const arguments wrapper{"unshare", "--user", "--map-root-user", "sh", "-c", limited, "sh"};
     if (std::system("unshare --user --map-root-user sh -c 'echo 20 >/proc/sys/user/max_inotify_watches' "
@@ -183,7 +183,7 @@ TEST_CASE("row 7: a node with too few watches says so, polls, and converges with
     nodes.settle();
     CHECK(nodes.status(2).find("\"polling\":true") != std::string::npos);
     CHECK(nodes.number(2, "watches") < 20);
-    // Edits below what is not watched: one by polling alone, one by the barrier, one by a peer.
+    // Edit files in unwatched directories. Polling finds the first edit, a barrier the next, and a peer makes the last.
     write(nodes.dir(2) / "d" / "99" / "f", "polled");
     CHECK(within(seconds(10), [&] { return text_of(nodes.dir(3) / "d" / "99" / "f") == "polled"; }));
     write(nodes.dir(2) / "d" / "98" / "f", "barrier");
@@ -194,7 +194,7 @@ TEST_CASE("row 7: a node with too few watches says so, polls, and converges with
     write(nodes.dir(1) / "d" / "96" / "f", "from a peer");
     nodes.settle();
     CHECK(text_of(nodes.dir(2) / "d" / "96" / "f") == "from a peer");
-    // Polls every few seconds: far less often than one that spins.
+    // Polls must be seconds apart, not a busy loop.
     const auto rescans = nodes.number(2, "rescans");
     const auto began = steady::now();
     CHECK(within(seconds(10), [&] { return nodes.number(2, "rescans") >= rescans + 2; }));

@@ -1,9 +1,9 @@
-// Names are bytes.
+// Tests that file names are treated as arbitrary bytes.
 #include <tests/traps/three_nodes.hpp>
 
 using namespace traps_test;
 
-TEST_CASE("row 18: names are bytes: newlines, no UTF-8, 255 of them, and twins that only look alike") {
+TEST_CASE("row 18: names with newlines, invalid UTF-8, 255 bytes or similar spellings are replicated exactly") {
     three_nodes nodes;
     const std::vector<std::string> names{"new\nline",
                                          "\n",
@@ -50,12 +50,12 @@ TEST_CASE("row 18: names are bytes: newlines, no UTF-8, 255 of them, and twins t
     CHECK(text_of(nodes.dir(1) / "dnew\nline" / "rnew\nline") == "at new\nline");
 }
 
-TEST_CASE("row 18: two nodes that edit one file of the longest name keep both contents") {
+TEST_CASE("row 18: a conflict on a file with a 255-byte name keeps both contents") {
     three_nodes nodes;
     const std::string name(255, 'n');
     write(nodes.dir(1) / name, "base");
     nodes.settle();
-    // Edited while it is down: neither edit can know of the other.
+    // Edit while node 2 is down, so that the two edits conflict.
     nodes.end(2, SIGKILL);
     write(nodes.dir(2) / name, "of two");
     write(nodes.dir(1) / name, "of one");

@@ -1,4 +1,4 @@
-// A node that is restarted again and again while its user goes on: nobody else edits, so nothing is ever in conflict.
+// Restarts a node repeatedly while its user keeps editing. No other node edits, so there must be no conflicts.
 #include <tests/traps/three_nodes.hpp>
 
 #include <atomic>
@@ -8,13 +8,13 @@ using namespace traps_test;
 
 namespace {
 
-/// How often each node is restarted: LOCKSTEP_TEST_RESTARTS, or else few enough for every day.
+/// The number of restarts: LOCKSTEP_TEST_RESTARTS, or a small default for routine runs.
 int restarts() {
     const char* const given = std::getenv("LOCKSTEP_TEST_RESTARTS");
     return given ? std::atoi(given) : 8;
 }
 
-/// Saves a file in two ways, renames another and the directory that holds it, and sets modes, all the time.
+/// A thread that keeps saving files in place and by rename, changing modes, and renaming a file and its directory.
 class busy_user {
 public:
     explicit busy_user(fs::path root) : root_(std::move(root)), work_([this] { run(); }) {}
@@ -25,9 +25,9 @@ public:
         done_ = true;
         if (work_.joinable()) work_.join();
     }
-    /// Why the user could not go on, once stopped: a name that was not changed by them is gone.
+    /// The error that ended the thread, such as a path that vanished, or empty. Call stop() first.
     const std::string& trouble() const { return trouble_; }
-    /// What has to be there once the user has stopped.
+    /// The expected files and contents after stop().
     std::map<std::string, std::string> wanted() const {
         const std::string number = std::to_string(count_);
         return {{"notes", "notes " + number}, {"saved", "saved " + number}, {"d" + number + "/f" + number, "kept"}};
@@ -66,7 +66,7 @@ private:
 
 }  // namespace
 
-TEST_CASE("a user who saves and renames through restarts of the node finds no conflict copy and no old name") {
+TEST_CASE("saves and renames during restarts of a node leave no conflict copy and no old name") {
     for (const std::string watcher : {"inotify", "polling"}) {
         three_nodes nodes;
         const int node = nodes.leader() == 2 ? 3 : 2;

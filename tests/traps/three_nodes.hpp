@@ -1,5 +1,5 @@
-// Three nodes that run as the program runs, on real directories with real kernel events, and what the checks
-// of the watched directory ask of them. "Row N" in a test's name is row N of "The watched directory" in docs/traps.md.
+// A cluster of three real processes, with real directories and kernel events, and helpers to check it.
+// "Row N" in a test's name is row N of "The watched directory" in docs/traps.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -43,7 +43,7 @@ struct opened {
     int fd;
 };
 
-/// Runs `f` in a process of its own, which says by its exit status whether `f` returned true.
+/// Runs `f` in a child process, which exits with 0 if `f` returns true.
 class child {
 public:
     explicit child(const std::function<bool()>& f) : pid_(::fork()) {
@@ -76,8 +76,7 @@ private:
     pid_t pid_;
 };
 
-/// Everything replicated below `root`, one line a path: type, mode, size, time and hash of content, or target
-/// of a link.
+/// Describes each replicated path below `root` in one line: type, mode, size, mtime and content hash, or link target.
 inline std::map<std::string, std::string> tree_of(const fs::path& root) {
     std::map<std::string, std::string> out;
     const std::function<void(const std::string&)> walk = [&](const std::string& below) {
@@ -107,7 +106,7 @@ inline std::map<std::string, std::string> tree_of(const fs::path& root) {
     return out;
 }
 
-/// What differs between two trees, at most ten lines; empty where nothing does.
+/// Lists up to ten differences between two trees. The result is empty if they are equal.
 inline std::string difference(const std::map<std::string, std::string>& a,
                               const std::map<std::string, std::string>& b) {
     std::string out;
@@ -121,7 +120,7 @@ inline std::string difference(const std::map<std::string, std::string>& a,
     return out;
 }
 
-/// Nodes 1 to 3; node N serves dir(N), keeps its state outside of it, and may be given words of its own.
+/// Nodes 1 to 3. Node N replicates dir(N), keeps its state outside that directory, and may have a wrapper command.
 class three_nodes {
 public:
     explicit three_nodes(const std::map<int, arguments>& wrappers = {}) : wrappers_(wrappers) {
@@ -135,13 +134,13 @@ public:
     }
 
     fs::path dir(int id) const { return host_.path / ("node" + std::to_string(id)); }
-    /// A place that no node watches, on the same file system.
+    /// A directory on the same file system that no node watches.
     fs::path outside() const {
         fs::create_directories(host_.path / "outside");
         return host_.path / "outside";
     }
 
-    /// `more`: words of `lockstep run` beside the usual ones.
+    /// `more` has extra options for `lockstep run`.
     void start(int id, const arguments& more = {}) {
         arguments all{"run",
                       "--id",
@@ -164,7 +163,7 @@ public:
     void signal(int id, int number) { node_[index(id)]->signal(number); }
     program_test::outcome end(int id, int number) { return node_[index(id)]->end(number); }
 
-    /// 0 once all that was closed under the node's directory is everywhere.
+    /// Runs `lockstep barrier`, which exits with 0 once all files closed on this node have reached the other nodes.
     program_test::outcome barrier(int id, const std::string& time = "25s") const {
         return program_test::run(host_, {"barrier", "--admin", admin_[index(id)], "--timeout", time});
     }
@@ -187,7 +186,7 @@ public:
     }
     int leader() const { return static_cast<int>(number(1, "leader")); }
 
-    /// Brings every edit everywhere, and compares the three directories.
+    /// Runs a barrier on each node, then checks that the three directories are equal.
     void settle(const std::string& time = "25s") const {
         for (int id : {1, 2, 3}) {
             const auto reached = barrier(id, time);

@@ -1,4 +1,4 @@
-// A name that becomes something else: a file, a directory with children, a link, in all six ways.
+// Tests all six changes of a path's type between file, non-empty directory and symlink.
 #include <tests/traps/three_nodes.hpp>
 
 using namespace traps_test;
@@ -33,7 +33,7 @@ std::set<std::string> contents(const fs::path& root) {
     return out;
 }
 
-/// All six swaps, under one name each.
+/// Calls `f` for each of the six type changes, with a different name for each.
 void each_swap(const std::function<void(const std::string& name, const std::string& from, const std::string& to)>& f) {
     for (const auto& from : types)
         for (const auto& to : types)
@@ -42,7 +42,7 @@ void each_swap(const std::function<void(const std::string& name, const std::stri
 
 }  // namespace
 
-TEST_CASE("row 16: all six swaps of types arrive, at once and one by one") {
+TEST_CASE("row 16: all six type changes are replicated, together and one at a time") {
     three_nodes nodes;
     each_swap([&](const auto& name, const auto& from, const auto&) { make(nodes.dir(1) / name, from, name); });
     nodes.settle();
@@ -54,7 +54,7 @@ TEST_CASE("row 16: all six swaps of types arrive, at once and one by one") {
     nodes.settle();
     CHECK(difference(mine, tree_of(nodes.dir(3))) == "");
     CHECK(nodes.number(1, "conflicts") == 0);
-    // By renaming something of the other type over it, one after the other.
+    // Change the types back one at a time, by renaming a new entry into place.
     each_swap([&](const auto& name, const auto& from, const auto&) {
         make(nodes.dir(1) / ".new", from, "back " + name);
         fs::remove_all(nodes.dir(1) / name);
@@ -65,7 +65,7 @@ TEST_CASE("row 16: all six swaps of types arrive, at once and one by one") {
     CHECK(nodes.number(1, "conflicts") == 0);
 }
 
-TEST_CASE("row 16: a swap of types while a peer edits what is swapped loses neither") {
+TEST_CASE("row 16: a type change does not lose a peer's concurrent edit") {
     three_nodes nodes;
     const fs::path removed = nodes.outside();
     for (int round = 0; round < 3; ++round) {
@@ -76,8 +76,8 @@ TEST_CASE("row 16: a swap of types while a peer edits what is swapped loses neit
         nodes.settle();
         child swapper([&] {
             each_swap([&](const auto& name, const auto&, const auto& to) {
-                // Moved out, not deleted: where the peer's edit was here already, this user removed it, and that shows.
-                // Where the peer's edit came back before the swap was done, there is none.
+                // Move the old entry out instead of deleting it, so that the test finds a peer's edit that had already
+                // arrived. If the peer's edit recreates the path first, the type change is skipped.
                 const fs::path path = nodes.dir(1) / (name + mark), made = removed / ("new " + name + mark);
                 fs::rename(path, removed / (name + mark));
                 make(made, to, "new " + name + mark);
@@ -90,7 +90,7 @@ TEST_CASE("row 16: a swap of types while a peer edits what is swapped loses neit
         each_swap([&](const auto& name, const auto& from, const auto&) {
             const std::string text = "peer's " + name + mark;
             const auto path = nodes.dir(2) / (name + mark) / "";
-            // Where the swap was here first there is no such file or directory to edit.
+            // open() fails if the type change has already reached node 2.
             const int fd = from == "directory" ? ::open((path / "child").c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC)
                            : from == "file"    ? ::open((nodes.dir(2) / (name + mark)).c_str(),
                                                         O_WRONLY | O_TRUNC | O_NOFOLLOW | O_CLOEXEC)
@@ -110,7 +110,7 @@ TEST_CASE("row 16: a swap of types while a peer edits what is swapped loses neit
     }
 }
 
-TEST_CASE("row 16: a swap of types with a crash midway is finished after it") {
+TEST_CASE("row 16: a type change interrupted by a crash is completed after the restart") {
     three_nodes nodes;
     for (const int crashing : {1, 2}) {
         const std::string mark = std::to_string(crashing);
@@ -121,8 +121,7 @@ TEST_CASE("row 16: a swap of types with a crash midway is finished after it") {
         int swapped = 0;
         each_swap([&](const auto& name, const auto&, const auto& to) {
             fs::remove_all(nodes.dir(1) / (name + mark));
-            // Killed between the removal and what comes in its place: at the origin, or where it is being
-            // written.
+            // Kill the editing node or a receiving node between the removal and the creation of the new entry.
             if (++swapped == 4) nodes.end(crashing, SIGKILL);
             make(nodes.dir(1) / (name + mark), to, "new " + name + mark);
         });

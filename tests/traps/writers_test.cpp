@@ -1,4 +1,4 @@
-// Programs that write in their own ways, and readers on a peer that must only see whole files.
+// Tests the write patterns of various programs. Readers on a peer must see only complete files.
 #include <tests/traps/three_nodes.hpp>
 
 #include <sys/mman.h>
@@ -10,10 +10,10 @@ using namespace traps_test;
 
 namespace {
 
-/// Reads a file again and again, and keeps what its contents said about themselves.
+/// A thread that reads a file repeatedly and records the first invalid content.
 class reader {
 public:
-    /// `judge` returns what is wrong with a content; empty where nothing is. A file that is missing is wrong.
+    /// `judge` returns an error message, or an empty string for valid content. A missing file is an error.
     reader(fs::path path, std::function<std::string(const std::string&)> judge)
         : thread_([this, path = std::move(path), judge = std::move(judge)] {
               while (!over_) {
@@ -32,7 +32,7 @@ public:
     reader& operator=(const reader&) = delete;
     ~reader() { stop(); }
 
-    /// The first thing that was wrong.
+    /// Stops reading and returns the first error, or an empty string.
     std::string wrong() {
         stop();
         CHECK(reads_ > 20);
@@ -47,11 +47,11 @@ private:
 
     std::atomic<bool> over_{false};
     std::atomic<int> reads_{0};
-    std::string wrong_;  ///< the thread's, until it has ended
+    std::string wrong_;  ///< only the thread may access this until it is joined
     std::thread thread_;
 };
 
-/// A version of a document: as long as its first line says, and of one character.
+/// Returns a document whose first line is its version. The version determines the length and the fill character.
 std::string document(int version) {
     return std::to_string(version) + "\n" +
            std::string(static_cast<std::size_t>(3000 + version * 37 % 5000), char('a' + version % 26));
@@ -65,7 +65,7 @@ std::string judge_document(const std::string& text) {
 constexpr std::size_t block = 4096;
 constexpr std::size_t blocks = 256;
 
-/// A version of a big file, written from front to back: every eight bytes hold its number.
+/// Returns the content of a large file in which every eight bytes hold the version number.
 std::string numbered(std::uint64_t version) {
     std::string text(block * blocks, '\0');
     for (std::size_t at = 0; at < text.size(); at += sizeof version)
@@ -73,7 +73,8 @@ std::string numbered(std::uint64_t version) {
     return text;
 }
 
-/// At no moment did the file hold more than two versions, the newer one at its front.
+/// Checks that the content could have existed during a front-to-back rewrite. The version may only drop by one, at most
+/// `steps_max` times.
 std::string judge_numbered(const std::string& text, std::uint64_t steps_max) {
     if (text.size() != block * blocks) return "of " + std::to_string(text.size()) + " bytes";
     std::uint64_t before = 0, changes = 0;
@@ -92,7 +93,7 @@ std::string judge_numbered(const std::string& text, std::uint64_t steps_max) {
 
 }  // namespace
 
-TEST_CASE("row 8: however an editor saves, a reader on a peer sees whole files only") {
+TEST_CASE("row 8: a reader on a peer sees only complete files, whichever way an editor saves") {
     three_nodes nodes;
     const auto file = nodes.dir(1) / "document";
     const auto beside = [&](const char* name) { return nodes.dir(1) / name; };
@@ -100,7 +101,7 @@ TEST_CASE("row 8: however an editor saves, a reader on a peer sees whole files o
     write(file, document(version));
     nodes.settle();
     reader there(nodes.dir(3) / "document", judge_document);
-    // What an editor leaves away for longer than nodes wait before they believe it is gone, on a peer too.
+    // If the file is missing for longer than the grace period, it counts as removed and disappears on peers too.
     bool slow = false;
     const auto without_a_name = [&](const std::function<void()>& f) {
         const auto begun = steady::now();
@@ -108,7 +109,7 @@ TEST_CASE("row 8: however an editor saves, a reader on a peer sees whole files o
         slow = slow || steady::now() - begun > milliseconds(15);
     };
 
-    SECTION("vim: the old file becomes a backup, the new one is written, the backup goes") {
+    SECTION("vim: rename the old file to a backup, write the new file, remove the backup") {
         for (; version < 60; ++version) {
             write(beside("4913"), "");
             fs::remove(beside("4913"));
@@ -121,7 +122,7 @@ TEST_CASE("row 8: however an editor saves, a reader on a peer sees whole files o
             if (version % 4 == 0) REQUIRE(nodes.barrier(1).code == 0);
         }
     }
-    // What an editor holds open and does not write for half a second counts as between two saves.
+    // An open file that is not written for half a second counts as completely saved.
     bool stalled = false;
     SECTION("nano: in place, in small pieces") {
         for (; version < 60; ++version) {
@@ -168,7 +169,7 @@ TEST_CASE("row 8: however an editor saves, a reader on a peer sees whole files o
     CHECK(nodes.number(1, "conflicts") == 0);
 }
 
-TEST_CASE("row 9: a log that is always open arrives in time, and only prefixes of it") {
+TEST_CASE("row 9: a log that stays open is replicated promptly, and peers see only prefixes of it") {
     three_nodes nodes;
     const auto log = nodes.dir(1) / "log";
     std::string all;
@@ -197,7 +198,7 @@ TEST_CASE("row 9: a log that is always open arrives in time, and only prefixes o
                 worst = std::max(worst, std::chrono::duration_cast<milliseconds>(steady::now() - marks.front().first));
             pause(milliseconds(5));
         }
-        // It is read about once a second while somebody holds it.
+        // The node reads an open file about once a second.
         INFO("the worst was " << worst.count() << " ms");
         CHECK(worst < milliseconds(3000));
         CHECK(fs::file_size(nodes.dir(3) / "log") > 0);
@@ -214,7 +215,7 @@ TEST_CASE("row 9: a log that is always open arrives in time, and only prefixes o
     CHECK(there.wrong() == "");
 }
 
-TEST_CASE("row 10: what is written through a mapping arrives when the mapping goes") {
+TEST_CASE("row 10: writes through a memory mapping are replicated after munmap()") {
     three_nodes nodes;
     const auto file = nodes.dir(1) / "mapped";
     const std::size_t size = 64 << 10;
@@ -278,7 +279,7 @@ TEST_CASE("row 11: a file that is being rewritten is replicated as it was at one
     CHECK(text_of(nodes.dir(3) / "big") == numbered(version));
 }
 
-TEST_CASE("a node that edits all the time holds up no barrier and no other node's edits") {
+TEST_CASE("continuous edits on one node block neither barriers nor other nodes' edits") {
     three_nodes nodes;
     std::atomic<bool> over{false};
     std::thread writer([&] {
@@ -290,7 +291,8 @@ TEST_CASE("a node that edits all the time holds up no barrier and no other node'
     CHECK(within(seconds(20), [&] { return nodes.commands() > 2000; }));
     CHECK(nodes.barrier(2).code == 0);
     CHECK(nodes.barrier(1).code == 0);
-    // How long it takes is the disk's business. What passes it is bounded: a few rounds of what node 1 writes.
+    // The delay depends on the disk, so limit the work instead. Only a few rounds of node 1's writes may overtake this
+    // edit.
     const std::uint64_t before = nodes.number(3, "files_read");
     write(nodes.dir(2) / "mine", "x");
     CHECK(within(seconds(25), [&] { return fs::exists(nodes.dir(3) / "mine"); }));

@@ -463,7 +463,7 @@ TEST_CASE("after lost events, watched files are scanned and added again") {
     CHECK(w.add_file("f", "f") == file_watch::added);
 }
 
-TEST_CASE("without free watches, directories get the watches of files") {
+TEST_CASE("without free watches, file watches are released for directories") {
     linked_world w;
     CHECK(w.add_file("f", "f") == file_watch::added);
     w.kernel.watches_max = 2;

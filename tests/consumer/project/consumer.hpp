@@ -1,4 +1,4 @@
-// What both translation units have in common, and what each offers the other.
+// Declarations shared by both translation units.
 #pragma once
 
 #include <lockstep/codec/command.hpp>
@@ -9,10 +9,11 @@
 #error "a consumer has the library header-only unless it says otherwise"
 #endif
 
-/// The directory that the commands of a log make, as the other translation unit computes it.
+/// Returns the result of digest_here() as compiled in two.cpp.
 std::uint64_t digest_elsewhere(const std::vector<lockstep::raft::entry>& log);
 
-/// The same, here: both must instantiate and link the same inline functions.
+/// Applies a log to an empty tree and returns the tree's digest. Both translation units compile this function, so they
+/// instantiate and link the same inline library functions.
 static inline std::uint64_t digest_here(const std::vector<lockstep::raft::entry>& log) {
     lockstep::folder::tree tree;
     for (const auto& entry : log)

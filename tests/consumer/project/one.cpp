@@ -1,4 +1,4 @@
-// Three consensus cores elect a leader and commit two commands; each node's log makes the same directory.
+// Three consensus cores elect a leader and commit two commands. Each node's log must produce the same tree.
 #include "consumer.hpp"
 
 #include <cstdio>
@@ -38,7 +38,7 @@ struct three_nodes {
         }
     }
 
-    /// Every message arrives, and a millisecond passes.
+    /// Advances time by one millisecond and delivers all messages.
     void turn() {
         now += std::chrono::milliseconds(1);
         for (auto& n : nodes) {
