@@ -33,7 +33,7 @@ TEST_CASE("writes of the identity wait in their order while the disk is full") {
     CHECK(done == written);
 }
 
-TEST_CASE("another error than a full disk ends a write of the identity") {
+TEST_CASE("a write of the identity fails at once on an error other than a full disk") {
     testing::manual_runtime rt;
     identity_writes<testing::manual_runtime> writes(rt, [] { FAIL("nothing waits"); });
     writes.start([](const node_identity&) -> result<> { return make_error_code(errc::io_error); });

@@ -35,7 +35,7 @@ struct member_test_policies {
     using observer = reports;
 };
 
-/// Keeps what its member reports.
+/// A minimal node that records the callbacks of its member.
 struct plain_node {
     plain_node(testing::manual_runtime& loop, network& net, os::posix_file_system& fs, std::uint64_t id,
                std::uint64_t members)
@@ -125,7 +125,7 @@ struct cluster {
 
 }  // namespace
 
-TEST_CASE("members form a cluster, and each applies what any of them proposes") {
+TEST_CASE("members form a cluster, and each applies the commands of all of them") {
     cluster c(3);
     for (auto& n : c.nodes) {
         CHECK(n->begun);
@@ -165,7 +165,7 @@ TEST_CASE("a member whose digest the majority contradicts stops") {
     CHECK_FALSE(c.nodes[2]->part.failed());
 }
 
-TEST_CASE("a member hands messages that are not its own to its node") {
+TEST_CASE("a member passes messages that it does not handle to its node") {
     cluster c(3);
     REQUIRE(c.nodes[0]->part.send(node_id(2), problem_report{"for the node"}));
     CHECK(c.rt.run_until([&] { return c.nodes[1]->messages.contains(node_id(1)); }));

@@ -41,7 +41,7 @@ struct member {
         return from;
     }
     void send(node_id to, const envelope_body& m);
-    /// Its write is durable.
+    /// Completes the pending write of the founding record.
     void write_done() {
         if (kept) std::exchange(kept, {})();
     }
@@ -95,7 +95,7 @@ founding_record record_of(std::vector<std::uint64_t> nodes) {
 
 }  // namespace
 
-TEST_CASE("the lowest member founds the cluster, once all are there, and nobody begins before that is durable") {
+TEST_CASE("the lowest member founds the cluster once all answer, and each begins once its record is durable") {
     cluster c;
     auto& one = c.add(1, {2, 3});
     auto& two = c.add(2, {1, 3});
@@ -121,7 +121,7 @@ TEST_CASE("the lowest member founds the cluster, once all are there, and nobody 
     }
 }
 
-TEST_CASE("a start that names other members than the state's cluster has is refused, and says both") {
+TEST_CASE("a start with other members than the recorded ones is refused, and the error lists both sets") {
     cluster c;
     member m(c, 1, {2});
     m.identity.founding = record_of({1, 2, 3});
@@ -129,7 +129,7 @@ TEST_CASE("a start that names other members than the state's cluster has is refu
                       "cluster of nodes 1, 2 and 3. Start the node with its original peers");
 }
 
-TEST_CASE("a peer on another disk than the founding one does not count, and each new disk of its is told") {
+TEST_CASE("a peer without its founding disk does not count for a quorum, and each change of disk is reported") {
     cluster c;
     member m(c, 1, {2, 3});
     m.identity.founding = record_of({1, 2, 3});
@@ -154,31 +154,31 @@ TEST_CASE("a peer on another disk than the founding one does not count, and each
     CHECK_FALSE(wiped.part.initial({}, {}, 1).votes);
 }
 
-TEST_CASE("a start ends where too many are of another cluster for a majority, unless it has worked or they come back") {
+TEST_CASE("a start fails if so many peers belong to another cluster that no majority is left") {
     cluster c;
     member m(c, 1, {2, 3});
     m.identity.founding = record_of({1, 2, 3});
     REQUIRE(m.open().empty());
     m.part.met_another_cluster(node_id(2));
     CHECK(m.failed.empty());
-    SECTION("both of the others") {
+    SECTION("it fails if both peers do") {
         m.part.met_another_cluster(node_id(3));
         CHECK(m.failed == "this node is not in the same cluster as nodes 2 and 3: its state directory state 1 belongs "
                           "to another cluster. Check that path and the addresses of the peers");
     }
-    SECTION("one came back") {
+    SECTION("it continues if one peer is back in this cluster") {
         m.part.connected(hello_of(2));
         m.part.met_another_cluster(node_id(3));
         CHECK(m.failed.empty());
     }
-    SECTION("it has worked with its cluster") {
+    SECTION("it continues if the node has already worked with its cluster") {
         m.part.worked();
         m.part.met_another_cluster(node_id(3));
         CHECK(m.failed.empty());
     }
 }
 
-TEST_CASE("before its state is open a node belongs to no cluster, and may be asked") {
+TEST_CASE("membership can be queried before it is open, and reports no cluster") {
     cluster all;
     member m(all, 1, {2, 3});
     CHECK(!m.part.is_open());
@@ -188,7 +188,7 @@ TEST_CASE("before its state is open a node belongs to no cluster, and may be ask
     CHECK(!m.part.founded());
 }
 
-TEST_CASE("a log format is written once every member has said since this start that it reads it") {
+TEST_CASE("a log format is used only after every member has announced support for it in this run") {
     cluster c;
     member m(c, 1, {2, 3});
     m.identity.founding = record_of({1, 2, 3});

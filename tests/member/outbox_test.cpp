@@ -13,7 +13,7 @@ shared_bytes of(std::size_t bytes, int fill) { return shared_bytes(byte_buffer(b
 
 }  // namespace
 
-TEST_CASE("commands of one turn leave together and in order") {
+TEST_CASE("commands of one turn are sent together and in order") {
     outbox box(patience);
     CHECK(box.add(1, of(10, 1), start));
     CHECK_FALSE(box.add(2, of(10, 2), start));
@@ -25,7 +25,7 @@ TEST_CASE("commands of one turn leave together and in order") {
     CHECK(box.add(3, of(10, 3), start));
 }
 
-TEST_CASE("what is more than one message may hold leaves in pieces, none of them empty") {
+TEST_CASE("commands that exceed one message are split into non-empty pieces") {
     outbox box(patience);
     for (std::uint64_t sequence = 1; sequence <= 5; ++sequence)
         box.add(sequence, of(outbox::piece_bytes / 2, 1), start);
@@ -35,7 +35,7 @@ TEST_CASE("what is more than one message may hold leaves in pieces, none of them
     CHECK(pieces[2].size() == 1);
 }
 
-TEST_CASE("undecided commands are said again in order after a while, decided ones never") {
+TEST_CASE("only undecided commands are resent after a timeout, in order") {
     outbox box(patience);
     CHECK_FALSE(box.resend_due(start + patience));
     for (int sequence : {1, 2, 3}) box.add(std::uint64_t(sequence), of(1, sequence), start);
@@ -53,7 +53,7 @@ TEST_CASE("undecided commands are said again in order after a while, decided one
     CHECK_FALSE(box.resend_due(start + 100 * patience));
 }
 
-TEST_CASE("what is said again and again is said less and less often, until all is decided") {
+TEST_CASE("resending backs off until all commands are decided") {
     using namespace std::chrono_literals;
     outbox box(1s);
     box.add(1, of(1, 1), start);
@@ -78,7 +78,7 @@ TEST_CASE("what is said again and again is said less and less often, until all i
     CHECK(slow.resend_due(start + 40s));
 }
 
-TEST_CASE("a new leader is told at once, if there is anything to tell") {
+TEST_CASE("resend_by makes a resend due at once, but only if a command is undecided") {
     outbox box(patience);
     box.resend_by(start);
     CHECK_FALSE(box.resend_due(start));

@@ -1,4 +1,4 @@
-// The loop round the core with a log and a state machine that are not folders: a sum, compacted and installed.
+// The replica with an in-memory log and a state machine that adds numbers, including compaction and snapshots.
 #include <lockstep/member/replica.hpp>
 
 #include <lockstep/storage/memory_log.hpp>
@@ -107,7 +107,7 @@ public:
         return done();
     }
 
-    /// Called in the midst of an application.
+    /// Called while an entry is being applied.
     std::function<void(member&, log_index)> meanwhile;
 
 private:
@@ -133,7 +133,7 @@ private:
 
 }  // namespace
 
-TEST_CASE("a replica whose leader compacted the log past it installs a state, and its log follows") {
+TEST_CASE("a follower behind the leader's compacted log installs a snapshot, and its log continues from there") {
     group g;
     auto& leader = *g.leader();
     auto& away = g.follower();
@@ -154,7 +154,7 @@ TEST_CASE("a replica whose leader compacted the log past it installs a state, an
     g.add(1000);
     REQUIRE(g.reach([&] { return g.equal(); }));
     CHECK(away.applied.back() == away.saved.at.index.value + 1);
-    CHECK(away.applied.size() <= 2);  // with what its own log had
+    CHECK(away.applied.size() <= 2);  // may include an entry from its own log
     CHECK(away.disk->base == away.saved.at);
     CHECK(away.disk->records.size() == 1);
     CHECK(away.asked.size() == 2);
@@ -166,7 +166,7 @@ TEST_CASE("a replica whose leader compacted the log past it installs a state, an
     CHECK(away.applied.size() == 2);
 }
 
-TEST_CASE("a replica that stopped between installing a state and telling its log begins the log anew at its start") {
+TEST_CASE("a replica that stopped between installing a snapshot and resetting its log resets it on restart") {
     group g;
     auto& leader = *g.leader();
     auto& away = g.follower();
@@ -187,7 +187,7 @@ TEST_CASE("a replica that stopped between installing a state and telling its log
     CHECK(away.applied.size() == 1);
 }
 
-TEST_CASE("entries that a state installed in their midst covers are not applied behind it") {
+TEST_CASE("if a snapshot is installed while entries are applied, the entries that it covers are skipped") {
     group g;
     auto& leader = *g.leader();
     auto& away = g.follower();
@@ -208,15 +208,15 @@ TEST_CASE("entries that a state installed in their midst covers are not applied 
     CHECK(away.applied.size() == 11);
 }
 
-// Swarm seed 1803161: most of the log of a slow cluster was repeated.
-TEST_CASE("a command that stands in the leader's log undecided is not taken again, if commands are numbered") {
+// Otherwise resent commands would fill most of the log of a slow cluster.
+TEST_CASE("a leader does not append a numbered command again while it is undecided") {
     const bool numbered = GENERATE(true, false);
     group g(numbered);
     auto& leader = *g.leader();
     auto& origin = g.follower();
     const raft::core& core = leader.raft->core();
     const std::vector<shared_bytes> commands{shared_bytes::copy_of("7"), shared_bytes::copy_of("3")};
-    // With nobody beside the leader they stay undecided.
+    // Without followers, the commands stay undecided.
     for (std::uint64_t id = 1; id <= 3; ++id)
         if (&g.at(id) != &leader) g.stop(g.at(id));
     const std::uint64_t before = core.last_index().value;
@@ -232,12 +232,12 @@ TEST_CASE("a command that stands in the leader's log undecided is not taken agai
     CHECK(core.last_index().value == before + (numbered ? 2 : 6));
     leader.raft->propose({commands[0], shared_bytes::copy_of("5")});
     g.turn();
-    CHECK(core.last_index().value == before + (numbered ? 3 : 8));  // what is new is taken
+    CHECK(core.last_index().value == before + (numbered ? 3 : 8));  // the new command is appended
     REQUIRE(core.state_role() == raft::role::leader);
     for (std::uint64_t id = 1; id <= 3; ++id)
         if (&g.at(id) != &leader) g.start(g.at(id));
     REQUIRE(g.reach([&] { return core.applied_index() == core.last_index() && g.leader() == &leader; }));
-    // What was applied, the sessions know: it may come twice.
+    // An applied command may be appended again: the session table detects that duplicate.
     const std::uint64_t all = core.last_index().value;
     leader.raft->propose(commands);
     g.turn();

@@ -46,7 +46,7 @@ TEST_CASE("a new session fences the one before, and a delayed opening of an earl
     CHECK(table.take(log_index(9), command(one, 5, 1)) == outcome::next);
 }
 
-TEST_CASE("who is no member opens nothing, so the table cannot grow") {
+TEST_CASE("a non-member cannot open a session, so the table cannot grow") {
     session_table table({one});
     const auto before = table.digest(0);
     CHECK(table.take(log_index(1), open(stranger, 0)) == outcome::fenced);
@@ -54,7 +54,7 @@ TEST_CASE("who is no member opens nothing, so the table cannot grow") {
     CHECK(table.digest(0) == before);
 }
 
-TEST_CASE("the digest tells apart what is taken differently from now on") {
+TEST_CASE("the digest of a session table covers its sessions and their command numbers") {
     session_table a({one}), b({one});
     a.take(log_index(1), open(one, 0));
     CHECK(a.digest(0) != b.digest(0));
@@ -65,7 +65,7 @@ TEST_CASE("the digest tells apart what is taken differently from now on") {
     CHECK(a.digest(0) != b.digest(0));
 }
 
-TEST_CASE("a numbered command comes back as it was, and its bytes are those of the page on the format") {
+TEST_CASE("a numbered command is encoded as documented, and decodes to the same value") {
     const auto sent = command(two, 0x0102, 3);
     const auto bytes = encode_numbered(sent);
     const std::uint8_t expected[] = {1, 1, 2, 0, 0, 0, 0, 0, 0, 0, 2, 1, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 'x'};
@@ -75,7 +75,7 @@ TEST_CASE("a numbered command comes back as it was, and its bytes are those of t
     CHECK(*decode_numbered(encode_numbered(opening)) == opening);
 }
 
-TEST_CASE("bytes that are no numbered command are nothing") {
+TEST_CASE("a numbered command is refused if it is malformed or has a newer format") {
     const auto whole = encode_numbered(command(one, 1, 1));
     for (std::size_t cut = 0; cut < numbered_command_header; ++cut)
         CHECK(decode_numbered(whole.slice(0, cut)).error() == errc::corrupt);

@@ -1,4 +1,4 @@
-// Which commands stand in a log undecided.
+// Tracking of the commands that are in the log and not applied yet.
 #include <tests/catch.hpp>
 
 #include <lockstep/member/undecided_commands.hpp>
@@ -32,7 +32,7 @@ TEST_CASE("a command is undecided from when it is appended until it is applied")
     CHECK_FALSE(known.contains(command("c")));
 }
 
-TEST_CASE("what a later leader put in its place is undecided no more") {
+TEST_CASE("commands that a later leader overwrites are no longer undecided") {
     undecided_commands known;
     known.appended({entry(1, "a"), entry(2, "b"), entry(3, "c")});
     known.appended({entry(2, "d")});
@@ -44,7 +44,7 @@ TEST_CASE("what a later leader put in its place is undecided no more") {
     CHECK(known.contains(command("d")));
 }
 
-TEST_CASE("one that stands there twice is undecided until both are applied") {
+TEST_CASE("a command that is in the log twice is undecided until both entries are applied") {
     undecided_commands known;
     known.appended({entry(1, "a"), entry(2, "a")});
     known.applied(log_index(1));
@@ -53,7 +53,7 @@ TEST_CASE("one that stands there twice is undecided until both are applied") {
     CHECK_FALSE(known.contains(command("a")));
 }
 
-TEST_CASE("entries that are no commands are none of them") {
+TEST_CASE("log entries other than commands are ignored") {
     undecided_commands known;
     known.appended({{log_index(1), term(1), raft::entry_kind::empty, {}}});
     CHECK_FALSE(known.contains(shared_bytes{}));

@@ -1,4 +1,4 @@
-// What a barrier waits for, what it names in the end, and how it understands nodes of the release before.
+// What a barrier waits for, which failures it reports, and how it works with nodes of an older release.
 #include <tests/catch.hpp>
 
 #include <lockstep/mirror/barriers.hpp>
@@ -17,7 +17,7 @@ namespace {
 
 using message = std::variant<synced_query, synced_report, barrier_query, barrier_answer, barrier_verdict>;
 
-/// Node 1, which leads nodes 2 and 3 unless another is said to. Nothing is answered before the test does it.
+/// Node 1 of three, and by default their leader. The test supplies the answers of the other nodes.
 struct fake_host {
     void flush_edits(std::shared_ptr<const time_point> until, unique_function<void()> done) {
         flushes.push_back(std::move(done));
@@ -54,7 +54,7 @@ struct fake_host {
     std::string waits;
     std::set<std::string> unreadable;
     std::vector<unique_function<void()>> flushes;
-    std::vector<std::shared_ptr<const time_point>> ends;  // of all flushes that were asked for
+    std::vector<std::shared_ptr<const time_point>> ends;  // deadlines of all requested flushes
     std::vector<std::pair<node_id, message>> sent;
     time_point at = time_point(1h);
 };
@@ -68,7 +68,7 @@ struct asked {
         for (auto& done : std::exchange(host.flushes, {})) done();
         barriers_.turn();
     }
-    /// The number under which the leader asks the others.
+    /// The id of the leader's latest query to the other nodes.
     std::uint64_t number() const {
         for (auto at = host.sent.rbegin(); at != host.sent.rend(); ++at)
             if (const auto* q = std::get_if<synced_query>(&at->second)) return q->id;
@@ -88,7 +88,7 @@ constexpr log_index all{100};
 
 }  // namespace
 
-TEST_CASE("a barrier passes once every reachable node is in step") {
+TEST_CASE("a barrier passes once every reachable node is in sync") {
     asked a;
     a.report(2, all);
     CHECK(a.results.empty());
@@ -97,7 +97,7 @@ TEST_CASE("a barrier passes once every reachable node is in step") {
     CHECK(a.results[0].ok);
 }
 
-TEST_CASE("a path that a node cannot write is named once the other nodes are in step") {
+TEST_CASE("a barrier reports an unwritable path once the other nodes are in sync") {
     asked a;
     a.report(2, log_index(1), "d/f: permission denied");
     CHECK(a.results.empty());
@@ -117,7 +117,7 @@ TEST_CASE("a barrier that times out says what its own node waits for") {
     CHECK(a.results[0].missing == "this node waits for a leader");
 }
 
-TEST_CASE("a barrier that runs out of time names who is late and what cannot be written") {
+TEST_CASE("a barrier that times out names the late nodes and the unwritable paths") {
     asked a;
     a.report(2, log_index(1), "d/f: permission denied");
     a.host.at += 31s;
@@ -127,20 +127,20 @@ TEST_CASE("a barrier that runs out of time names who is late and what cannot be 
     CHECK(a.results[0].missing == "node 3 is not in sync yet; node 2 lacks d/f: permission denied");
 }
 
-TEST_CASE("a file that cannot be read is named once all else is everywhere") {
+TEST_CASE("a barrier reports an unreadable file once all other edits are replicated") {
     asked a;
     a.host.unreadable = {"secret"};
     a.barriers_.add(a.host.at + 30s, [&](barrier_result r) { a.results.push_back(std::move(r)); });
     a.flushed();
     for (std::uint64_t node : {2u, 3u}) a.report(node, all);
-    // The first barrier was asked before there was such a file.
+    // The first barrier began before the file was unreadable.
     REQUIRE(a.results.size() == 1);
     CHECK_FALSE(a.results[0].ok);
     CHECK(a.results[0].why == barrier_failure::unreadable);
     CHECK(a.results[0].missing.starts_with("secret: "));
 }
 
-TEST_CASE("a file that can be read by the time that all else is everywhere is waited for") {
+TEST_CASE("a barrier waits for a file that becomes readable before the other edits are replicated") {
     fake_host host;
     host.unreadable = {"a", "b"};
     barriers<fake_host> asks(host, 200ms);
@@ -163,13 +163,13 @@ TEST_CASE("a file that can be read by the time that all else is everywhere is wa
     CHECK(results.empty());
     REQUIRE(host.flushes.size() == 1);
     flush();
-    SECTION("the other one is named, and none that came since") {
+    SECTION("only files that have been unreadable since the start are reported") {
         in_step();
         REQUIRE(results.size() == 1);
         CHECK(results[0].missing.starts_with("b: "));
         CHECK(results[0].missing.find("later") == std::string::npos);
     }
-    SECTION("nothing is left") {
+    SECTION("all of those files become readable") {
         host.unreadable = {"later"};
         in_step();
         flush();
@@ -179,7 +179,7 @@ TEST_CASE("a file that can be read by the time that all else is everywhere is wa
     }
 }
 
-TEST_CASE("a barrier that is given up asks nobody any more, and its flush ends") {
+TEST_CASE("a cancelled barrier sends no more queries, and its flush ends") {
     fake_host host;
     host.unreadable = {"a"};
     barriers<fake_host> asks(host, 200ms);
@@ -204,7 +204,7 @@ TEST_CASE("a barrier that is given up asks nobody any more, and its flush ends")
     CHECK(results.empty());
 }
 
-TEST_CASE("a released leader says by its words alone that a path cannot be written") {
+TEST_CASE("an unwritable path is recognised from the text of an older leader's answer") {
     fake_host host;
     host.leads = node_id(2);
     barriers<fake_host> asks(host, 200ms);
@@ -221,7 +221,7 @@ TEST_CASE("a released leader says by its words alone that a path cannot be writt
     CHECK(results[0].why == barrier_failure::unwritable);
 }
 
-TEST_CASE("a leader says by an enumerator that a path cannot be written, whatever its words are") {
+TEST_CASE("an unwritable path is recognised from the state in a leader's verdict, whatever its text") {
     fake_host host;
     host.leads = node_id(2);
     barriers<fake_host> asks(host, 200ms);
@@ -236,7 +236,7 @@ TEST_CASE("a leader says by an enumerator that a path cannot be written, whateve
     CHECK(results[0].missing == "words that may change");
 }
 
-TEST_CASE("what a leader says to a released node ends its barrier only when nothing more is to come") {
+TEST_CASE("a leader's answer ends an older node's barrier only once the other nodes are in sync") {
     fake_host host;
     barriers<fake_host> leads(host, 200ms);
     leads.handle(node_id(2), barrier_query{7, log_index(5)});

@@ -1,4 +1,4 @@
-// Files that programs have open while a peer's version takes their place, where the kernel does not tell that they are open.
+// Files that a peer's version replaces while programs have them open, when the kernel cannot report that they are open.
 #include <tests/catch.hpp>
 #include <tests/mirror/mirror_world.hpp>
 
@@ -47,14 +47,14 @@ std::set<std::string> texts(world& w, std::size_t i) {
     return all;
 }
 
-/// What node 1 does to its file is on node 2's disk.
+/// Replicates the edits of node 1 to the disk of node 2.
 void bring(world& w) {
     w.look(1);
     w.deliver(1);
     w.deliver(2);
 }
 
-/// Barriers are asked until one has found all that was written.
+/// Flushes the edits of node `i` as a barrier does, and waits until they are decided.
 void flush(world& w, std::size_t i) {
     bool passed = false;
     w[i].sync->flush([&] { passed = true; });
@@ -70,7 +70,7 @@ using texts_type = std::set<std::string>;
 
 }  // namespace
 
-TEST_CASE("what a program writes to its open file is an edit, though the kernel does not tell that it is open") {
+TEST_CASE("a write to a displaced file is an edit, even if the kernel cannot report that the file is open") {
     world w(2);
     w.disk().refuse_leases(true);
     w.write(1, "f", "base");
@@ -84,7 +84,7 @@ TEST_CASE("what a program writes to its open file is an edit, though the kernel 
         flush(w, 2);
         w.settle();
         CHECK(texts(w, 1) == texts_type{"newer", "base, one"});
-        // It goes on: that is an edit of the copy, and no other copy.
+        // Further writes update the conflict copy, and create no second one.
         editor.append(", two");
         flush(w, 2);
         w.settle();
@@ -131,7 +131,7 @@ TEST_CASE("what a program writes to its open file is an edit, though the kernel 
     CHECK(w.same());
 }
 
-TEST_CASE("a program that writes on and on to a replaced file makes few commands and one copy") {
+TEST_CASE("continuous writes to a replaced file cause few commands and one conflict copy") {
     world w(2);
     w.disk().refuse_leases(true);
     w.write(1, "f", "base\n");
@@ -152,7 +152,7 @@ TEST_CASE("a program that writes on and on to a replaced file makes few commands
     CHECK(w.same());
 }
 
-TEST_CASE("unchanged files that may be open keep no node busy, and go after a day") {
+TEST_CASE("unchanged kept files leave the node idle, and are deleted after a day") {
     world w(2);
     w.disk().refuse_leases(true);
     for (int i = 0; i < 300; ++i) w.write(1, "f" + std::to_string(i), "base");
@@ -175,7 +175,7 @@ TEST_CASE("unchanged files that may be open keep no node busy, and go after a da
     CHECK(w.same());
 }
 
-TEST_CASE("newer versions wait and are named while there is no room for old ones that may be open") {
+TEST_CASE("newer versions wait and are reported as unwritable while kept files are at their size limit") {
     world w(2);
     w.disk().refuse_leases(true);
     w[2].options.kept_bytes_max = 1;
@@ -206,7 +206,7 @@ TEST_CASE("newer versions wait and are named while there is no room for old ones
     CHECK(w.same());
 }
 
-TEST_CASE("a file with another name is edited there, and makes no copy of the one that was replaced") {
+TEST_CASE("a write to a replaced file edits its other hard link, and creates no conflict copy") {
     world w(2);
     w.disk().refuse_leases(true);
     w.write(2, "f", "base");

@@ -21,7 +21,7 @@ std::size_t count(world& w, std::size_t i, const std::string& part) {
     return found;
 }
 
-/// A user without privileges: whom rights stop. Everything of the world is theirs.
+/// Drops root privileges while it lives, so that permissions apply. The unprivileged user owns all files of the world.
 class unprivileged {
 public:
     explicit unprivileged(world& w) {
@@ -53,7 +53,7 @@ std::vector<std::string> skipped(world& w, std::size_t i) {
     return paths;
 }
 
-/// As after an event of the kernel's for one name.
+/// Scans one name, as after a kernel event.
 void look_at(world& w, std::size_t i, const std::string& path) {
     w[i].sync->hinted({lockstep::hint{lockstep::hint::kind::name, path, false}});
     w.runtime().run_until_idle();
@@ -62,7 +62,7 @@ void look_at(world& w, std::size_t i, const std::string& path) {
 
 using names = std::vector<std::string>;
 
-/// Paths of entries whose records in the journal of a node differ from what the cluster has.
+/// Paths of entries whose records in the journal of a node differ from the committed tree.
 names unrecorded(world& w, std::size_t i) {
     const auto state = lockstep::sync::replay_journal(w[i].journal->records);
     REQUIRE(bool(state));
@@ -89,8 +89,8 @@ TEST_CASE("a file appears on the other nodes") {
     CHECK(w.same());
 }
 
-// Swarm seed 1909724: a node did nothing else as long as it lacked a content.
-TEST_CASE("a content that cannot be had now is asked for now and then, and written once it can") {
+// Without a pause between requests, a node that lacks a content would do nothing else.
+TEST_CASE("an unavailable content is requested periodically, and written once it is available") {
     world w(2);
     w[2].options.batch_actions_max = GENERATE(std::size_t{1}, std::size_t{256});
     w.restart(2);
@@ -103,7 +103,7 @@ TEST_CASE("a content that cannot be had now is asked for now and then, and writt
     w.pass_seconds(10);
     CHECK(w.read(2, "a") == "<missing>");
     CHECK(w.contents_asked_for >= 5);
-    CHECK(w.contents_asked_for <= 20);  // each second
+    CHECK(w.contents_asked_for <= 20);  // about once a second
     w.contents_to_be_had = true;
     w.pass_seconds(2);
     CHECK(w.read(2, "a") == "hello");
@@ -163,7 +163,7 @@ TEST_CASE("permissions set on one node and text written on another both stay") {
     CHECK(w.same());
 }
 
-TEST_CASE("two nodes that edit one file at once keep both contents, alike") {
+TEST_CASE("concurrent edits of one file leave both contents on both nodes") {
     world w(2);
     w.write(1, "f.txt", "base");
     w.settle();
@@ -177,7 +177,7 @@ TEST_CASE("two nodes that edit one file at once keep both contents, alike") {
     CHECK(w.same());
 }
 
-TEST_CASE("two nodes that make one file at once keep both contents, alike") {
+TEST_CASE("concurrent creations of one file leave both contents on both nodes") {
     world w(2);
     w.write(1, "f.txt", "from one");
     w.write(2, "f.txt", "from two!");
@@ -227,7 +227,7 @@ TEST_CASE("an edit beats a removal") {
     CHECK(w.same());
 }
 
-TEST_CASE("a file that its user moves is his, though it was removed elsewhere: it may have gone over another there") {
+TEST_CASE("a moved file survives when another node concurrently renames it over another file") {
     world w(2);
     w.write(1, "a", "the only content");
     w.write(1, "e", "replaced");
@@ -250,7 +250,7 @@ TEST_CASE("a file that its user moves is his, though it was removed elsewhere: i
     CHECK(w.read(1, "f") == "the only content");
 }
 
-TEST_CASE("a directory that was removed elsewhere and made anew goes on where it is") {
+TEST_CASE("a directory that a peer removes and a local edit revives keeps its inode") {
     world w(2);
     w.write(1, "d/kept", "kept");
     w.write(1, "d/e/below", "below");
@@ -281,7 +281,7 @@ TEST_CASE("a directory that was removed elsewhere and made anew goes on where it
     CHECK(count(w, 1, "added") == 1);
 }
 
-TEST_CASE("an edit that nobody saw before the cluster's version came is kept beside it") {
+TEST_CASE("an edit that was not scanned before a peer's version arrives becomes a conflict copy") {
     world w(2);
     w.write(1, "f.txt", "base");
     w.settle();
@@ -296,7 +296,7 @@ TEST_CASE("an edit that nobody saw before the cluster's version came is kept bes
     CHECK(w.same());
 }
 
-TEST_CASE("what a file was replaced by never changes its identity for the cluster") {
+TEST_CASE("a save that renames a temporary file over the original is replicated") {
     world w(2);
     w.write(1, "f.txt", "base");
     w.settle();
@@ -307,7 +307,7 @@ TEST_CASE("what a file was replaced by never changes its identity for the cluste
     CHECK(w.same());
 }
 
-TEST_CASE("types are swapped, with children") {
+TEST_CASE("changes of type are replicated, including the children of directories") {
     world w(2);
     w.write(1, "a/b/c", "deep");
     w.write(1, "f", "file");
@@ -362,7 +362,7 @@ TEST_CASE("an edit in a directory that is parked by one batch and placed by the 
     decide();
     w.write(2, "b/d/f", "newest");
     w.look(2);
-    // All is planned together, behind a look that is under way.
+    // Hold up a scan, so that all changes are planned together after it.
     w.runtime().hold(lockstep::lane::scan);
     w[2].sync->hinted({lockstep::hint{}});
     w.deliver(2);
@@ -373,7 +373,7 @@ TEST_CASE("an edit in a directory that is parked by one batch and placed by the 
     CHECK(unrecorded(w, 2) == names{});
 }
 
-TEST_CASE("modes and times follow, and a touch sends no content") {
+TEST_CASE("modes and times are replicated without sending the content") {
     world w(2);
     w.write(1, "f", "x");
     w.settle();
@@ -411,7 +411,7 @@ TEST_CASE("directories that their owner may not write are filled, changed and re
     REQUIRE(w.read(2, "ro/sub/f") == "f");
     REQUIRE(w.same());
 
-    // Changed elsewhere, and read-only again before anybody looked.
+    // Edit on the other node, and make the directories read-only again before it scans them.
     for (const char* dir : {"ro", "ro/sub"}) ::chmod(w.path(2, dir).c_str(), 0755);
     w.write(2, "ro/new", "new");
     native::rename(w.path(2, "ro/new"), w.path(2, "ro/sub/f"));
@@ -427,7 +427,7 @@ TEST_CASE("directories that their owner may not write are filled, changed and re
     CHECK_FALSE(native::exists(w.path(2, "ro")));
 }
 
-TEST_CASE("a file that cannot be read is named, tried again without being told, and not lost") {
+TEST_CASE("an unreadable file is reported, retried without an event, and not lost") {
     world w(2);
     const unprivileged user(w);
     w.write(1, "born", "secret");
@@ -440,13 +440,13 @@ TEST_CASE("a file that cannot be read is named, tried again without being told, 
     ::chmod(w.path(1, "known").c_str(), 0);
     w.look(1);
     CHECK(skipped(w, 1) == names{"born", "known"});
-    w.write(2, "known", "two");  // must not replace what nobody could read
+    w.write(2, "known", "two");  // must not replace the unreadable file
     w.look(2);
     for (std::size_t i : {1u, 2u}) w.deliver(i);
     CHECK(w[1].sync->unwritable_at(lockstep::log_index(w.log().size())) ==
           "known: a local file or directory is in the way and cannot be replicated: cannot be read");
     for (const char* name : {"born", "known"}) ::chmod(w.path(1, name).c_str(), 0600);
-    // No event: time alone.
+    // Only the timer causes the retry: there is no event.
     w.runtime().advance(std::chrono::seconds(11));
     CHECK(skipped(w, 1).empty());
     w.settle();
@@ -455,7 +455,7 @@ TEST_CASE("a file that cannot be read is named, tried again without being told, 
     CHECK(w.read(1, "known") == "two");
 }
 
-TEST_CASE("a directory that cannot be read is named, and what is in it comes once it can be") {
+TEST_CASE("an unreadable directory is reported, and its files are replicated once it is readable") {
     world w(2);
     const unprivileged user(w);
     w.write(1, "d/f", "f");
@@ -481,7 +481,7 @@ TEST_CASE("a directory that cannot be read is named, and what is in it comes onc
     CHECK(w.same());
 }
 
-TEST_CASE("a mode that a directory has between two batches is nobody's edit after a restart") {
+TEST_CASE("the temporary mode of a directory between two batches is not proposed after a restart") {
     world w(2);
     w[2].options.batch_actions_max = 2;
     w.restart(2);
@@ -492,7 +492,7 @@ TEST_CASE("a mode that a directory has between two batches is nobody's edit afte
     const auto closed = native::perms::owner_read | native::perms::owner_exec;
     native::permissions(w.path(2, "d"), closed);
     w.look(2);
-    // All is planned together, behind a look that is under way.
+    // Hold up a scan, so that all changes are planned together after it.
     w.runtime().hold(lockstep::lane::scan);
     w[2].sync->hinted({lockstep::hint{}});
     w.deliver(2);
@@ -510,7 +510,7 @@ TEST_CASE("a mode that a directory has between two batches is nobody's edit afte
     CHECK(w.same());
 }
 
-TEST_CASE("directories that nobody may enter are written through, without privileges") {
+TEST_CASE("files below directories with mode 0 are written without privileges") {
     world w(2);
     const unprivileged user(w);
     w.write(1, "a/b/f", "one");
@@ -529,7 +529,7 @@ TEST_CASE("directories that nobody may enter are written through, without privil
         }
     for (std::size_t i : {1u, 2u}) {
         struct stat now {};
-        CHECK(::stat(w.path(i, "a/b").c_str(), &now) != 0);  // closed
+        CHECK(::stat(w.path(i, "a/b").c_str(), &now) != 0);  // still inaccessible
         INFO(w[i].sync->explain());
         CHECK(!w[i].sync->first_behind());
         for (const char* dir : {"a", "a/b"}) ::chmod(w.path(i, dir).c_str(), 0755);
@@ -557,7 +557,7 @@ TEST_CASE("edits made while a node was down are found, and nothing else is propo
     CHECK(w.same());
 }
 
-TEST_CASE("a root that vanishes removes nothing elsewhere, and comes back") {
+TEST_CASE("a missing root causes no removals, and replication resumes when it is back") {
     world w(2);
     w.write(1, "f", "x");
     w.settle();
@@ -579,7 +579,7 @@ TEST_CASE("a root that vanishes removes nothing elsewhere, and comes back") {
     CHECK(w.same());
 }
 
-TEST_CASE("a removal that is decided while the root is away is recorded when it is back") {
+TEST_CASE("a removal that is decided while the root is missing is recorded when it is back") {
     world w(1);
     w.write(1, "f", "x");
     w.settle();
@@ -611,7 +611,7 @@ TEST_CASE("a writer that keeps a displaced file open loses nothing") {
     CHECK(w.same());
 }
 
-TEST_CASE("an edit that stands aside while the root is away waits for it, and time goes on") {
+TEST_CASE("an edited displaced file waits for a missing root without a busy loop") {
     world w(2);
     w.write(1, "f", "base");
     w.settle();
@@ -626,7 +626,7 @@ TEST_CASE("an edit that stands aside while the root is away waits for it, and ti
     native::rename(w[2].root, away);
     w.look(2);
     REQUIRE(w[2].sync->root_missing());
-    // It used to be due at once, again and again: the runtime never came to the time at which the root is looked for.
+    // If the check of the file were always due at once, virtual time would never reach the next check of the root.
     for (int i = 0; i < 30; ++i) w.runtime().advance(std::chrono::milliseconds(100));
     CHECK(w[2].sync->root_missing());
     native::rename(away, w[2].root);
@@ -646,7 +646,7 @@ TEST_CASE("an idle world proposes nothing") {
     CHECK(w.log().size() == before);
 }
 
-TEST_CASE("a backup that an editor leaves is a new file, and what it saved an edit, whichever is seen first") {
+TEST_CASE("an editor's backup is a new file and the save is an edit, even if the backup is scanned first") {
     world w(2);
     w.write(1, "f.txt", "old");
     w.settle();
@@ -663,7 +663,7 @@ TEST_CASE("a backup that an editor leaves is a new file, and what it saved an ed
     CHECK(w.same());
 }
 
-TEST_CASE("a file made where another was renamed away is another, though the node was killed before it recorded that") {
+TEST_CASE("a file created at the old path of a renamed one is new, even if the rename was never recorded") {
     world w(2);
     w.write(1, "f.txt", "old");
     w.settle();
@@ -672,7 +672,7 @@ TEST_CASE("a file made where another was renamed away is another, though the nod
     w.look(1);
     REQUIRE(w.log().size() == before + 1);
     REQUIRE(w.log().back().what == lockstep::folder::operation::move);
-    // Decided, not known to be decided: the process ends, and its user goes on.
+    // The move is committed, but the process ends before it learns that. The user keeps working.
     w.write(1, "f.txt", "new");
     w.restart(1);
     w.settle();
@@ -681,10 +681,10 @@ TEST_CASE("a file made where another was renamed away is another, though the nod
     CHECK(w.same());
 }
 
-TEST_CASE("a file that is written all the time without a close arrives in a bounded time, again and again") {
+TEST_CASE("a file that is written continuously and never closed is replicated at bounded intervals") {
     world w(2);
-    SECTION("a new one") {}
-    SECTION("one that is known") {
+    SECTION("a new file") {}
+    SECTION("a recorded file") {
         w.write(1, "f", std::string(8, '-'));
         w.settle();
     }
@@ -713,7 +713,7 @@ TEST_CASE("a file that is written all the time without a close arrives in a boun
     CHECK(w.same());
 }
 
-TEST_CASE("what nothing tells of is found by the next pass over everything") {
+TEST_CASE("a change without an event is found by the next full scan") {
     world w(2);
     w.write(1, "a/b/known", std::string(4096, 'x'));
     w.settle();
@@ -737,13 +737,13 @@ TEST_CASE("what nothing tells of is found by the next pass over everything") {
     std::memcpy(at, "one", 3);
     CHECK(arrives("one"));
     CHECK(w.read(2, "a/b/new") == "new");
-    // The page is dirty still: this changes no time stamp.
+    // The page is still dirty, so this write changes no timestamp.
     std::memcpy(at, "two", 3);
     CHECK(arrives("two"));
     ::munmap(at, 4096);
 }
 
-TEST_CASE("a pass over everything keeps what is in the way in the way") {
+TEST_CASE("an unreadable file stays skipped and is not overwritten during full scans") {
     world w(2);
     w.write(2, "d/f", "mine");
     w.settle();
@@ -763,7 +763,7 @@ TEST_CASE("a pass over everything keeps what is in the way in the way") {
     CHECK(w.read(2, "d/f") == "mine, and closed to all");
 }
 
-TEST_CASE("a thing that cannot be replicated and stands where an entry belongs is named to a barrier") {
+TEST_CASE("a special file at the path of a committed entry is reported to a barrier") {
     world w(2);
     REQUIRE(::mkfifo(w.path(2, "f").c_str(), 0644) == 0);
     const std::string why = "not a file, directory or symbolic link";
@@ -784,7 +784,7 @@ TEST_CASE("a thing that cannot be replicated and stands where an entry belongs i
     CHECK(w.same());
 }
 
-TEST_CASE("a large file goes in chunks, is cut again where it changed, and conflicts like any other") {
+TEST_CASE("a large file is replicated in chunks") {
     world w(2);
     for (std::size_t i : {1u, 2u}) {
         w[i].options.inline_max = 100;
@@ -800,7 +800,7 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
     CHECK(w.same());
     CHECK(w.log().back().chunked);
     CHECK(w.log().back().content.size() < 5'000);
-    SECTION("an edit in the middle stores what is new") {
+    SECTION("an edit in the middle stores only the new chunks") {
         const auto before = w.chunks().stored;
         text.insert(50'000, "an edit");
         w.write(1, "d/large", text);
@@ -808,7 +808,7 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
         CHECK(w.read(2, "d/large") == text);
         CHECK(w.chunks().stored - before < 10);
     }
-    SECTION("it takes the place of a directory with things in it") {
+    SECTION("it replaces a directory that is not empty") {
         w.write(1, "d/small", "small");
         w.settle();
         native::remove_all(w.path(1, "d"));
@@ -817,7 +817,7 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
         CHECK(w.read(2, "d") == text);
         CHECK(w.same());
     }
-    SECTION("a copy stores nothing, and a rename is a rename") {
+    SECTION("a copy and a rename store no chunks") {
         const auto before = w.chunks().stored;
         w.write(2, "copy", text);
         native::rename(w.path(1, "d"), w.path(1, "e"));
@@ -835,7 +835,7 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
         CHECK(count(w, 1, "large") == 2);
         CHECK(w.same());
     }
-    SECTION("an edit that nobody saw before the cluster's version came is kept beside it") {
+    SECTION("an edit that was not scanned before a peer's version arrives becomes a conflict copy") {
         w.write(1, "d/large", "one" + text);
         w.look(1);
         w.deliver(1);
@@ -845,7 +845,7 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
         CHECK(count(w, 1, "large") == 2);
         CHECK(w.same());
     }
-    SECTION("what was read is dropped where its user went on before it could be proposed") {
+    SECTION("a version that is overwritten before it can be proposed is dropped") {
         w.leaderless(true);
         w.write(1, "d/large", "older" + text);
         w.look(1);
@@ -857,7 +857,7 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
         CHECK(w.read(1, "d/large") == "newer");
         CHECK(w.read(2, "d/large") == "newer");
     }
-    SECTION("what it became while it was read is covered by a flush") {
+    SECTION("a flush covers an edit made while the previous version waits to be proposed") {
         w.leaderless(true);
         w.write(1, "d/large", "older" + text);
         w.look(1);
@@ -877,7 +877,7 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
         CHECK(w.read(2, "d/large") == "newest" + text);
         w.settle();
     }
-    SECTION("it grows from a small file, and becomes one again") {
+    SECTION("it becomes small and then large again") {
         w.write(2, "d/large", "small");
         w.settle();
         CHECK(w.read(1, "d/large") == "small");
@@ -886,11 +886,11 @@ TEST_CASE("a large file goes in chunks, is cut again where it changed, and confl
         w.settle();
         CHECK(w.read(2, "d/large") == text + text);
     }
-    SECTION("a new run reads nothing again that did not change") {
+    SECTION("a restart does not propose it again") {
         const auto before = w.log().size();
         w.restart(1);
         w.settle();
-        CHECK(w.log().size() == before + 1);  // its session
+        CHECK(w.log().size() == before + 1);  // only the new session
     }
     CHECK(w.chunks().full == false);
 }
@@ -933,7 +933,7 @@ std::size_t said(world& w, std::size_t i, const std::string& part) {
 
 }  // namespace
 
-TEST_CASE("a start reads no file again whose stamps could be trusted before the end of the last run") {
+TEST_CASE("a restart reads no file whose timestamps were trusted in the last run") {
     constexpr int files = 40;
     world w(2);
     for (int i = 0; i < files; ++i) w.write(1, "d/" + std::to_string(i), std::to_string(i));
@@ -945,7 +945,7 @@ TEST_CASE("a start reads no file again whose stamps could be trusted before the 
         CHECK(files_read(w, node) == 0);
         CHECK(all_certain(w, node));
     }
-    // Whatever changed while it was away is read, and nothing else.
+    // Only the file that changed while the node was down is read.
     w[2].sync->stop();
     w.write(2, "d/7", "another text");
     w.restart(2);
@@ -955,7 +955,7 @@ TEST_CASE("a start reads no file again whose stamps could be trusted before the 
     CHECK(w.same());
 }
 
-TEST_CASE("an edit of a large file that is written into while it stands aside is kept beside the cluster's version") {
+TEST_CASE("a write to a displaced large file becomes a conflict copy") {
     large_world w;
     w.write(1, "f", w.text);
     w.settle();
@@ -968,15 +968,15 @@ TEST_CASE("an edit of a large file that is written into while it stands aside is
     w.runtime().advance(std::chrono::milliseconds(200));
     CHECK(w.read(2, "f") == "newer" + w.text);
     REQUIRE(::write(held, " and late", 9) == 9);
-    SECTION("read once its writer is gone") { ::close(held); }
-    SECTION("read though the disk was full for a while") {
+    SECTION("the writer closes the file") { ::close(held); }
+    SECTION("the chunk store is full for a while") {
         ::close(held);
         w.chunks().full = true;
         w.pass_seconds(5);
         CHECK_FALSE(w[2].sync->idle());
         w.chunks().full = false;
     }
-    SECTION("looked at once more by the next run") {
+    SECTION("the node restarts") {
         ::close(held);
         w.restart(2);
     }
@@ -990,7 +990,7 @@ TEST_CASE("an edit of a large file that is written into while it stands aside is
     CHECK(native::is_empty(w.path(2, ".lockstep/staging")));
 }
 
-TEST_CASE("a large file that is held open is read by each pass, and not looked at in vain until the next") {
+TEST_CASE("an open large file is read by each full scan, and is not scanned in between") {
     large_world w;
     w[1].options.racy = std::chrono::seconds(20);
     w[1].options.unsettled_looks_max = 1;
@@ -1002,9 +1002,9 @@ TEST_CASE("a large file that is held open is read by each pass, and not looked a
     w.pass_seconds(5);
     for (std::size_t i : {1u, 2u}) w.deliver(i);
     CHECK(w.read(2, "f") == w.text);
-    w.pass_seconds(25);  // what was just recorded is looked at once more
+    w.pass_seconds(25);  // a newly recorded file is scanned once more
     const auto read_before = files_read(w, 1);
-    int seconds = 0;  // with something left to look at
+    int seconds = 0;  // seconds with pending scans
     for (int i = 0; i < 130; ++i) {
         w.pass_seconds(1);
         lockstep::mirror_status status;
@@ -1018,8 +1018,7 @@ TEST_CASE("a large file that is held open is read by each pass, and not looked a
     CHECK(w.same());
 }
 
-TEST_CASE("a large file that is written on and on is read as often as its size allows, for a barrier, and once it is "
-          "closed") {
+TEST_CASE("a growing large file is read at a limited rate, but also for a barrier and when it is closed") {
     large_world w;
     w[1].options.open_file_rate = w.text.size() / 20;  // bytes a second
     w.restart(1);
@@ -1054,10 +1053,10 @@ TEST_CASE("a large file that is written on and on is read as often as its size a
     CHECK(w.same());
 }
 
-TEST_CASE("a large file is not read again and again until the edit of it is decided") {
+TEST_CASE("a large file is not read repeatedly while its edit is undecided") {
     large_world w;
     for (int i = 0; all_certain(w, 1);
-         ++i) {  // until its stamps are of just now when it is read: it is looked at once more then
+         ++i) {  // until a file is read with untrusted timestamps, which causes another scan
         w.write(1, "f" + std::to_string(i), w.text);
         w.look(1);
     }
@@ -1071,7 +1070,7 @@ TEST_CASE("a large file is not read again and again until the edit of it is deci
     CHECK(w.same());
 }
 
-TEST_CASE("nobody is busy with nothing while a barrier waits for what is undecided or goes on") {
+TEST_CASE("a barrier that waits for an unfinished edit causes no busy loop") {
     large_world w;
     bool flushed = false;
     SECTION("in a directory that was renamed before it was decided") {
@@ -1089,7 +1088,7 @@ TEST_CASE("nobody is busy with nothing while a barrier waits for what is undecid
     }
     w[1].sync->flush([&] { flushed = true; });
     const auto read_before = files_read(w, 1);
-    w.pass_seconds(1);  // throws where that has no end
+    w.pass_seconds(1);  // throws on a busy loop
     CHECK(files_read(w, 1) <= read_before + 50);
     CHECK_FALSE(flushed);
     w.runtime().hold(lockstep::lane::reads, false);
@@ -1098,13 +1097,13 @@ TEST_CASE("nobody is busy with nothing while a barrier waits for what is undecid
     CHECK(w.same());
 }
 
-TEST_CASE("a large file that leaves its directory while it is read is not taken for one that nobody removed") {
+TEST_CASE("a large file that is removed before it is proposed is not held") {
     large_world w;
     w.write(1, "d/other", "text");
     w.settle();
     w.leaderless(true);
     w.write(1, "d/large", w.text);
-    w.look(1);  // it was read, and its chunks have to be on a majority before it is known here
+    w.look(1);  // reads the file, which gets a record only once a majority has its chunks
     w.runtime().hold(lockstep::lane::scan);
     w[1].sync->hinted({lockstep::hint{lockstep::hint::kind::directory, "d"}});
     w.runtime().run_until_idle();
@@ -1135,7 +1134,7 @@ TEST_CASE("soon after a change in a directory, its names are compared with the r
     CHECK(records.find(*records.resolve("d"))->listed_ns / 1'000'000'000 == now.st_mtim.tv_sec);
 }
 
-TEST_CASE("a barrier that nobody waits for any more is forgotten") {
+TEST_CASE("a flush is dropped when its deadline passes") {
     world w(1);
     w.write(1, "f", "text");
     bool early = false, late = false;
@@ -1151,7 +1150,7 @@ TEST_CASE("a barrier that nobody waits for any more is forgotten") {
     CHECK(late);
 }
 
-TEST_CASE("barriers pass while somebody edits all the time, each after what was proposed when it was asked for") {
+TEST_CASE("barriers pass during continuous edits, since each waits only for earlier ones") {
     constexpr std::size_t decided_after = 20;  // ticks of 10 ms
     constexpr int barriers = 30;
     world w(1);
@@ -1173,8 +1172,7 @@ TEST_CASE("barriers pass while somebody edits all the time, each after what was 
     for (const auto& [n, ticks] : passed) CHECK(ticks < 10 * decided_after);
 }
 
-TEST_CASE("barriers pass while an edit that stands aside is held open, though each look at it takes longer than the "
-          "next barrier") {
+TEST_CASE("barriers pass while a displaced file stays open, even if new ones arrive during each check") {
     world w(2);
     w.write(1, "log", "start\n");
     w.settle();
@@ -1198,7 +1196,7 @@ TEST_CASE("barriers pass while an edit that stands aside is held open, though ea
     ::close(held);
 }
 
-TEST_CASE("a large file for which a directory has no room is named, tried again and written once there is") {
+TEST_CASE("a large file that does not fit on the disk is reported, and retried until there is room") {
     large_world w;
     w.write(1, "d/f", w.text);
     w.look(1);
@@ -1245,7 +1243,7 @@ TEST_CASE("a large file that cannot be built while it is moved is tried again") 
     w.write(1, "g", "newer" + w.text);
     w.look(1);
     w.deliver(1);
-    // Both are planned together, behind a look that is under way.
+    // Hold up a scan, so that both changes are planned together after it.
     w.runtime().hold(lockstep::lane::scan);
     w[2].sync->hinted({lockstep::hint{}});
     w.deliver(2);
@@ -1262,7 +1260,7 @@ TEST_CASE("a large file that cannot be built while it is moved is tried again") 
     CHECK(w.same());
 }
 
-TEST_CASE("a large file whose sync fails ends the node") {
+TEST_CASE("a failed sync of a large file stops the node") {
     large_world w;
     w.write(1, "f", w.text);
     w.look(1);
@@ -1288,19 +1286,19 @@ TEST_CASE("a user's large file waits while the chunk store is full") {
     CHECK(w.log().size() == before);
     CHECK_FALSE(flushed);
     CHECK(skipped(w, 1).empty());
-    SECTION("and goes on once there is room") {
+    SECTION("and is replicated once there is room") {
         w.chunks().full = false;
         w.settle();
         CHECK(w.read(2, "f") == w.text);
     }
-    SECTION("and is let go where its user removes it, room or not") {
+    SECTION("and is dropped if the user removes it") {
         native::remove(w.path(1, "f"));
         w.pass_seconds(3);
         w.settle();
         CHECK_FALSE(w.is_full());
         w.chunks().full = false;
     }
-    SECTION("and is let go where only its list is not there yet") {
+    SECTION("and is dropped if the user removes it while only its manifest waits") {
         w.chunks().refuses = [](const auto& chunks) {
             return lockstep::content::decode_manifest(chunks.back().bytes.view()).has_value();
         };
@@ -1312,7 +1310,7 @@ TEST_CASE("a user's large file waits while the chunk store is full") {
         w.settle();
         CHECK_FALSE(w.is_full());
     }
-    SECTION("and is read anew where its user wrote another") {
+    SECTION("and is read again if the user replaces it") {
         native::remove(w.path(1, "f"));
         w.write(1, "f", "another" + w.text);
         w.pass_seconds(3);

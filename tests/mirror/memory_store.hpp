@@ -1,4 +1,4 @@
-// Chunks kept in memory, for tests of what uses a chunk store.
+// An in-memory chunk store for tests.
 #pragma once
 
 #include <lockstep/concepts/log_storage.hpp>
@@ -52,7 +52,7 @@ public:
     void forget(const located& where, std::size_t i) { chunks.erase(where[i].first); }
 
     std::map<lockstep::content_hash, lockstep::shared_bytes> chunks;
-    std::size_t stored = 0;  ///< that were not there before
+    std::size_t stored = 0;  ///< number of chunks that put() added, without duplicates
     bool full = false;
     std::function<bool(const std::vector<lockstep::content::named_chunk>&)> refuses;
 

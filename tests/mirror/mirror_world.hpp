@@ -1,5 +1,5 @@
-// Several folder_mirrors on real directories, and one total order between them that is a vector: the replication of a
-// directory without Raft, sockets or kernel events. Time is virtual; a poll is a hint.
+// Several folder_mirrors on real directories, with a shared vector as their log. There is no Raft, and there are no
+// sockets or kernel events. Time is virtual, and tests request scans with hints.
 #pragma once
 
 #include <lockstep/concepts/watcher.hpp>
@@ -56,7 +56,7 @@ struct no_watcher {
 
 class world;
 
-/// All sites have the same chunks: what is prepared is there.
+/// A cluster of one member for the content exchange. All sites share its chunk store, so no chunk is transferred.
 struct alone {
     template <class Message>
     void send(node_id, const Message&) {}
@@ -120,7 +120,7 @@ public:
     testing::manual_runtime& runtime() { return rt_; }
     site::store_type& chunks() { return chunks_; }
     disk_type& disk() { return fs_; }
-    /// What a node does now and then.
+    /// Advances time, and runs the periodic work of the content exchange.
     void pass_seconds(int seconds) {
         for (int i = 0; i < 10 * seconds; ++i) {
             rt_.advance(std::chrono::milliseconds(100));
@@ -129,7 +129,7 @@ public:
         rt_.run_until_idle();
     }
     bool is_full() const { return exchange_.is_full(); }
-    bool contents_to_be_had = true;  ///< those that stand in the log
+    bool contents_to_be_had = true;  ///< whether inline contents can be read from the log
     std::size_t contents_asked_for = 0;
     /// Without a leader nothing large can be proposed.
     void leaderless(bool on) {
@@ -149,13 +149,13 @@ public:
         return file ? text.str() : "<missing>";
     }
 
-    /// Lets a node find what was edited on its disk, and decides nothing.
+    /// Lets a node scan its disk and propose the edits. Applies no commands.
     void look(std::size_t i) {
         (*this)[i].sync->hinted({hint{}});
         rt_.run_until_idle();
         rt_.advance(std::chrono::milliseconds(200));
     }
-    /// Gives a node everything that stands in the order, or so much of it.
+    /// Applies the log on node `i`, at most up to index `up_to`.
     void deliver(std::size_t i, std::size_t up_to = static_cast<std::size_t>(-1)) {
         site& s = (*this)[i];
         while (s.applied < std::min(up_to, log_.size())) {
@@ -167,7 +167,7 @@ public:
         }
         rt_.run_until_idle();
     }
-    /// Everybody looks and is told until nothing moves any more.
+    /// Scans and applies the log on all nodes until they are idle.
     void settle() {
         for (int round = 0; round < 30; ++round) {
             const std::size_t before = log_.size();
@@ -182,7 +182,7 @@ public:
         throw std::runtime_error("it does not settle");
     }
 
-    /// A new run of a node: a process that ended and came back.
+    /// Restarts a node, as after the end of its process.
     void restart(std::size_t i) {
         site& s = (*this)[i];
         s.sync.reset();

@@ -90,7 +90,7 @@ TEST_CASE("a temporary name ends when the cluster moves or removes the entry") {
     CHECK(c.names.empty());
 }
 
-TEST_CASE("a name that an unknown file has is tried again") {
+TEST_CASE("a name that is taken by an unknown file is tried again") {
     collision c;
     REQUIRE(c.names.add(*c.committed.find(id(1)), {}));
     CHECK(c.freed().empty());

@@ -1,5 +1,5 @@
-// A process that ends between an edit and the synced record of it, and a user who edits the same thing again before the next
-// start: successive edits of one node are never in conflict with each other.
+// A process ends before an edit has its synced record, and the user edits the same entry again before the restart.
+// Successive edits on one node must never conflict with each other.
 #include <tests/mirror/mirror_world.hpp>
 
 #include <tests/catch.hpp>
@@ -11,12 +11,12 @@ using namespace lockstep;
 
 namespace {
 
-/// The run ended before anything came of its last edit, or after the edit was decided.
+/// Whether the last edit of a run was decided before the run ended.
 enum class end : std::uint8_t { undecided, decided };
 
 struct trial {
     const char* name;
-    std::function<void(const native::path&)> before;  ///< settled everywhere
+    std::function<void(const native::path&)> before;  ///< replicated to all nodes
     std::function<void(const native::path&)> first;   ///< proposed, and maybe decided
     std::function<void(const native::path&)> second;  ///< while the node is down
 };
@@ -120,7 +120,7 @@ TEST_CASE("a second edit made while the node is down follows the first one") {
             }
 }
 
-TEST_CASE("files that a node finds without its records are no new versions of what the cluster has") {
+TEST_CASE("a node that lost its records does not propose files that equal the committed ones") {
     world w(2);
     save(w.path(1, "f"), "old");
     native::create_directory(w.path(1, "d"));
@@ -140,19 +140,19 @@ TEST_CASE("files that a node finds without its records are no new versions of wh
         CHECK((w.log()[at].session.node == node_id(1) || w.log()[at].what == folder::operation::open_session));
 }
 
-TEST_CASE("files that a node finds with a few of its records are no new versions either") {
+TEST_CASE("a node that lost only some of its records creates no conflict copies") {
     world w(2);
     save(w.path(1, "f"), "old");
     save(w.path(1, "g"), "another");
     w.settle();
     REQUIRE(w.same());
-    SECTION("as its last edits are recorded apart") {
+    SECTION("its recorded proposals survived") {
         save(w.path(2, "g"), "edited");
         w.look(2);
         w[2].journal->records.clear();
         REQUIRE_FALSE(w[2].proposals->records.empty());
     }
-    SECTION("as it was stopped while it recorded them anew") {
+    SECTION("it stopped while it was rebuilding its records") {
         const auto& local = w[2].sync->tracker().local();
         w[2].journal->records = {lockstep::sync::encode_record(*local.find(*local.resolve("g")))};
     }

@@ -1,4 +1,4 @@
-// Which conflict copies a status names, and which are worth a line in the log.
+// Which conflict copies the status lists, and which are logged.
 #include <tests/catch.hpp>
 
 #include <lockstep/folder/apply.hpp>
@@ -44,7 +44,7 @@ TEST_CASE("the name of a conflict copy says whose edit it holds") {
         CHECK_FALSE(conflict_mark_of(name));
 }
 
-TEST_CASE("a new conflict copy is logged once and named until a user renames or removes it") {
+TEST_CASE("a new conflict copy is logged once and listed until a user renames or removes it") {
     folder::tree tree;
     tree.put(file(1, "notes.txt"));
     tree.put(file(2, "notes.conflict-n2-17.txt"));
@@ -70,7 +70,7 @@ TEST_CASE("a new conflict copy is logged once and named until a user renames or 
     CHECK(named(copies, tree, noon).empty());
 }
 
-TEST_CASE("a conflict copy is named for a day") {
+TEST_CASE("a conflict copy is listed for a day") {
     folder::tree tree;
     tree.put(file(2, "a.conflict-n2-17"));
     conflict_copies copies;
@@ -80,7 +80,7 @@ TEST_CASE("a conflict copy is named for a day") {
     CHECK(named(copies, tree, noon + 25 * hour).empty());
 }
 
-TEST_CASE("after a restart conflict copies are named, and not logged again") {
+TEST_CASE("after a restart conflict copies are listed, and not logged again") {
     folder::tree tree;
     tree.put(file(2, "a.conflict-n2-17"));
     conflict_copies copies;

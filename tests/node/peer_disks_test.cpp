@@ -1,4 +1,4 @@
-// For how long a disk has lacked something, as far as one node can know.
+// How a node estimates for how long the disk of a peer has been behind.
 #include <tests/catch.hpp>
 
 #include <lockstep/node/peer_disks.hpp>
@@ -17,7 +17,7 @@ bool is_at(peer_disks& disks, std::uint64_t synced, time_point now) {
 
 }  // namespace
 
-TEST_CASE("a disk is behind since the first entry was committed that it lacks") {
+TEST_CASE("a disk is behind since the commit of the first entry that it lacks") {
     peer_disks disks;
     CHECK_FALSE(disks.synced(peer));
     disks.asked(log_index(10), start);
@@ -45,13 +45,13 @@ TEST_CASE("a disk that loses an old file is behind since then, not since that fi
     CHECK(disks.behind_since(peer) == start + 100s);
 }
 
-TEST_CASE("answers to barriers are left to them") {
+TEST_CASE("answers to the queries of barriers are not consumed") {
     peer_disks disks;
     CHECK_FALSE(disks.answered(peer, {1, log_index(3), {}}, start));
     CHECK_FALSE(disks.synced(peer));
 }
 
-TEST_CASE("after a million commits the start of a long absence is known, and that of a short one nearly") {
+TEST_CASE("after a million commits, the start of a long or a short lag is known within ten seconds") {
     constexpr std::uint64_t last = 1'000'000;
     for (const std::uint64_t synced : {std::uint64_t{0}, last - 100}) {
         peer_disks disks;
@@ -67,7 +67,7 @@ TEST_CASE("after a million commits the start of a long absence is known, and tha
     }
 }
 
-TEST_CASE("the path that keeps a disk behind is named until the disk is in step") {
+TEST_CASE("the unwritable path of a peer is reported until its disk is in sync") {
     peer_disks disks;
     disks.asked(log_index(10), start);
     is_at(disks, 9, start);
@@ -79,7 +79,7 @@ TEST_CASE("the path that keeps a disk behind is named until the disk is in step"
     CHECK(disks.unwritable(peer).empty());
 }
 
-TEST_CASE("a node that does not work says what it waits for, until it works again") {
+TEST_CASE("the reason why a peer waits is reported until it works again") {
     peer_disks disks;
     disks.answered(peer, {peer_disks::progress_query, log_index(9), "its directory, which is gone"}, start);
     CHECK(disks.waiting_for(peer) == "its directory, which is gone");

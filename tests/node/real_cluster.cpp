@@ -16,7 +16,7 @@ namespace node_test {
 
 namespace native = std::filesystem;
 
-/// A node and the thread that is its loop: there it is made, and there it goes.
+/// A node and the thread of its event loop. The node is constructed and destroyed on that thread.
 struct real_cluster::running {
     explicit running(const lockstep::node_options& options) {
         std::promise<std::string> started;
@@ -49,7 +49,7 @@ struct real_cluster::running {
     }
 
     std::mutex mutex;
-    std::string fatal;  ///< guarded by it
+    std::string fatal;  ///< guarded by `mutex`
     lockstep::asio_runtime* runtime = nullptr;
     program::real_node* node = nullptr;
     std::thread thread;

@@ -20,12 +20,12 @@ class real_node;
 
 namespace node_test {
 
-/// What lies under a directory, without the node's own: a path, and what stands there.
+/// Maps each path below a root to its content, or to "(directory)". Omits the control directory.
 using listing = std::map<std::string, std::string>;
 
 class real_cluster {
 public:
-    /// All nodes run when it returns; nobody leads yet.
+    /// Starts all nodes. Does not wait for a leader.
     explicit real_cluster(std::uint64_t nodes);
     ~real_cluster();
     real_cluster(const real_cluster&) = delete;
@@ -36,19 +36,19 @@ public:
     listing tree(std::uint64_t id) const;
 
     void start(std::uint64_t id);
-    /// Ends a node as a crash would: what it had begun and not finished is never finished.
+    /// Destroys a node as a crash would, abandoning its unfinished work.
     void kill(std::uint64_t id);
     lockstep::barrier_result barrier(std::uint64_t id);
     lockstep::node_status status(std::uint64_t id);
-    /// Why a node ended itself; empty: it did not, since its last start.
+    /// The node's fatal error since its last start; empty if there was none.
     std::string fatal(std::uint64_t id) const;
-    /// What is changed counts from the node's next start.
+    /// Changes to the options take effect at the node's next start.
     lockstep::node_options& options(std::uint64_t id) { return options_.at(id); }
 
 private:
     struct running;
 
-    /// Runs `f` on the loop of a node and waits for what it hands over.
+    /// Runs `f` on the loop of a node, and returns the value that `f` passes to its callback.
     template <class T>
     T ask(std::uint64_t id, std::function<void(program::real_node&, std::function<void(T)>)> f);
 

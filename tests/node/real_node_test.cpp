@@ -1,5 +1,5 @@
-// Three whole nodes in one process, for what only that shows: a race between the threads of a node or of several, which
-// the thread sanitizer sees, and a node that is destroyed in the middle of its work.
+// Three complete nodes in one process. This lets the thread sanitizer find races within and between nodes, and lets
+// tests destroy a node in the middle of its work.
 #include <tests/node/real_cluster.hpp>
 
 #include <lockstep/os/asio_streams.hpp>
@@ -28,7 +28,7 @@ void require_barrier(real_cluster& cluster, std::uint64_t id) {
     REQUIRE(result.ok);
 }
 
-/// Tells when something gets a name in a directory.
+/// Watches a directory for new names.
 class arrivals {
 public:
     explicit arrivals(const std::filesystem::path& directory) : fd_(::inotify_init1(IN_CLOEXEC)) {
@@ -37,7 +37,7 @@ public:
     ~arrivals() { ::close(fd_); }
     arrivals(const arrivals&) = delete;
     arrivals& operator=(const arrivals&) = delete;
-    /// Blocks until then, at most so long.
+    /// Blocks until a name appears. Returns false on a timeout.
     bool wait(std::chrono::milliseconds time) const {
         pollfd event{fd_, POLLIN, 0};
         return ::poll(&event, 1, static_cast<int>(time.count())) == 1;
@@ -47,7 +47,7 @@ private:
     int fd_;
 };
 
-/// Stands in for a node: it is connected, and says only what nobody understands, from a thread of its own.
+/// Stands in for a node: it connects and sends only malformed frames, from a thread of its own.
 class babbler {
 public:
     explicit babbler(const lockstep::node_options& options) : options_(options), thread_([this] { run(); }) {}
@@ -81,7 +81,7 @@ std::uint64_t leader_of(real_cluster& cluster, std::uint64_t asked) { return clu
 
 }  // namespace
 
-TEST_CASE("what is written on one of three real nodes is on the others after a barrier, from every node") {
+TEST_CASE("a file written on any of three real nodes is on the others after a barrier") {
     real_cluster cluster(3);
     for (std::uint64_t id = 1; id <= 3; ++id) {
         cluster.write(id, "from " + std::to_string(id), std::string(id * 10'000, 'x'));
@@ -92,7 +92,7 @@ TEST_CASE("what is written on one of three real nodes is on the others after a b
     CHECK(cluster.tree(3) == cluster.tree(1));
 }
 
-TEST_CASE("edits on three real nodes at once end as one tree") {
+TEST_CASE("concurrent edits on three real nodes converge to one tree") {
     real_cluster cluster(3);
     std::vector<std::thread> users;
     for (std::uint64_t id = 1; id <= 3; ++id) {
@@ -138,7 +138,7 @@ TEST_CASE("a real leader that is destroyed while it works is replaced, and has e
     CHECK(cluster.tree(1) == cluster.tree(3));
 }
 
-TEST_CASE("a large file that is kept open comes to the other real nodes while it grows") {
+TEST_CASE("an open large file is replicated to other real nodes while it grows") {
     real_cluster cluster(3);
     require_barrier(cluster, 1);
     std::ofstream log(cluster.path(1, "log"), std::ios::binary);
@@ -156,7 +156,7 @@ TEST_CASE("a large file that is kept open comes to the other real nodes while it
     CHECK(cluster.tree(1) == cluster.tree(2));
 }
 
-TEST_CASE("a peer that sends what nobody understands does not count as reachable, and its frames are counted") {
+TEST_CASE("a peer that sends only malformed frames does not count as reachable, and its frames are counted") {
     real_cluster cluster(3);
     cluster.write(1, "first", "1");
     require_barrier(cluster, 1);
@@ -170,8 +170,7 @@ TEST_CASE("a peer that sends what nobody understands does not count as reachable
     CHECK(cluster.tree(2).size() == 2);
 }
 
-TEST_CASE("a real node stops at an entry that its program cannot read, names it, and goes on from there once it is "
-          "upgraded") {
+TEST_CASE("a real node stops at an entry of a newer format, names it, and continues after an upgrade") {
     real_cluster cluster(3);
     cluster.write(1, "f", "1");
     require_barrier(cluster, 1);

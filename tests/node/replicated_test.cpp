@@ -1,4 +1,4 @@
-// A state machine of one's own on three nodes: the real transport, log and files, in virtual time.
+// A custom state machine on three nodes, with the real transport, log and files, in virtual time.
 #include <lockstep/node/replicated.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/storage/wal.hpp>
@@ -84,7 +84,7 @@ struct cluster {
     ~cluster() { members.clear(); }
 
     std::string directory(std::uint64_t id) const { return base.path() + "/" + std::to_string(id); }
-    /// Of a member that is stopped.
+    /// Backs up the state directory of a stopped member.
     void copy(std::uint64_t id, const std::string& backup) const {
         std::filesystem::copy(directory(id), base.path() + "/" + backup, std::filesystem::copy_options::recursive);
     }
@@ -118,7 +118,7 @@ struct cluster {
     bool propose(std::uint64_t id, const std::string& text) {
         return bool(at(id).node->propose(shared_bytes::copy_of(text), [this](log_index) { ++applied; }));
     }
-    /// Every running node has applied that many.
+    /// Runs until every running node has applied at least `commands` commands.
     bool all_have(std::size_t commands) {
         return rt.run_until([&] {
             return std::all_of(members.begin(), members.end(),
@@ -158,7 +158,7 @@ TEST_CASE("commands of three nodes are applied on all of them, once, in one orde
     CHECK(c.at(1).node->waiting_for().empty());
 }
 
-TEST_CASE("frames lost and connections that break lose no command, double none and keep the order of each node's") {
+TEST_CASE("each node's commands are applied once and in order despite lost frames and broken connections") {
     cluster c;
     c.start_all();
     std::map<std::uint64_t, std::vector<std::string>> said;
@@ -166,7 +166,7 @@ TEST_CASE("frames lost and connections that break lose no command, double none a
         said[id].push_back(std::to_string(id) + ":first");
         REQUIRE(c.propose(id, said[id].back()));
     }
-    REQUIRE(c.all_have(3));  // the sessions are open: what follows leaves at once
+    REQUIRE(c.all_have(3));  // the sessions are open, so later commands are sent at once
     lossy_transport::lose_one_in = 5;
     random_generator random(5);
     for (int i = 0; i < 150; ++i) {
@@ -210,7 +210,7 @@ TEST_CASE("a command proposed while there is no leader waits for one") {
     CHECK(c.rt.run_until([&] { return c.applied == 1 && read; }));
 }
 
-TEST_CASE("a read barrier on any node sees what was applied on another before it was asked") {
+TEST_CASE("a read barrier on any node sees all commands that another node applied before it began") {
     cluster c;
     c.start_all();
     for (int i = 0; i < 10; ++i) {
@@ -225,7 +225,7 @@ TEST_CASE("a read barrier on any node sees what was applied on another before it
     }
 }
 
-TEST_CASE("a node that starts again applies the log again and proposes in a session of its own") {
+TEST_CASE("a restarted node replays the log and proposes in a new session") {
     cluster c;
     c.start_all();
     for (int run = 0; run < 3; ++run) {
@@ -245,7 +245,7 @@ TEST_CASE("a node that starts again applies the log again and proposes in a sess
     CHECK(c.at(1).machine.commands.back() == "last");
 }
 
-TEST_CASE("when the leader goes the others go on, and its return changes nothing") {
+TEST_CASE("the cluster continues without its leader, which catches up when it returns") {
     cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
@@ -272,7 +272,7 @@ TEST_CASE("a node whose disk was wiped follows without voting") {
     REQUIRE(c.all_have(1));
     CHECK(c.at(3).observer.tell("node 3 replicates but does not vote"));
 
-    // It proposes and applies, but is no majority with one of the others.
+    // Node 3 proposes and applies commands, but does not count towards a majority.
     REQUIRE(c.propose(3, "b"));
     REQUIRE(c.all_have(2));
     c.members.erase(2);
@@ -295,7 +295,7 @@ TEST_CASE("a node whose state differs from the majority's stops and says so") {
     CHECK_FALSE(c.at(3).node->failed());
 }
 
-TEST_CASE("what waits to be decided is bounded, and what would pass the bound is refused") {
+TEST_CASE("proposals and reads beyond the configured limits are refused") {
     cluster c;
     auto options = c.options(1);
     options.proposals_max = 3;
@@ -311,7 +311,7 @@ TEST_CASE("what waits to be decided is bounded, and what would pass the bound is
     CHECK(node.propose({}).error() == errc::would_block);
     CHECK(node.read_barrier([] {}));
     CHECK(node.read_barrier([] {}).error() == errc::would_block);
-    // Decided, they make room.
+    // Decided commands and answered reads no longer count towards the limits.
     c.start(2);
     c.start(3);
     REQUIRE(c.all_have(3));
@@ -320,7 +320,7 @@ TEST_CASE("what waits to be decided is bounded, and what would pass the bound is
     CHECK(node.read_barrier([] {}));
 }
 
-TEST_CASE("a read takes its room until it is answered, and not only until that is on its way") {
+TEST_CASE("a read counts towards reads_max until its callback runs") {
     cluster c(1);
     auto o = c.options(1);
     o.reads_max = 2;
@@ -337,7 +337,7 @@ TEST_CASE("a read takes its room until it is answered, and not only until that i
     CHECK(most == 2);
 }
 
-TEST_CASE("a start on a state that is in use, another node's or another cluster's is refused in one line") {
+TEST_CASE("a start is refused if the state directory is in use, or belongs to another node or cluster") {
     cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
@@ -369,7 +369,7 @@ TEST_CASE("a start on a state that is in use, another node's or another cluster'
     options = c.options(1);
     options.listen = "node2";
     CHECK(refused(options).code == errc::address_in_use);
-    // None of it was in the way of the node itself.
+    // The refused starts do not prevent a correct one.
     CHECK_FALSE(c.start(1).started->code);
     CHECK(c.all_have(1));
 }
@@ -386,8 +386,7 @@ TEST_CASE("a member whose log is gone does not start with an empty one") {
     CHECK(started.text.find("the Raft log in " + c.directory(1) + " is missing") == 0);
 }
 
-TEST_CASE(
-    "a member put back from a backup catches up and does not vote, until a start says that its state is the newest") {
+TEST_CASE("a member restored from a backup catches up, but does not vote until it starts with state_moved") {
     cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "in the backup"));
@@ -405,7 +404,7 @@ TEST_CASE(
     REQUIRE(c.propose(3, "said by the restored one"));
     REQUIRE(c.all_have(3));
 
-    // The two that vote are needed, now and after another start.
+    // A majority needs both remaining voters, also after node 3 restarts again.
     for (const bool again : {false, true}) {
         if (again) REQUIRE_FALSE(c.start(3).started->code);
         CHECK(c.at(3).observer.tell("was restored") != again);

@@ -28,7 +28,7 @@ TEST_CASE("lines that nobody reads in time are dropped, oldest first, and counte
     ::close(output[1]);
     ::close(finished[1]);
     char byte = 1;
-    REQUIRE(::read(finished[0], &byte, 1) == 1);  // all was said, though nobody read
+    REQUIRE(::read(finished[0], &byte, 1) == 1);  // the child logged all lines without a reader
     std::string text(4096, ' '), all;
     for (ssize_t got = 0; (got = ::read(output[0], text.data(), text.size())) > 0;)
         all.append(text, 0, static_cast<std::size_t>(got));

@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// A status each second, beginning with a cluster in which all is well.
+/// Passes one status a second to status_changes. The cluster is healthy at first.
 struct log_of_a_node {
     log_of_a_node() {
         status.state = "ready";
@@ -24,7 +24,7 @@ struct log_of_a_node {
         }
     }
 
-    /// What is logged meanwhile.
+    /// Advances time, and returns the lines that are logged meanwhile.
     std::vector<std::string> pass(int seconds) {
         std::vector<std::string> lines;
         for (int i = 0; i < seconds; ++i) {
@@ -70,7 +70,7 @@ TEST_CASE("a connection that is lost for a moment is not logged") {
     CHECK(node.pass(10).empty());
 }
 
-TEST_CASE("a file that cannot be read is logged once, though each look hides it for a moment") {
+TEST_CASE("an unreadable file is logged once, although each scan briefly clears it from the status") {
     log_of_a_node node;
     const named_paths none;
     named_paths unreadable;
@@ -86,7 +86,7 @@ TEST_CASE("a file that cannot be read is logged once, though each look hides it 
     CHECK(node.pass(10) == lines{"secret is no longer skipped: it can be replicated, or was removed"});
 }
 
-TEST_CASE("the end of a file's trouble is logged, whose beginning the node reported itself") {
+TEST_CASE("only the end of a write failure is logged, because the node reports its beginning itself") {
     log_of_a_node node;
     node.status.unwritable.add("a", "permission denied");
     CHECK(node.pass(10).empty());
@@ -101,7 +101,7 @@ TEST_CASE("held files, which the node reports itself, are not logged as skipped"
     CHECK(node.pass(10).empty());
 }
 
-TEST_CASE("a barrier that waits is logged with what it waits for, and once none waits any more") {
+TEST_CASE("a slow barrier is logged with the reason for its wait, and again when it ends") {
     log_of_a_node node;
     node.status.barrier = waiting_barrier{1s, "node 3 is not in sync yet"};
     CHECK(node.pass(1).empty());

@@ -1,4 +1,4 @@
-// A node that its log cannot lead on any more is brought to the state of another: from what is here first, then from others.
+// A node that is too far behind for the log installs a snapshot. It uses local contents first, and fetches the rest.
 #include <tests/transfer/keeper_fixture.hpp>
 
 using namespace node_test;
@@ -17,13 +17,13 @@ struct behind_and_ahead {
 
 }  // namespace
 
-TEST_CASE("a snapshot is installed when everything that it names is durable here, and not before") {
+TEST_CASE("a snapshot is installed only when all its contents are durable on this node") {
     behind_and_ahead c;
     const made_content large = make_content(1, 20);
     c.ahead.write("small", "a small content");
     c.ahead.write_large("large", large);
     auto before = large.all();
-    REQUIRE(c.w[2].put({before.begin() + 1, before.end()}));  // one chunk is nowhere yet
+    REQUIRE(c.w[2].put({before.begin() + 1, before.end()}));  // no node has the first chunk yet
     const tree_snapshot s = c.ahead.snapshot();
     c.behind.catching.begin(c.wish());
     REQUIRE(c.behind.asked == std::vector{std::pair(node_id(2), s.at)});
@@ -40,7 +40,7 @@ TEST_CASE("a snapshot is installed when everything that it names is durable here
     CHECK(!c.behind.catching.under_way());
 }
 
-TEST_CASE("what stands in the own log or in the directory is not asked of others") {
+TEST_CASE("contents in the node's own log or directory are not fetched from peers") {
     behind_and_ahead c;
     const std::string logged(3000, 'l');
     const std::string filed(3000, 'f');
@@ -64,7 +64,7 @@ TEST_CASE("what stands in the own log or in the directory is not asked of others
     for (const auto& text : {logged, filed}) CHECK(c.behind.holds(text));
 }
 
-TEST_CASE("a source that has the snapshot no more says so, and that is told") {
+TEST_CASE("the installation fails if the source no longer has the snapshot") {
     behind_and_ahead c;
     c.ahead.write("f", "x");
     c.behind.catching.begin(c.wish());
@@ -84,7 +84,7 @@ TEST_CASE("a source that does not answer is asked again") {
     CHECK(c.behind.asked.size() == 2);
 }
 
-TEST_CASE("a newer wish takes the place of the one before, whose answer means nothing then") {
+TEST_CASE("a newer install request replaces the previous one, whose answer is then ignored") {
     behind_and_ahead c;
     c.ahead.write("f", "first");
     const tree_snapshot first = c.ahead.snapshot();
@@ -100,7 +100,7 @@ TEST_CASE("a newer wish takes the place of the one before, whose answer means no
     CHECK(c.behind.installed == std::vector{second.at.index});
 }
 
-TEST_CASE("a log that got there by itself ends it") {
+TEST_CASE("catching up ends when the log reaches the index of the snapshot") {
     behind_and_ahead c;
     c.ahead.write("f", "x");
     c.behind.catching.begin(c.wish());
@@ -110,7 +110,7 @@ TEST_CASE("a log that got there by itself ends it") {
     CHECK(c.behind.failed.empty());
 }
 
-TEST_CASE("a newer wish that waits is not forgotten where the log got to the older one by itself") {
+TEST_CASE("a pending newer install request survives when the log reaches the older snapshot") {
     behind_and_ahead c;
     const std::string text(3000, 't');
     c.ahead.write("f", text);
@@ -121,7 +121,7 @@ TEST_CASE("a newer wish that waits is not forgotten where the log got to the old
     const tree_snapshot second = c.ahead.snapshot();
     c.behind.catching.begin(wish);
     c.answer(first);
-    // The tree has come, and the content of the file waits for the disk.
+    // Run until the tree is fetched and the content of the file waits to be stored.
     while (c.behind.catching.fetching().tree.size() == 0) REQUIRE((c.w.loop().run_one() || c.w.pass(100ms)));
     c.w.loop().hold(lane::chunks);
     REQUIRE(c.w.settle());
@@ -138,10 +138,10 @@ TEST_CASE("a newer wish that waits is not forgotten where the log got to the old
     CHECK(c.behind.installed == std::vector{second.at.index});
 }
 
-TEST_CASE("a node that is offered a state of a newer format stops and says that it has to be upgraded") {
+TEST_CASE("a node stops when it is offered a snapshot of a newer format") {
     behind_and_ahead c;
     c.ahead.write("f", "x");
-    const byte_buffer newer{std::byte{9}};  // as a tree of version 9 begins
+    const byte_buffer newer{std::byte{9}};  // the first byte of a tree in format version 9
     const content::chunk_ref ref{sha256(byte_view(newer)), 1};
     const auto list = content::build_manifest(std::vector{ref});
     REQUIRE(list.has_value());

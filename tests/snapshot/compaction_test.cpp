@@ -1,4 +1,4 @@
-// The saved tree is whole, whatever was damaged, and whenever that was noticed.
+// A damaged saved tree is saved again, whenever the damage is noticed.
 #include <tests/transfer/keeper_fixture.hpp>
 
 using namespace node_test;
@@ -13,7 +13,7 @@ struct saved_tree {
         k.compact.doubt_newest();
         save();
     }
-    /// What is due happens.
+    /// Advances time, and runs the compaction if it is due.
     void save() {
         REQUIRE(w.pass(11s));
         k.compact.turn();
@@ -44,7 +44,7 @@ struct saved_tree {
 
 }  // namespace
 
-TEST_CASE("a saved tree of which a chunk is damaged is saved anew with the next entry, and without one") {
+TEST_CASE("a saved tree with a damaged chunk is saved again, with or without a new log entry") {
     for (const bool with_entry : {true, false}) {
         saved_tree c;
         REQUIRE(c.is_whole());
@@ -58,11 +58,11 @@ TEST_CASE("a saved tree of which a chunk is damaged is saved anew with the next 
     }
 }
 
-TEST_CASE("damage that is noticed while a tree is saved, at whatever step, has it saved once more") {
+TEST_CASE("damage that is noticed at any step of saving a tree causes another save") {
     int broken = 0;
     for (int steps = 0; steps < 1000; ++steps) {
         saved_tree c;
-        const auto middle = c.chunks().at(c.chunks().size() / 2);  // both trees have it
+        const auto middle = c.chunks().at(c.chunks().size() / 2);  // the old and the new tree share this chunk
         c.k.write("one more", "content");
         c.k.compact.doubt_newest();
         REQUIRE(c.w.pass(11s));
@@ -76,5 +76,5 @@ TEST_CASE("damage that is noticed while a tree is saved, at whatever step, has i
         c.save();
         CHECK(c.is_whole());
     }
-    CHECK(broken > 0);  // the one that was under way had counted on it
+    CHECK(broken > 0);  // at least one save in progress relied on the lost chunk
 }

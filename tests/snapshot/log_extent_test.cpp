@@ -1,4 +1,4 @@
-// How long the log is, and where its tail begins: to a mark's precision, never too late.
+// The size of the log and the start of its tail. Both are rounded to marks, so that the tail is never too short.
 #include <lockstep/snapshot/log_extent.hpp>
 
 #include <tests/catch.hpp>
@@ -23,7 +23,7 @@ TEST_CASE("a log without entries has no bytes and no place to cut it") {
     CHECK(extent.bytes() == 0);
 }
 
-TEST_CASE("the tail that stays is never shorter than it should be, and longer by a grain at most") {
+TEST_CASE("the remaining tail has at least the requested size, and at most about a grain more") {
     const std::uint64_t grain = 64;
     const log_extent extent = of_entries(1000, 10, grain);
     CHECK(extent.bytes() == 10000);
@@ -36,7 +36,7 @@ TEST_CASE("the tail that stays is never shorter than it should be, and longer by
     CHECK(extent.before_tail(10001) == log_index());
 }
 
-TEST_CASE("what was cut counts no more, and what stands behind the cut does") {
+TEST_CASE("after a cut, only the remaining entries are counted") {
     log_extent extent = of_entries(100, 10, 1);
     const log_index at = extent.before_tail(300);
     REQUIRE(at == log_index(70));
@@ -50,7 +50,7 @@ TEST_CASE("what was cut counts no more, and what stands behind the cut does") {
     CHECK(extent.bytes() == 0);
 }
 
-TEST_CASE("a cut between two marks leaves the entries that share a mark with one behind it") {
+TEST_CASE("a cut between two marks still counts the entries that share a mark with a remaining one") {
     log_extent extent = of_entries(100, 10, 100);
     const std::uint64_t before = extent.bytes();
     extent.cut(log_index(55));

@@ -12,7 +12,7 @@ using ids = std::vector<entry_id>;
 
 }  // namespace
 
-TEST_CASE("what is behind longest is planned first, however often others change") {
+TEST_CASE("the entry that has been behind longest is planned first, however often others change") {
     backlog b;
     b.add(entry(9), log_index{1});
     b.add(entry(1), log_index{2});
@@ -27,7 +27,7 @@ TEST_CASE("what is behind longest is planned first, however often others change"
     CHECK(b.first() == log_index{2});
 }
 
-TEST_CASE("an entry that was written is behind only since what came after that") {
+TEST_CASE("after an entry is written, it is behind only from the next log index on") {
     backlog b;
     b.add(entry(1), log_index{5});
     b.add(entry(2), log_index{6});
@@ -41,7 +41,7 @@ TEST_CASE("an entry that was written is behind only since what came after that")
     CHECK_FALSE(b.has_ready());
 }
 
-TEST_CASE("what waits for a decision comes back with all the others that wait") {
+TEST_CASE("ready_all makes deferred entries ready, but not suspended ones") {
     backlog b;
     b.add(entry(1), log_index{1});
     b.add(entry(2), log_index{2});

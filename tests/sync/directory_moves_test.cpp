@@ -56,7 +56,7 @@ TEST_CASE("a renamed directory gets its new name once the edits in it are propos
     CHECK_FALSE(t.tracker.is_busy(t.local("site").id));
 }
 
-TEST_CASE("a renamed directory does not wait without end for edits in it") {
+TEST_CASE("the move of a directory waits only a limited time for edits in it") {
     moving t;
     t.makes("new", 10);
     t.decide();
@@ -134,7 +134,7 @@ TEST_CASE("two directories exchange their names while edits in them are found") 
     CHECK(t.log.at("a").id == b);
 }
 
-TEST_CASE("a directory moves into one that was in it") {
+TEST_CASE("a directory can move into its former subdirectory") {
     moving t;
     t.makes("a", 10);
     t.makes("a/b", 11);
@@ -147,7 +147,7 @@ TEST_CASE("a directory moves into one that was in it") {
     CHECK(t.log.has("b/a"));
 }
 
-TEST_CASE("nothing takes a name that a directory leaves with a delayed move") {
+TEST_CASE("no new entry takes the old name of a directory while its move is delayed") {
     moving t;
     t.makes("job", 10);
     t.decide();
@@ -165,7 +165,7 @@ TEST_CASE("nothing takes a name that a directory leaves with a delayed move") {
     CHECK(t.log.has("done"));
 }
 
-TEST_CASE("a directory is removed after what was moved out of it") {
+TEST_CASE("a directory is removed only after the delayed move of its subdirectory") {
     moving t;
     t.makes("d", 10);
     t.makes("d/sub", 11);
@@ -229,7 +229,7 @@ TEST_CASE("the move of a directory is incomplete if a scan could not reach an ed
     CHECK(is_incomplete());
 }
 
-TEST_CASE("an entry that kept a temporary name gets its name back, or a conflict name if another one has it") {
+TEST_CASE("an entry left with a temporary name gets its name back, or a conflict name if that is taken") {
     moving t;
     const bool is_taken = GENERATE(false, true);
     const std::string temporary = sync::temporary_name("page", sync_test::id(99));
@@ -246,7 +246,7 @@ TEST_CASE("an entry that kept a temporary name gets its name back, or a conflict
     CHECK(t.log.committed.children(root_entry).size() == (is_taken ? 2 : 1));
 }
 
-TEST_CASE("only a name that a node made is a temporary one") {
+TEST_CASE("only names in the format of temporary_name are recognised as temporary") {
     using sync::name_before_temporary;
     CHECK(name_before_temporary(sync::temporary_name("a.txt", sync_test::id(99))) == "a.txt");
     CHECK(name_before_temporary(sync::temporary_name(".hidden", sync_test::id(99))) == ".hidden");

@@ -1,5 +1,5 @@
-// A replicated directory on the disk of a simulated machine, and what a node's lanes do with it, one call at a time: no
-// loop, no cluster. Users edit it, also between two calls of the node's; calls crash, and the power fails.
+// A replicated directory on a simulated disk. Tests run a node's disk jobs directly, without event loop or cluster.
+// They can inject user edits, crashes and power failures between any two file system calls.
 #pragma once
 
 #include <sim/machine/machine.hpp>
@@ -50,7 +50,7 @@ public:
     void make_directory(const std::string& path, std::uint32_t mode = 0755) {
         at(path, [&](auto dir, const std::string& name) { REQUIRE(disk().make_directory(dir, name, mode)); });
     }
-    /// Opens, writes and closes: what stood there is another content of the same file.
+    /// Opens, writes and closes a file. An existing file is overwritten in place.
     void write(const std::string& path, const std::string& text, std::uint32_t mode = 0644) {
         at(path, [&](auto dir, const std::string& name) {
             const auto fd = disk().open_file(user, dir, name, open_mode::create_or_open, mode).value();
@@ -59,7 +59,7 @@ public:
             disk().close(fd);
         });
     }
-    /// A descriptor that stays open for writing.
+    /// Opens a file for writing and leaves it open.
     sim::sim_disk::fd hold(const std::string& path) {
         sim::sim_disk::fd fd = 0;
         at(path, [&](auto dir, const std::string& name) {
@@ -101,15 +101,15 @@ public:
         disk().close(fd);
     }
 
-    // --- what stands there ---
+    // --- inspecting the disk ---
 
-    /// Below the root, without the node's own: a path, and "type mode content".
+    /// Maps each path below the root to "type mode content". Omits the control directory.
     std::map<std::string, std::string> picture() {
         std::map<std::string, std::string> found;
         walk(disk().find("/r"), "", found);
         return found;
     }
-    /// Names and contents of what stands in staging.
+    /// Names and contents of the files in staging.
     std::map<std::string, std::string> staging() {
         std::map<std::string, std::string> found;
         for (const auto& [name, inode] : disk().find("/r/.lockstep/staging")->entries)
@@ -121,7 +121,7 @@ public:
         at(path, [&](auto dir, const std::string& name) { found = disk().status_at(dir, name).value(); });
         return found;
     }
-    /// Everything is written back.
+    /// Syncs all files and directories.
     void make_durable() {
         sync_below("/r");
         sync_below("/s");
@@ -136,10 +136,10 @@ public:
     journal_type& journal() { return *journal_; }
     const sync::root_location& root() const { return root_; }
     void wait(duration time) { w_.run_until(w_.now() + time); }
-    /// The wall clock is set, and with it the stamps of files.
+    /// Steps the wall clock, which also supplies the timestamps of files.
     void step_clock(std::int64_t ns) { box_.step_clock(ns); }
 
-    /// The process is gone (if it was not) and a new one began, which has opened the journal.
+    /// Kills the process if it is running. Then starts a new one, opens the journal and runs recovery.
     sync::recovered_disk restart() {
         journal_.reset();
         if (box_.running()) box_.crash(crash_kind::process);
@@ -164,7 +164,7 @@ public:
         if (change) change(request);
         return sync::scanner<files>(fs(), std::move(request)).run();
     }
-    /// All differences, looked for as the node does: directories that were found are looked into.
+    /// Returns all findings of a full scan. Descends into each directory that a scan returns, as the node does.
     std::vector<sync::finding> scan_all(const sync::local_tree& local, bool grace_over = true) {
         std::vector<sync::finding> all;
         std::vector<sync::scan_target> next{{.path = "", .inside = true, .deep = true, .grace_over = grace_over}};
@@ -178,7 +178,7 @@ public:
         }
         return all;
     }
-    /// The record of what stands at a path now, as a look that can trust its times would make it.
+    /// Builds a local record, with trusted timestamps, for the entry that is at `path` on the disk.
     sync::local_record record_at(const std::string& path, std::uint64_t n, entry_id parent = root_entry) {
         sync::local_record r;
         r.id = id(n);

@@ -14,7 +14,7 @@ sync::displaced_item thing(const std::string& staged) { return {staged, "path/of
 
 }  // namespace
 
-TEST_CASE("a displaced file is looked at at once, and again when it is due") {
+TEST_CASE("a displaced file is checked at once, and again when it is due") {
     displaced_files files;
     CHECK_FALSE(files.due(now));
     CHECK(files.next_due() == never);
@@ -34,14 +34,14 @@ TEST_CASE("a barrier waits for a displaced file, but not for a writer who keeps 
     files.find("b")->open = true;
     CHECK(files.oldest_generation() == 3u);
 
-    // He may have closed it since: a later barrier asks.
+    // The writer may have closed the file since, so a later barrier checks it again.
     files.find("b")->check_at = now + later;
     files.check_open_ones(now);
     CHECK(files.oldest_generation() == 2u);
     CHECK(files.find("b")->check_at == now);
 }
 
-TEST_CASE("what is proposed is not looked at until it is decided, and then it is safe") {
+TEST_CASE("a displaced file is not checked while its edit is undecided, and is safe to delete afterwards") {
     displaced_files files;
     files.add(thing("a"), 1, now);
     files.find("a")->proposed = true;
@@ -54,7 +54,7 @@ TEST_CASE("what is proposed is not looked at until it is decided, and then it is
     CHECK(files.empty());
 }
 
-TEST_CASE("what the cluster refuses is kept, told once, and never proposed again") {
+TEST_CASE("a displaced file whose edit is refused is kept, reported once, and never proposed again") {
     displaced_files files;
     files.add(thing("a"), 1, now);
     files.find("a")->proposed = true;

@@ -1,4 +1,5 @@
-// What findings become, and what becomes of what was decided: without a disk. A log of one total order stands for the cluster.
+// How the edit tracker turns findings into commands, and decided commands into records. There is no disk, and a single
+// log stands in for the cluster.
 #include <lockstep/sync/edit_tracker.hpp>
 
 #include <tests/catch.hpp>
@@ -44,7 +45,7 @@ sync::finding unreadable() {
 
 }  // namespace
 
-TEST_CASE("what appears is created, in a directory that was itself found") {
+TEST_CASE("a new directory and a new file in it become two create commands") {
     tracked t;
     t.makes("d", 10);
     t.appears("d/f", 11, "content");
@@ -63,7 +64,7 @@ TEST_CASE("what appears is created, in a directory that was itself found") {
     CHECK(t.tracker.take_unconfirmed().size() == 2);
 }
 
-TEST_CASE("what appears in a directory that nobody knows is looked for again, from the directory on") {
+TEST_CASE("a file that appears in an unknown directory causes a deep scan of that directory") {
     tracked t;
     t.appears("d/f", 11, "content");
     CHECK(t.proposed().empty());
@@ -73,7 +74,7 @@ TEST_CASE("what appears in a directory that nobody knows is looked for again, fr
     CHECK(looks[0].target.deep);
 }
 
-TEST_CASE("an entry has one undecided command, and a change that comes meanwhile is looked at once that is decided") {
+TEST_CASE("an entry has at most one undecided command, and later changes are scanned once it is decided") {
     tracked t;
     t.appears("f", 10, "one");
     t.changes("f", 10, "two");
@@ -88,7 +89,7 @@ TEST_CASE("an entry has one undecided command, and a change that comes meanwhile
     REQUIRE_FALSE(looks.empty());
     for (const auto& l : looks) CHECK(l.target.path == "f");
     CHECK_FALSE(t.tracker.oldest_generation());
-    // The look finds the last content, and its base is what was decided.
+    // The scan finds the latest content. Its base is the decided version.
     t.changes("f", 10, "three");
     REQUIRE(t.proposed().size() == 1);
     CHECK(t.proposed()[0].what == operation::write);
@@ -97,7 +98,7 @@ TEST_CASE("an entry has one undecided command, and a change that comes meanwhile
     CHECK(t.log.committed.size() == 1);
 }
 
-TEST_CASE("an edit that lost is a copy, and the next edit of the user's is made from what was decided for the entry") {
+TEST_CASE("an edit that loses becomes a conflict copy, and so does the next edit from the same base") {
     tracked t;
     t.appears("f", 10, "base");
     t.decide();
@@ -108,11 +109,11 @@ TEST_CASE("an edit that lost is a copy, and the next edit of the user's is made 
     CHECK(t.decide() == kinds_t{outcome_kind::conflict_copy});
     CHECK(t.log.at("f") == before);
     CHECK(t.log.committed.size() == 2);
-    // This disk still has what lost: it keeps its old base, so that the planner overwrites it.
+    // This disk still has the losing content. Its record keeps the old version, so that the planner overwrites it.
     CHECK(t.local("f").content_version < before.content_version);
     CHECK(t.tracker.take_stale().contains(before.id));
 
-    // A save before the planner came: from the old base too, so it is kept as well.
+    // A save before the file is overwritten has the old base too, so it becomes another copy.
     t.changes("f", 10, "mine again");
     REQUIRE(t.proposed().size() == 1);
     CHECK(t.proposed()[0].content_base < before.content_version);
@@ -120,7 +121,7 @@ TEST_CASE("an edit that lost is a copy, and the next edit of the user's is made 
     CHECK(t.log.committed.size() == 3);
 }
 
-TEST_CASE("a new file that another node made first is a copy of its own, and later edits have the copy as base") {
+TEST_CASE("a new file whose name another node took first becomes a conflict copy that gets later edits") {
     tracked t;
     t.appears("f", 10, "mine");
     t.proposed();
@@ -135,7 +136,7 @@ TEST_CASE("a new file that another node made first is a copy of its own, and lat
     CHECK(t.log.committed.find(copy.id)->size == 17);
 }
 
-TEST_CASE("the same directory made on two nodes is one, under the id that came first, with what stands in it here") {
+TEST_CASE("a directory created on two nodes is merged under the first id, and keeps its local files") {
     tracked t;
     t.makes("d", 10);
     t.appears("d/f", 11, "inside");
@@ -148,7 +149,7 @@ TEST_CASE("the same directory made on two nodes is one, under the id that came f
     CHECK(t.log.has("d/f"));
 }
 
-TEST_CASE("what is missing is believed at the second settled look where all is still, or after many") {
+TEST_CASE("a missing file counts as removed only at the second scan after its grace period") {
     tracked t;
     t.appears("f", 10, "x");
     t.decide();
@@ -158,7 +159,7 @@ TEST_CASE("what is missing is believed at the second settled look where all is s
     REQUIRE_FALSE(looks.empty());
     CHECK(looks.back().target.grace_over);
     CHECK(looks.back().after > duration{});
-    SECTION("still") {
+    SECTION("it is still missing") {
         t.vanishes("f");
         REQUIRE(t.proposed().size() == 1);
         CHECK(t.proposed()[0].what == operation::remove);
@@ -183,8 +184,9 @@ TEST_CASE("what is missing is believed at the second settled look where all is s
     }
 }
 
-// A pass had been through the directory to which a file was moved; the next one found it there, and missed it at its old place again.
-TEST_CASE("a look that is not settled does not use up that something was seen elsewhere") {
+// A full scan had already passed the directory to which a file was then moved. The next one finds the file there, and
+// again misses it at its old path.
+TEST_CASE("a scan within the grace period does not forget that a missing file was seen at another path") {
     tracked t;
     t.appears("f", 10, "x");
     t.decide();
@@ -192,20 +194,20 @@ TEST_CASE("a look that is not settled does not use up that something was seen el
     t.moves("f", "g", false);
     t.vanishes("f", false);
     t.vanishes("f");
-    CHECK(t.proposed().empty());  // it was not looked at there yet
-    SECTION("it is there") {
+    CHECK(t.proposed().empty());  // the new path was not scanned again yet
+    SECTION("the file is at the new path") {
         t.moves("f", "g");
         REQUIRE(t.proposed().size() == 1);
         CHECK(t.proposed()[0].what == operation::move);
     }
-    SECTION("it is not any more") {
+    SECTION("the file has left the new path too") {
         t.vanishes("f");
         REQUIRE(t.proposed().size() == 1);
         CHECK(t.proposed()[0].what == operation::remove);
     }
 }
 
-TEST_CASE("a file of an older copy of the disk is kept beside what the cluster has") {
+TEST_CASE("a file from a rolled-back disk becomes a conflict copy") {
     tracked t;
     t.appears("f", 10, "new");
     t.decide();
@@ -217,7 +219,7 @@ TEST_CASE("a file of an older copy of the disk is kept beside what the cluster h
     CHECK(t.log.at("f").hash == sha256(as_bytes("new")));
 }
 
-TEST_CASE("what differs after a loss of power, and nobody changed since, is kept beside what the cluster has") {
+TEST_CASE("after a power failure, changed content becomes a conflict copy unless a user edited it since") {
     tracked t;
     t.appears("f", 10, "x");
     t.decide();
@@ -227,26 +229,26 @@ TEST_CASE("what differs after a loss of power, and nobody changed since, is kept
     record.doubted = true;
     state.put(record);
     t.tracker.start(t.mine, state);
-    SECTION("under the same") {
+    SECTION("the timestamps are the same") {
         t.changes("f", 10, "y");
         CHECK(t.decide() == kinds_t{outcome_kind::conflict_copy});
         CHECK(t.log.at("f").hash == sha256(as_bytes("x")));
     }
-    SECTION("under an older mtime that the power brought back") {
+    SECTION("the power failure restored an older mtime") {
         auto f = tracked::about(kind::changed, "f", on_disk(10), "y");
         f.disk.mtime_ns -= 1;
         f.entry = record.id;
         t.tracker.find(f, t.generation);
         CHECK(t.decide() == kinds_t{outcome_kind::conflict_copy});
     }
-    SECTION("under a later ctime") {
+    SECTION("the ctime is later") {
         auto f = tracked::about(kind::changed, "f", on_disk(10), "y");
         f.disk.ctime_ns += 1;
         f.entry = record.id;
         t.tracker.find(f, t.generation);
         CHECK(t.decide() == kinds_t{outcome_kind::applied});
     }
-    SECTION("not at all") {
+    SECTION("a scan found the file intact before the change") {
         auto f = tracked::about(kind::refreshed, "f", on_disk(10), "x");
         f.entry = record.id;
         t.tracker.find(f, t.generation);
@@ -255,11 +257,11 @@ TEST_CASE("what differs after a loss of power, and nobody changed since, is kept
     }
 }
 
-TEST_CASE("something else in the place of what was seen elsewhere is told after that") {
+TEST_CASE("if a file moves and another takes its path, the moved file is scanned and proposed first") {
     tracked t;
     t.appears("f", 1, "first");
     t.decide();
-    t.moves("f", "g");  // not believed yet
+    t.moves("f", "g");  // the move is not confirmed yet
     (void)t.tracker.take_scans();
     t.changes("f", 2, "second");
     CHECK(t.proposed().empty());
@@ -267,25 +269,25 @@ TEST_CASE("something else in the place of what was seen elsewhere is told after 
     REQUIRE(looks.size() == 2);
     CHECK(looks[0].target.path == "g");
     CHECK(looks[1].target.path == "f");
-    SECTION("it is there") {
+    SECTION("the old file is found at its new path") {
         t.appears("g", 1, "first");
         t.changes("f", 2, "second");
         REQUIRE(t.proposed().size() == 2);
         CHECK(t.proposed()[0].what == operation::create);
         CHECK(t.proposed()[1].what == operation::write);
     }
-    SECTION("that it moved is not believed yet") {
+    SECTION("the move is still unconfirmed") {
         auto f = tracked::about(kind::moved, "g", on_disk(1));
         f.entry = t.tracker.local().resolve("f").value();
         f.grace_over = false;
         t.tracker.find(f, t.generation);
         t.changes("f", 2, "second");
-        REQUIRE(t.proposed().size() == 1);  // it is not looked at for ever
+        REQUIRE(t.proposed().size() == 1);  // the edit is not postponed forever
         CHECK(t.proposed()[0].what == operation::write);
     }
 }
 
-TEST_CASE("a directory that vanished is removed from below, and waits for what is undecided in it") {
+TEST_CASE("a missing directory is removed bottom-up, after the undecided edits in it are decided") {
     tracked t;
     t.makes("d", 10);
     t.makes("d/e", 11);
@@ -294,7 +296,7 @@ TEST_CASE("a directory that vanished is removed from below, and waits for what i
     t.appears("d/new", 13, "undecided");
     t.vanishes("d");
     t.vanishes("d");
-    CHECK(t.proposed().size() == 1);  // the new file's alone
+    CHECK(t.proposed().size() == 1);  // only the creation of the new file
     t.tracker.take_scans();
     t.decide();
     const auto looks = t.tracker.take_scans();
@@ -371,7 +373,7 @@ TEST_CASE("an edit says which attributes its user changed") {
     CHECK(edit(0644, 4000, "x") == std::pair(true, true));   // saved as a new file, with another mode and an old time
 }
 
-TEST_CASE("what was read within the clock's grain is looked at again, for a barrier that comes later") {
+TEST_CASE("a file with untrusted timestamps is scanned again, and only later barriers wait for that") {
     tracked t;
     auto f = t.about(kind::appeared, "f", on_disk(10), "x");
     f.stamps_trusted = false;
@@ -383,7 +385,7 @@ TEST_CASE("what was read within the clock's grain is looked at again, for a barr
     CHECK(looks[0].generation == 6);
 }
 
-TEST_CASE("what cannot be replicated is named, and in the way until a look does not find it again") {
+TEST_CASE("a path that cannot be replicated is skipped, and its entry is busy until a scan clears it") {
     tracked t;
     t.appears("f", 10, "x");
     t.decide();
@@ -410,7 +412,7 @@ TEST_CASE("what cannot be replicated is named, and in the way until a look does 
     CHECK(t.proposed().empty());
 }
 
-TEST_CASE("an edit that was taken aside is proposed from what it was made from, and let go once it is safe") {
+TEST_CASE("the edit of a displaced file is proposed from its old base, and the file is released once safe") {
     tracked t;
     t.appears("f", 10, "base");
     t.decide();
@@ -434,7 +436,7 @@ TEST_CASE("an edit that was taken aside is proposed from what it was made from, 
     CHECK(t.log.committed.size() == 2);
 }
 
-TEST_CASE("a decision that comes twice, or of another session, changes nothing") {
+TEST_CASE("a duplicate of a decided command changes nothing") {
     tracked t;
     t.appears("f", 10, "x");
     const auto command = t.proposed().at(0);
@@ -449,7 +451,7 @@ TEST_CASE("a decision that comes twice, or of another session, changes nothing")
     CHECK(t.tracker.proposals().empty());
 }
 
-TEST_CASE("what could not be read is let go once a look finds nothing in the way") {
+TEST_CASE("an unreadable entry stops being busy once a scan no longer reports it") {
     for (const sync::scan_target& look : {sync::scan_target{.path = "f"}, sync::scan_target{.path = "", .inside = true},
                                           sync::scan_target{.path = "", .inside = true, .deep = true}}) {
         auto tracker = tracker_with_a_file();
@@ -471,8 +473,8 @@ TEST_CASE("what could not be read is let go once a look finds nothing in the way
     }
 }
 
-// Swarm seed 1007892: a node waited for ever for what was gone with its directory.
-TEST_CASE("what could not be read and is gone with its directory is in nobody's way") {
+// Otherwise the node would wait forever for a file that no longer exists.
+TEST_CASE("an unreadable entry stops being busy when its directory is gone") {
     tracked t;
     t.makes("d", 10);
     t.appears("d/f", 11, "x");
@@ -482,11 +484,11 @@ TEST_CASE("what could not be read and is gone with its directory is in nobody's 
     found.entry = f;
     t.tracker.find(found, 1);
     CHECK(t.tracker.is_busy(f));
-    SECTION("with it") {
+    SECTION("the directory is removed") {
         t.vanishes("d");
         t.vanishes("d");
     }
-    SECTION("by a file that is in its place") {
+    SECTION("a file replaces the directory") {
         auto file = tracked::about(kind::changed, "d", on_disk(20), "a file");
         file.entry = t.tracker.local().resolve("d").value();
         t.tracker.find(file, 2);
@@ -497,7 +499,7 @@ TEST_CASE("what could not be read and is gone with its directory is in nobody's 
     CHECK_FALSE(t.tracker.is_busy(f));
 }
 
-TEST_CASE("what cannot be read is looked at again, by and by") {
+TEST_CASE("an unreadable file is scanned again after a delay") {
     auto tracker = tracker_with_a_file();
     tracker.find(unreadable(), 7);
     const auto looks = tracker.take_scans();
@@ -507,7 +509,7 @@ TEST_CASE("what cannot be read is looked at again, by and by") {
     CHECK(looks[0].generation > 7);  // a barrier does not wait for it
 }
 
-TEST_CASE("what is being written at so many looks in a row is read as it is") {
+TEST_CASE("a file that five scans in a row find being written is read as it is") {
     tracked t;
     auto f = tracked::about(kind::changing, "log", on_disk(7));
     for (unsigned times = 1; times <= 6; ++times) {
@@ -517,7 +519,7 @@ TEST_CASE("what is being written at so many looks in a row is read as it is") {
         CHECK(looks[0].generation == 3);
         CHECK(looks[0].target.changing == times);
         CHECK(looks[0].target.written == (times < 5 ? sync::open_file::between_writes : sync::open_file::take));
-        // That, too, was in vain: a person is told.
+        // If that read fails too, the file is reported to the user.
         CHECK(t.tracker.written_without_end() == (times < 6 ? "" : "log: a program writes to it without a pause"));
         CHECK(t.tracker.skipped().contains("log") == (times == 6));
         f.changing = looks[0].target.changing;
@@ -527,7 +529,7 @@ TEST_CASE("what is being written at so many looks in a row is read as it is") {
     CHECK(t.tracker.written_without_end().empty());
 }
 
-TEST_CASE("a file that could be read between looks at which it was being written is not read as it is") {
+TEST_CASE("a successful read restarts the count of scans that found a file being written") {
     auto tracker = tracker_with_a_file();
     sync::finding f;
     f.what = kind::changing;
@@ -541,7 +543,7 @@ TEST_CASE("a file that could be read between looks at which it was being written
     CHECK(looks[0].target.written == sync::open_file::between_writes);
 }
 
-TEST_CASE("what is held open and not certain is not looked at again by itself") {
+TEST_CASE("an open file with untrusted timestamps causes no extra scan") {
     tracked t;
     auto f = tracked::about(kind::appeared, "log", on_disk(7), "text");
     f.stamps_trusted = false;
@@ -552,8 +554,7 @@ TEST_CASE("what is held open and not certain is not looked at again by itself") 
     CHECK(!t.local("log").stamps_trusted);
 }
 
-TEST_CASE(
-    "what was found as it was recorded is said to be certain once, and what drifted only when it was recorded again") {
+TEST_CASE("a record is rewritten once when its timestamps become trusted, unless its file is unsynced") {
     sync::edit_tracker tracker = tracker_with_a_file();
     sync::local_record uncertain = *tracker.local().find(known);
     uncertain.disk = on_disk(7);
@@ -569,7 +570,7 @@ TEST_CASE(
     tracker.find(f, 1);
     CHECK(tracker.take_rerecorded().empty());
 
-    // The same content in another file, that nobody synced: first uncertain, then certain.
+    // An unsynced file with the same content takes the path. Its timestamps are first untrusted, then trusted.
     f.disk = on_disk(8);
     f.stamps_trusted = false;
     tracker.find(f, 1);
@@ -587,7 +588,7 @@ TEST_CASE(
 
 namespace {
 
-/// Three files of which each is in a directory of its own, believed to be the inodes 11 to 13; "away" and "gone" are parked.
+/// Three directories with one file each, recorded as inodes 11 to 13. The directories "away" and "gone" are parked.
 struct claims {
     claims() {
         sync::local_tree local;
@@ -610,7 +611,7 @@ struct claims {
         tracker.start(session_id{node_id(1), 2}, local);
     }
     static entry_id id(std::uint64_t number) { return {session_id{node_id(1), 1}, number}; }
-    /// It is the same inode as the other, for all that is known.
+    /// Records file `which` with the inode of file `other`.
     void is_taken_for(std::uint64_t which, std::uint64_t other) {
         sync::local_record record = *tracker.local().find(id(which));
         record.disk = on_disk(other);
@@ -623,12 +624,12 @@ struct claims {
 
 }  // namespace
 
-TEST_CASE("a file in a parked directory that is taken for another which is in its place is made anew") {
+TEST_CASE("a file in a parked directory is written again if a scan confirms its inode for another entry") {
     claims c;
     c.is_taken_for(12, 11);
     REQUIRE(c.tracker.is_contested(claims::id(11)));
     CHECK(!c.tracker.forget_if_unseen(claims::id(11)));
-    CHECK(!c.tracker.forget_if_unseen(claims::id(12)));  // the other is to be looked at first
+    CHECK(!c.tracker.forget_if_unseen(claims::id(12)));  // the other file must be scanned first
     c.tracker.found_as_known("elsewhere");
     CHECK(c.knows(12));
     c.tracker.found_as_known("here/f");
@@ -638,7 +639,7 @@ TEST_CASE("a file in a parked directory that is taken for another which is in it
     CHECK(!c.tracker.is_contested(claims::id(11)));
 }
 
-TEST_CASE("of two files in parked directories that are taken for one another, one is made anew") {
+TEST_CASE("if two files in parked directories are recorded with one inode, one of them is written again") {
     claims c;
     c.is_taken_for(12, 13);
     CHECK(c.tracker.forget_if_unseen(claims::id(12)));
@@ -647,7 +648,7 @@ TEST_CASE("of two files in parked directories that are taken for one another, on
     CHECK(c.knows(13));
 }
 
-TEST_CASE("of two files that are taken for one another and can be looked at, a look has to tell") {
+TEST_CASE("if two files are recorded with one inode and scans can reach both, neither is forgotten") {
     claims c;
     sync::local_record directory = *c.tracker.local().find(claims::id(24));
     directory.parked = false;
@@ -658,8 +659,7 @@ TEST_CASE("of two files that are taken for one another and can be looked at, a l
     CHECK(!c.tracker.forget_if_unseen(claims::id(12)));
 }
 
-TEST_CASE("what was decided anew with the content that stood there is not known to who took that away, until it is "
-          "seen again") {
+TEST_CASE("a new version with unchanged content is the base of edits only after the file is seen again") {
     const auto adopted = [](tracked& t) {
         t.appears("f", 7, "text");
         t.decide();
@@ -678,17 +678,17 @@ TEST_CASE("what was decided anew with the content that stood there is not known 
         CHECK(t.decide() == kinds_t{outcome_kind::refused});
         CHECK(t.log.has("f"));
     }
-    SECTION("another content goes beside") {
+    SECTION("an edit becomes a conflict copy") {
         tracked t;
         adopted(t);
         t.changes("f", 7, "mine");
         CHECK(t.decide() == kinds_t{outcome_kind::conflict_copy});
     }
-    SECTION("seen again, it is known") {
+    SECTION("a removal is applied after the file is seen again") {
         tracked t;
         adopted(t);
-        SECTION("by a look that found nothing new") { t.tracker.found_as_known("f"); }
-        SECTION("recorded where it stands") { t.tracker.recorded(t.log.at("f").id); }
+        SECTION("by a scan that finds nothing new") { t.tracker.found_as_known("f"); }
+        SECTION("when its record is written") { t.tracker.recorded(t.log.at("f").id); }
         t.vanishes("f");
         t.vanishes("f");
         CHECK(t.decide() == kinds_t{outcome_kind::applied});
@@ -696,10 +696,9 @@ TEST_CASE("what was decided anew with the content that stood there is not known 
     }
 }
 
-TEST_CASE(
-    "what is found in a directory that is not known yet has that looked at when more is, not at once again and again") {
+TEST_CASE("a finding in an unknown directory causes a delayed scan, not a busy loop") {
     tracked t;
-    SECTION("its move waits for the directory itself to be decided") {
+    SECTION("the directory was moved while its creation is undecided") {
         t.makes("d", 10);
         t.moves("d", "e");
         for (int i = 0; i < 3; ++i) t.appears("e/f", 11, "content");

@@ -16,22 +16,22 @@ file_system_abilities probed(disk_world& w) {
 
 }  // namespace
 
-TEST_CASE("a probe tells what a file system cannot do, and leaves nothing behind") {
+TEST_CASE("a probe detects missing features of a file system, and leaves no files behind") {
     disk_world w;
     SECTION("everything works") {
         const auto able = probed(w);
         CHECK((able.exchanges && able.spares_others && able.keeps_inodes && able.tells_case && able.keeps_names));
     }
-    SECTION("names are not exchanged") {
+    SECTION("names cannot be exchanged") {
         w.disk().refuse_exchanges();
         CHECK_FALSE(probed(w).exchanges);
         CHECK(refusal(probed(w)).empty());
     }
-    SECTION("every rename is a plain one") {
+    SECTION("rename ignores its flags") {
         w.disk().ignore_rename_flags(true);
         CHECK_FALSE(refusal(probed(w)).empty());
     }
-    SECTION("names are folded") {
+    SECTION("names are case-insensitive") {
         w.disk().fold_case();
         CHECK_FALSE(probed(w).tells_case);
         CHECK(refusal(probed(w)).empty());
@@ -39,7 +39,7 @@ TEST_CASE("a probe tells what a file system cannot do, and leaves nothing behind
     CHECK(w.staging().empty());
 }
 
-TEST_CASE("no node works where a rename replaces what it may not") {
+TEST_CASE("a file system is refused if rename replaces a file despite RENAME_NOREPLACE") {
     file_system_abilities able;
     CHECK(refusal(able).empty());
     able.spares_others = false;

@@ -1,5 +1,5 @@
-// Entries that are missing on a disk and were removed by nobody: nothing is proposed and nothing is written there until they
-// are found again, or a person decides.
+// Entries that are missing without evidence of a removal. The node proposes and writes nothing at their paths until
+// they are found again, or an operator decides.
 #include <lockstep/sync/edit_tracker.hpp>
 
 #include <tests/catch.hpp>
@@ -11,7 +11,7 @@ using sync::hold;
 
 namespace {
 
-/// A tracker that knows media/photo and media/film, decided in a log that stands for the cluster.
+/// A tracker with the decided files media/photo and media/film. A single log stands in for the cluster.
 struct held_world {
     held_world() {
         folder::command open;
@@ -61,7 +61,7 @@ struct held_world {
 
 }  // namespace
 
-TEST_CASE("what is on an absent disk is not removed, and is not to be touched until it is found again") {
+TEST_CASE("entries on an unmounted disk are held and busy until they are found again") {
     held_world w;
     w.misses("media", hold::disk_absent);
     CHECK(w.tracker.take_commands().empty());
@@ -77,7 +77,7 @@ TEST_CASE("what is on an absent disk is not removed, and is not to be touched un
     CHECK(w.tracker.take_commands().empty());
 }
 
-TEST_CASE("what is missing without a trace is held only once it had its time, and stays held after a restart") {
+TEST_CASE("a file missing without evidence is held only after repeated scans, and stays held after a restart") {
     held_world w;
     w.finds(sync::finding::kind::vanished, "media/photo", file_type::regular, 0, hold::unexplained);
     CHECK(w.tracker.held().empty());
@@ -89,7 +89,7 @@ TEST_CASE("what is missing without a trace is held only once it had its time, an
     CHECK(next.held().size() == 1);
 }
 
-TEST_CASE("a removal that was told of once is believed, whatever the next look says") {
+TEST_CASE("evidence of a removal from one scan counts even if the next scan has none") {
     held_world w;
     w.finds(sync::finding::kind::vanished, "media/photo", file_type::regular, 0, hold::none);
     w.misses("media/photo", hold::unexplained);
@@ -99,7 +99,7 @@ TEST_CASE("a removal that was told of once is believed, whatever the next look s
     CHECK(commands.front().what == operation::remove);
 }
 
-TEST_CASE("an accepted removal removes what nobody edited since") {
+TEST_CASE("an accepted removal spares files that another node has edited since") {
     held_world w;
     w.misses("media", hold::disk_absent);
     const entry_id photo = w.at("media/photo"), film = w.at("media/film");
@@ -114,7 +114,7 @@ TEST_CASE("an accepted removal removes what nobody edited since") {
     CHECK(w.tracker.held().empty());
 }
 
-TEST_CASE("a restored removal is written to the disk again") {
+TEST_CASE("a held file is written to the disk again when it is restored") {
     held_world w;
     w.misses("media/photo", hold::unexplained);
     (void)w.tracker.take_stale();

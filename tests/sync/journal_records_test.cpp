@@ -1,5 +1,4 @@
-// The records of what is in step: what is written is read again, whatever is damaged is refused, and a journal of them
-// says the same killed at any call, whole or shortened.
+// Journal records: encoding and decoding, rejection of damaged records, and replay after compaction or a crash.
 #include <tests/sync/disk_fixture.hpp>
 
 #include <random>
@@ -34,7 +33,7 @@ sync::intent_record intent(const std::string& staged, std::uint64_t n) {
     return i;
 }
 
-/// Everything that a state says, comparable.
+/// The whole state, in a form that can be compared.
 std::vector<byte_buffer> said(const sync::journal_state& state) { return sync::compact_journal(state); }
 
 std::vector<byte_buffer> encoded(const std::vector<sync::journal_record>& records) {
@@ -43,7 +42,7 @@ std::vector<byte_buffer> encoded(const std::vector<sync::journal_record>& record
     return all;
 }
 
-/// One of each kind, with all that is optional and without.
+/// Records of each kind, with and without their optional fields.
 std::vector<sync::journal_record> samples() {
     auto parked = record(2, std::string("\xff\n name", 7));
     parked.parked = true;
@@ -92,7 +91,7 @@ TEST_CASE("each record is read as it was written") {
     CHECK(std::get<sync::local_record>(back) == record(1, "a"));
 }
 
-TEST_CASE("a record is written in the lowest version that can say it") {
+TEST_CASE("a record is written in the lowest format version that can represent it") {
     auto plain = record(1, "a");
     CHECK(sync::encode_record(plain).front() == std::byte{1});
     plain.disk.mount = mount_point::no;
@@ -115,7 +114,7 @@ TEST_CASE("the status of the replicated directory itself is kept, also in a shor
     CHECK(said(sync::replay_journal(shorter).value()) == said(sync::replay_journal(records).value()));
 }
 
-TEST_CASE("after a loss of power no content is certain any more") {
+TEST_CASE("after a power failure, the timestamps of recorded files are not trusted") {
     sync::journal_state state;
     auto file = record(1, "a");
     auto link = record(2, "b");
@@ -130,12 +129,12 @@ TEST_CASE("after a loss of power no content is certain any more") {
     file.stamps_trusted = false;
     file.doubted = true;
     CHECK(*state.synced.find(file.id) == file);
-    CHECK(*state.synced.find(link.id) == link);  // what a link leads to cannot be changed
+    CHECK(*state.synced.find(link.id) == link);  // the target of a symlink cannot change
     CHECK_FALSE(state.intents.at("new-1-1").expected->stamps_trusted);
     CHECK(std::get<sync::local_record>(sync::decode_record(sync::encode_record(file)).value()) == file);
 }
 
-TEST_CASE("a record that was cut, has more behind it, or is of a newer format is refused") {
+TEST_CASE("a record is refused if it is truncated, has trailing bytes or has a newer format") {
     for (const auto& r : samples()) {
         auto bytes = sync::encode_record(r);
         for (std::size_t length = 0; length < bytes.size(); ++length)
@@ -152,7 +151,7 @@ TEST_CASE("a record that was cut, has more behind it, or is of a newer format is
     CHECK(sync::replay_journal({unknown}).error() == errc::corrupt);
 }
 
-TEST_CASE("the last record of a thing counts, and what is done is forgotten") {
+TEST_CASE("replay keeps the last record of each entry and drops completed intents") {
     auto moved = record(1, "b");
     auto in_its_place = record(2, "a");
     const auto state = sync::replay_journal(
@@ -169,7 +168,7 @@ TEST_CASE("the last record of a thing counts, and what is done is forgotten") {
     CHECK(state.loosened.size() == 1);
 }
 
-TEST_CASE("of a damaged journal only what was about to happen is relied on") {
+TEST_CASE("replay of a damaged journal keeps only unfinished intents and mode changes") {
     auto records =
         encoded({record(1, "a"), intent("new-1-1", 2), intent("new-1-2", 4), sync::intent_done_record{"new-1-1"},
                  sync::loosened_record{"mode-1-0", "d", {}}, record(3, "c")});
@@ -183,7 +182,7 @@ TEST_CASE("of a damaged journal only what was about to happen is relied on") {
     CHECK_FALSE(sync::replay_journal({}).value().damaged);
 }
 
-TEST_CASE("another entry recorded at a place means that the one before has left it") {
+TEST_CASE("a record replaces the entry that was recorded at its place, unless it is parked") {
     const auto state = sync::replay_journal(encoded({record(1, "a"), record(2, "a")})).value();
     CHECK(state.synced.size() == 1);
     CHECK(state.synced.resolve("a") == id(2));
@@ -193,7 +192,7 @@ TEST_CASE("another entry recorded at a place means that the one before has left 
     CHECK(both.synced.size() == 2);
 }
 
-TEST_CASE("a shortened journal says the same, also shortened again") {
+TEST_CASE("a shortened journal replays to the same state, and shortening it again changes nothing") {
     std::vector<sync::journal_record> records = samples();
     for (std::uint64_t n = 10; n < 300; ++n) records.push_back(record(n % 40 + 10, "f" + std::to_string(n % 17)));
     const auto all = encoded(records);
@@ -204,7 +203,7 @@ TEST_CASE("a shortened journal says the same, also shortened again") {
     CHECK(sync::shorten_journal({byte_buffer{std::byte{1}}}).error() == errc::corrupt);
 }
 
-TEST_CASE("whatever was recorded in whatever order, a shortened journal replays to the same") {
+TEST_CASE("a shortened journal of random records replays to the same state") {
     std::mt19937 random(7);
     const auto any = [&](std::uint64_t bound) { return random() % bound + 1; };
     for (int round = 0; round < 300; ++round) {
@@ -228,12 +227,11 @@ TEST_CASE("whatever was recorded in whatever order, a shortened journal replays 
     }
 }
 
-TEST_CASE(
-    "killed at any call, a journal of records that is kept short says what was synced, or more of what was said") {
-    // Batches as the materialiser writes them: intents, synced; then what came of them, not synced.
+TEST_CASE("after a crash at any call, a compacted journal replays to the last synced state or a later one") {
+    // Batches as the materialiser writes them: intents with a sync, then their results without one.
     struct progress {
-        std::vector<std::vector<byte_buffer>> after{{}};  ///< what is said after each append
-        std::size_t synced = 0;                           ///< at least so many of them
+        std::vector<std::vector<byte_buffer>> after{{}};  ///< the state after each record
+        std::size_t synced = 0;                           ///< index in `after` of the last synced state
     };
     const auto run = [](disk_world& w, progress& p) {
         std::vector<byte_buffer> all;
@@ -246,7 +244,7 @@ TEST_CASE(
                 else more = encoded({record(n % 3 + 1, "f" + std::to_string(n % 2)), sync::intent_done_record{staged}});
                 all.insert(all.end(), more.begin(), more.end());
                 p.after.push_back(said(sync::replay_journal(all).value()));
-                // Cut within the two records: only the first of them.
+                // A crash may leave only the first of the two records.
                 if (!sync_it) {
                     auto first = all;
                     first.pop_back();

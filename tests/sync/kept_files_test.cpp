@@ -1,4 +1,4 @@
-// Old versions of files that programs may have open: when they are looked at, and what a look does with them.
+// Old versions of files that programs may have open: when they are checked, and what a check does with them.
 #include <tests/sync/disk_fixture.hpp>
 
 #include <lockstep/sync/check_kept.hpp>
@@ -28,14 +28,14 @@ sync::kept_check unchanged(const sync::kept_request& request, std::uint64_t byte
     return check;
 }
 
-/// All that are due are looked at, and nothing has changed.
+/// Reports all due files as unchanged, and returns their number.
 std::size_t check(kept_files& files, std::uint64_t began, time_point now) {
     const auto due = files.due(now, 1000);
     for (const auto& request : due) files.checked(unchanged(request), began, now);
     return due.size();
 }
 
-/// A file that is kept in staging, on a disk that tells nobody whether it is open.
+/// A kept file in staging, on a disk that cannot report whether a file is open.
 struct kept_world : disk_world {
     kept_world() {
         write("f", "known");
@@ -55,7 +55,7 @@ struct kept_world : disk_world {
 
 }  // namespace
 
-TEST_CASE("kept files are looked at again and again, more and more rarely") {
+TEST_CASE("kept files are checked at growing intervals") {
     kept_files files(24h);
     files.add(kept("a"), std::nullopt, start);
     CHECK(files.next_due() == start + 1s);
@@ -66,7 +66,7 @@ TEST_CASE("kept files are looked at again and again, more and more rarely") {
     CHECK(files.next_due() <= start + 1h + 30s);
 }
 
-TEST_CASE("a barrier waits for one look at each kept file") {
+TEST_CASE("a barrier waits for one check of each kept file") {
     kept_files files(24h);
     files.add(kept("a"), std::nullopt, start);
     files.add(kept("b"), std::nullopt, start);
@@ -81,7 +81,7 @@ TEST_CASE("a barrier waits for one look at each kept file") {
     CHECK(check(files, 6, start) == 1);
     CHECK_FALSE(files.oldest_generation());
 
-    // One that begins during a look waits for another, those before it do not.
+    // A barrier that begins during a check waits for another check. Earlier barriers do not.
     files.ask(6, start);
     const auto under_way = files.due(start, 10);
     files.ask(7, start);
@@ -91,7 +91,7 @@ TEST_CASE("a barrier waits for one look at each kept file") {
     CHECK_FALSE(files.oldest_generation());
 }
 
-TEST_CASE("no barrier waits for a kept file whose disk is not mounted, and the file is looked at again") {
+TEST_CASE("no barrier waits for a kept file whose disk is not mounted, and the file is checked again") {
     kept_files files(24h);
     files.add(kept("a"), std::nullopt, start);
     files.ask(5, start);
@@ -106,13 +106,13 @@ TEST_CASE("no barrier waits for a kept file whose disk is not mounted, and the f
     CHECK(files.next_due() == start + 1s);
 }
 
-TEST_CASE("kept files count what they take on the disk") {
+TEST_CASE("kept files are counted by the disk space that they use") {
     kept_files files(24h);
     files.add(kept("a", 1000), std::nullopt, start);
-    files.add(kept("b", 1000, 2), std::nullopt, start);  // half of it is the other name's
+    files.add(kept("b", 1000, 2), std::nullopt, start);  // half of the size belongs to the other hard link
     CHECK(files.bytes() == 1500);
     for (const auto& request : files.due(start + 1s, 10))
-        files.checked(unchanged(request, 10), 1, start + 1s);  // they are all holes
+        files.checked(unchanged(request, 10), 1, start + 1s);  // the files are sparse
     CHECK(files.bytes() == 20);
     for (const auto& request : files.due(start + 2s, 10)) {
         auto gone = unchanged(request);
@@ -124,7 +124,7 @@ TEST_CASE("kept files count what they take on the disk") {
     CHECK(files.next_due() == never);
 }
 
-TEST_CASE("a kept file is closed for certain a day after its last change, or when the machine was started again") {
+TEST_CASE("a kept file counts as closed a day after its last change, or after a reboot") {
     kept_files files(24h);
     files.add(kept("a"), std::nullopt, start);
     auto old = kept("b");
@@ -139,10 +139,10 @@ TEST_CASE("a kept file is closed for certain a day after its last change, or whe
     CHECK(files.due(start + 25h, 10).front().closed);
 }
 
-TEST_CASE("an unchanged kept file is known by its status, and deleted only when nobody can have it open") {
+TEST_CASE("an unchanged kept file is not read, and is deleted only when no program can have it open") {
     kept_world w;
     w.box().fail_at_call(1, errc::io_error,
-                         [](sim::fs_call c) { return c == sim::fs_call::read; });  // the marker's is the first
+                         [](sim::fs_call c) { return c == sim::fs_call::read; });  // the marker is read first
     CHECK(sync::kept_examiner<files, disk_world::journal_type>(w.fs(), w.journal()).run(w.root(), {}).root_error ==
           errc::io_error);
     w.wait(5s);
@@ -154,7 +154,7 @@ TEST_CASE("an unchanged kept file is known by its status, and deleted only when 
     CHECK(w.staging().empty());
 }
 
-TEST_CASE("a kept file that was written is handed over, however late") {
+TEST_CASE("a write to a kept file is reported, even when the file already counts as closed") {
     kept_world w;
     const bool closed = GENERATE(false, true);
     w.write(w.staged(), "KNOWN");
@@ -162,7 +162,7 @@ TEST_CASE("a kept file that was written is handed over, however late") {
     CHECK(w.staging().size() == 1);
     w.write(w.staged(), "known");
     const auto touched = w.check(closed);
-    CHECK(touched.what == look_state::unchanged);  // somebody has it open: he wrote just now
+    CHECK(touched.what == look_state::unchanged);  // it was just written, so a program may have it open
     w.item = touched.item;
     CHECK(w.check().what == look_state::unchanged);
 }

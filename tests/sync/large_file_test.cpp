@@ -26,7 +26,7 @@ struct large_world : disk_world {
         found.has_writer = held;
         return {fs(), root(), std::move(found), "", expected, content::chunking{}, piece};
     }
-    /// Cuts to the end. What is between two pieces is done before piece `at`.
+    /// Cuts the whole file. Calls `between` before piece number `at`.
     sync::cut_progress cut(sync::file_cutter<files>& cutter, int at = -1, const std::function<void()>& between = {}) {
         sync::cut_progress last;
         for (pieces = 0; !last.done && !last.changed && !last.error; ++pieces) {
@@ -45,7 +45,7 @@ struct large_world : disk_world {
 
 }  // namespace
 
-TEST_CASE("a file is cut a piece at a time, and named as a whole") {
+TEST_CASE("a file is cut a piece at a time, and hashed as a whole") {
     large_world w;
     auto cutter = w.cutter();
     REQUIRE(w.cut(cutter).done);
@@ -57,7 +57,7 @@ TEST_CASE("a file is cut a piece at a time, and named as a whole") {
     CHECK(found.stamps_trusted);
 }
 
-TEST_CASE("a file that holds what is expected is read once and not cut; another is cut from its beginning") {
+TEST_CASE("a file with the expected hash is read once and not cut; any other is read again and cut") {
     large_world w;
     auto same = w.cutter(w.hash());
     REQUIRE(w.cut(same).done);
@@ -77,7 +77,7 @@ TEST_CASE("a file that holds what is expected is read once and not cut; another 
     CHECK(other.take_found().hash == w.hash());
 }
 
-TEST_CASE("a file that is written while it is read is not taken for one moment of it, expected or not") {
+TEST_CASE("a file that is written during the read is reported as changed") {
     for (const bool expected : {false, true}) {
         large_world w;
         auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt);
@@ -92,8 +92,7 @@ TEST_CASE("a file that is written while it is read is not taken for one moment o
     }
 }
 
-TEST_CASE("a file whose stamps are of just now is read twice alike, as a write in the same tick of the clock shows in "
-          "no stamp") {
+TEST_CASE("a file with untrusted timestamps is read twice, to detect a write in the same clock tick") {
     for (const bool expected : {false, true}) {
         for (const bool written : {false, true}) {
             large_world w;
@@ -103,7 +102,7 @@ TEST_CASE("a file whose stamps are of just now is read twice alike, as a write i
             const auto last = w.cut(cutter, written ? 2 : -1, [&] {
                 auto changed = w.content;
                 changed.front() = static_cast<char>(changed.front() + 1);
-                if (!expected) changed.back() = static_cast<char>(changed.back() + 1);  // half of it is what was there
+                if (!expected) changed.back() = static_cast<char>(changed.back() + 1);  // mixes old and new bytes
                 w.write("f", changed);
             });
             CHECK(sync::same_state(before, w.status("f")));
@@ -118,7 +117,7 @@ TEST_CASE("a file whose stamps are of just now is read twice alike, as a write i
     }
 }
 
-TEST_CASE("a file that is held open for writing is read twice alike, expected or not") {
+TEST_CASE("a file that is open for writing is read twice") {
     for (const bool expected : {false, true}) {
         large_world w;
         auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt, true);
@@ -128,7 +127,7 @@ TEST_CASE("a file that is held open for writing is read twice alike, expected or
     }
 }
 
-TEST_CASE("an open file that grows while it is read is read to its end, whatever became of its beginning") {
+TEST_CASE("an open file that grows during the read is read to its new end") {
     for (const bool expected : {false, true}) {
         large_world w;
         const auto old = w.content;
@@ -136,7 +135,7 @@ TEST_CASE("an open file that grows while it is read is read to its end, whatever
         const auto writer = w.hold("f");
         REQUIRE(w.cut(cutter, 2, [&] {
                      w.content.replace(w.content.size() - 4, 4,
-                                       "over");  // the old beginning alone with this never was the file
+                                       "over");  // the file never has this edit at its old length
                      w.content += "and more";
                      w.write("f", w.content);
                  }).done);
@@ -149,7 +148,7 @@ TEST_CASE("an open file that grows while it is read is read to its end, whatever
     }
 }
 
-TEST_CASE("an open file that is written over while it is read is given up at once: little is cut in vain") {
+TEST_CASE("reading an open file stops early if the file keeps being overwritten") {
     for (const bool expected : {false, true}) {
         large_world w;
         auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt, true);
@@ -167,7 +166,7 @@ TEST_CASE("an open file that is written over while it is read is given up at onc
     }
 }
 
-TEST_CASE("an open file that became shorter while it was read is left for another look") {
+TEST_CASE("an open file that shrinks during the read is reported as changed") {
     large_world w;
     auto cutter = w.cutter({}, true);
     const auto writer = w.hold("f");
@@ -175,7 +174,7 @@ TEST_CASE("an open file that became shorter while it was read is left for anothe
     w.disk().close(writer);
 }
 
-TEST_CASE("a file that somebody has opened for writing since it was found is left for another look") {
+TEST_CASE("a file that was opened for writing since the scan is reported as changed") {
     large_world w;
     auto cutter = w.cutter();
     const auto writer = w.hold("f");
@@ -185,7 +184,7 @@ TEST_CASE("a file that somebody has opened for writing since it was found is lef
     w.disk().close(writer);
 }
 
-TEST_CASE("a time in the future is as good as any: a file that has it is not read again and again") {
+TEST_CASE("the timestamps of a large file become trusted even if its mtime is in the future") {
     large_world w;
     w.set_mtime("f", w.fs().clock_ns() + 3'600'000'000'000);
     auto early = w.cutter();
@@ -214,7 +213,7 @@ TEST_CASE("a file that was built survives a power failure once its last piece is
     CHECK(w.staging().at("large-1") == w.content);
 }
 
-TEST_CASE("a file for which there is no room is not begun, and leaves to others what there is") {
+TEST_CASE("a file that does not fit on the disk is not started, and uses no space") {
     large_world w;
     sync::file_builder<files> builder(w.fs(), w.root(), "large-1", w.content.size());
     const shared_bytes all = shared_bytes::copy_of(w.content);
@@ -228,7 +227,7 @@ TEST_CASE("a file for which there is no room is not begun, and leaves to others 
     CHECK(builder.finish(w.hash()));
 }
 
-TEST_CASE("a file that was found is there yet until it is removed, replaced or cut short") {
+TEST_CASE("still_there is true until the file is removed, replaced or truncated") {
     large_world w;
     const auto found = w.status("f");
     const auto there = [&] { return sync::still_there(w.fs(), w.root(), "f", "", found); };
@@ -237,7 +236,7 @@ TEST_CASE("a file that was found is there yet until it is removed, replaced or c
     CHECK_FALSE(sync::still_there(w.fs(), w.root(), "f", "f", found));
     w.write("f", w.content + "more");
     CHECK(there());
-    SECTION("cut short") { w.write("f", "short"); }
+    SECTION("truncated") { w.write("f", "short"); }
     SECTION("replaced") {
         w.remove("f");
         w.write("f", w.content);

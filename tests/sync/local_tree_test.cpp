@@ -26,7 +26,7 @@ local_record record_of(std::uint64_t n, const std::string& name, std::uint64_t i
 
 }  // namespace
 
-TEST_CASE("a record that is put again is found by its new place and inode alone", "[sync]") {
+TEST_CASE("an updated record is found only by its new place and inode", "[sync]") {
     local_tree tree;
     local_record r = record_of(1, "a", 10);
     tree.put(r);
@@ -47,13 +47,12 @@ TEST_CASE("a record that is put again is found by its new place and inode alone"
     tree.put(r);
     CHECK_FALSE(tree.child(root_entry, "b"));
     tree.put(record_of(2, "b", 12));  // the place is free
-    tree.put(*tree.find(r.id));       // what is there already, by a reference into the tree
+    tree.put(*tree.find(r.id));       // the argument is a reference into the tree
     CHECK(tree.find(r.id)->parked);
     CHECK(tree.size() == 2);
 }
 
-TEST_CASE("of several entries that are believed to be one inode the one that it is as it was recorded is found",
-          "[sync]") {
+TEST_CASE("if several records have one inode, find_inode prefers the one whose state matches", "[sync]") {
     local_tree tree;
     for (std::uint64_t n = 1; n <= 3; ++n) {
         local_record r = record_of(n, std::string(1, static_cast<char>('a' + n)), 10);
@@ -66,7 +65,7 @@ TEST_CASE("of several entries that are believed to be one inode the one that it 
     CHECK(tree.find_inode(here)->id == id_of(1));
 }
 
-TEST_CASE("a tree that was changed step by step is as one that is made at once", "[sync]") {
+TEST_CASE("a local tree matches a simple model after random changes", "[sync]") {
     random_generator random(3);
     local_tree tree;
     std::map<std::uint64_t, local_record> model;
@@ -105,7 +104,7 @@ TEST_CASE("a tree that was changed step by step is as one that is made at once",
     CHECK(tree.children(root_entry).size() == placed);
 }
 
-TEST_CASE("what damaged records say to be below itself has no path") {
+TEST_CASE("entries have no path if damaged records form a cycle") {
     constexpr entry_id a{{node_id(1), 1}, 1}, b{{node_id(1), 1}, 2};
     sync::local_tree tree;
     for (const auto& [id, in] : {std::pair(a, b), std::pair(b, a)}) {

@@ -1,5 +1,5 @@
-// Every kind of step, killed and failing at every call: what is on the disk afterwards is the old state or the new one of
-// each entry, the records never say more than that, and what a user did meanwhile is still there.
+// Every kind of step, with a crash or an error at every call. Each entry must end in its old or its new state, records
+// must never be ahead of the disk, and concurrent edits of users must survive.
 #include <tests/sync/disk_fixture.hpp>
 
 #include <algorithm>
@@ -12,7 +12,7 @@ using status = sync::disk_outcome::status;
 
 namespace {
 
-/// Some of everything, durable and recorded, and a batch that changes all of it.
+/// Entries of every type, durable and recorded, and a batch that changes them.
 struct batch_world : disk_world {
     explicit batch_world(std::uint64_t seed = 1, std::uint32_t mode_of_new = 0555, bool exchanges = true)
         : disk_world(seed), new_mode(mode_of_new) {
@@ -98,7 +98,7 @@ struct batch_world : disk_world {
         after["d/b"] = "file 0600 attributes";
     }
 
-    std::uint32_t new_mode;  ///< of a directory that the batch makes
+    std::uint32_t new_mode;  ///< mode of the directory that the batch creates
     std::map<std::string, sync::local_record> known;
     std::map<std::string, std::string> before, after;
     std::vector<disk_action> actions;
@@ -110,7 +110,7 @@ std::string shown(const std::map<std::string, std::string>& picture) {
     return text;
 }
 
-/// What differs from the old picture is as the new one says: no third state, and no child without its directory.
+/// Checks that each path is in its old or its new state, and that no entry was lost.
 void check_old_or_new(batch_world& w) {
     const auto now = w.picture();
     INFO(shown(now));
@@ -125,8 +125,8 @@ void check_old_or_new(batch_world& w) {
     CHECK((now.contains("m") != now.contains("d/m")));
 }
 
-/// What a run that follows finds. The records may lag behind the disk, never run ahead of it; then the difference is
-/// exactly what the batch was to do, so that what is proposed of it is what the cluster holds already.
+/// Checks the findings of the next run. Records may lag behind the disk, but are never ahead of it. So each difference
+/// must be a step of the batch, and proposing it only repeats a committed change.
 void check_findings(batch_world& w, const sync::local_tree& local) {
     using kind = sync::finding::kind;
     const auto now = w.picture();
@@ -146,7 +146,7 @@ void check_findings(batch_world& w, const sync::local_tree& local) {
 
 }  // namespace
 
-TEST_CASE("a batch does each of its steps, and the records say so") {
+TEST_CASE("a batch carries out and records each of its steps") {
     batch_world w;
     const auto result = w.materialise(w.actions);
     REQUIRE_FALSE(result.fatal);
@@ -165,7 +165,7 @@ TEST_CASE("a batch does each of its steps, and the records say so") {
     for (const auto& f : w.scan_all(recovered.state.synced)) CHECK(f.what == sync::finding::kind::refreshed);
 }
 
-TEST_CASE("the power fails once the records of a batch are durable: all that they say is on the disk") {
+TEST_CASE("once the records of a batch are durable, its changes survive a power failure") {
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
         INFO("seed " << seed);
         batch_world w(seed);
@@ -204,7 +204,7 @@ TEST_CASE("a new file is not recorded if its directory cannot be opened for the 
         }
 }
 
-TEST_CASE("what a user wrote is recorded once it is durable, and not where it has left its place before that") {
+TEST_CASE("a user's edit is synced before it is recorded, and is not recorded if the file has moved") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         INFO("seed " << seed);
         batch_world w(seed);
@@ -218,7 +218,7 @@ TEST_CASE("what a user wrote is recorded once it is durable, and not where it ha
         const auto result = w.materialise({confirm});
         REQUIRE_FALSE(result.fatal);
         CHECK(result.outcomes[0].what == (stays ? status::done : status::retry));
-        // Whatever makes the journal durable next.
+        // Stands in for the next sync of the journal.
         REQUIRE(w.journal().append({}, true).has_value());
         w.box().crash(crash_kind::power);
         const auto recovered = w.restart();
@@ -229,7 +229,7 @@ TEST_CASE("what a user wrote is recorded once it is durable, and not where it ha
     }
 }
 
-TEST_CASE("what a user wrote is durable before a record says where it was moved to") {
+TEST_CASE("a user's edit is synced before the move of its file is recorded") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         INFO("seed " << seed);
         batch_world w(seed);
@@ -252,7 +252,7 @@ TEST_CASE("what a user wrote is durable before a record says where it was moved 
     }
 }
 
-TEST_CASE("what is to be moved is lost where it is not, and where the way to it is gone, too") {
+TEST_CASE("a move reports its entry as lost if the source or its directory is missing") {
     for (const auto what : {disk_action::kind::move, disk_action::kind::park})
         for (const char* path : {"d/gone", "gone/m", "m/below"}) {
             INFO(path);
@@ -268,7 +268,7 @@ TEST_CASE("what is to be moved is lost where it is not, and where the way to it 
         }
 }
 
-TEST_CASE("killed before any call, a batch leaves the old or the new of each entry, and records that fit") {
+TEST_CASE("after a crash at any call of a batch, each entry is old or new and the records are consistent") {
     const bool exchanges = GENERATE(true, false);
     batch_world whole(1, 0555, exchanges);
     const auto first = whole.box().calls();
@@ -295,7 +295,7 @@ TEST_CASE("killed before any call, a batch leaves the old or the new of each ent
     }
 }
 
-TEST_CASE("whatever call fails, a batch leaves the old or the new of each entry, and says what it did") {
+TEST_CASE("after an error at any call of a batch, each entry is old or new and the outcomes are accurate") {
     const bool exchanges = GENERATE(true, false);
     batch_world whole(1, 0755, exchanges);
     const auto first = whole.box().calls();
@@ -327,8 +327,7 @@ TEST_CASE("whatever call fails, a batch leaves the old or the new of each entry,
     }
 }
 
-TEST_CASE(
-    "a user's edit between any two calls is still there, on the disk or aside, also where the node is killed then") {
+TEST_CASE("a user's edit at any point of a batch survives in place or in staging, even after a crash") {
     const bool exchanges = GENERATE(true, false);
     batch_world whole(1, 0555, exchanges);
     const auto first = whole.box().calls();
@@ -375,12 +374,12 @@ TEST_CASE(
                 for (const auto& [name, text] : w.staging()) found += aside.contains(name) && text == "a user's";
                 INFO(shown(w.picture()) << "aside: " << shown(w.staging()));
                 CHECK(found == 1);
-                // And it is seen: by a look at the disk, or as something that was taken aside.
+                // The node also finds the edit, by a scan or as a displaced file.
                 w.wait(200ms);
                 bool seen = false;
                 for (const auto& f : w.scan_all(recovered.state.synced)) {
                     seen = seen || text_of(f.content) == "a user's";
-                    // What was moved is told first; that it is not what it was shows, and it is looked at again.
+                    // A move is reported first. The changed status then causes another scan.
                     if (f.what == sync::finding::kind::moved)
                         seen = seen || !sync::same_state_but_ctime(recovered.state.synced.find(f.entry)->disk, f.disk);
                 }
@@ -395,7 +394,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("a step whose place is not as believed is not done, nor what builds on it") {
+TEST_CASE("a step is not carried out if its path has changed, nor are the steps that depend on it") {
     batch_world w;
     w.write("a", "a user's");
     w.write("n", "a user's too");
@@ -411,15 +410,14 @@ TEST_CASE("a step whose place is not as believed is not done, nor what builds on
     CHECK(w.restart().state.intents.empty());
 }
 
-TEST_CASE(
-    "a directory that its owner may not write is changed all the same, and keeps its mode, wherever it is killed") {
+TEST_CASE("a file is written into a read-only directory, which keeps its mode after a crash at any call") {
     const auto action_in = [](batch_world&) {
         auto action =
             batch_world::fresh(disk_action::kind::write, "locked/f", 20, id(10), folder::entry_type::file, 0644);
         batch_world::fill(action, "put into it");
         return action;
     };
-    // The simulated disk enforces no permissions: the renames into the locked directory are refused for it.
+    // The simulated disk enforces no permissions here, so inject the error for the rename into the locked directory.
     const auto refuse = [](batch_world& w) {
         w.box().fail_at_call(1, errc::permission_denied, [](sim::fs_call c) { return c == sim::fs_call::rename; });
     };
@@ -448,8 +446,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE(
-    "a mode that a user gave a directory is found by the next look, whatever was done to the directory meanwhile") {
+TEST_CASE("no step on a directory overwrites or hides a user's chmod") {
     using kind = disk_action::kind;
     for (const kind what : {kind::move, kind::park, kind::set_attributes, kind::confirm}) {
         for (const bool locked : {false, true}) {
@@ -507,8 +504,7 @@ TEST_CASE("a write while the node sets the attributes of a file keeps its own mt
     }
 }
 
-TEST_CASE(
-    "what a user saved over a file just as it was parked is at its place again, or at the top where that is taken") {
+TEST_CASE("a file saved over one that is being parked returns to its path, or to the root if that is taken") {
     for (const bool taken : {false, true}) {
         INFO((taken ? "another one came meanwhile" : "the place is free"));
         batch_world w;
@@ -536,7 +532,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("a parked directory that is to go and is not empty comes back under a free name, however often") {
+TEST_CASE("a parked directory that is not empty at its removal returns under a free name each time") {
     batch_world w;
     for (int time = 0; time < 3; ++time) {
         auto park = w.over(disk_action::kind::park, "e");
@@ -558,7 +554,7 @@ TEST_CASE("a parked directory that is to go and is not empty comes back under a 
     }
 }
 
-TEST_CASE("a displaced file that somebody can still write to is kept, and is what its writer leaves in it") {
+TEST_CASE("a displaced file stays while it is open for writing, and late writes are found as an edit") {
     batch_world w;
     const auto writer = w.hold("a");
     const auto result = w.materialise({w.actions[0]});

@@ -1,4 +1,4 @@
-// File systems that take two names for one, as `a` and `A`.
+// File systems that treat two names as the same, such as `a` and `A`.
 #include <tests/sync/disk_fixture.hpp>
 
 using namespace lockstep;
@@ -36,7 +36,7 @@ struct folding_world : disk_world {
 
 }  // namespace
 
-TEST_CASE("a second name that the file system takes for the first is not written, and the first stays") {
+TEST_CASE("a name that differs only in case from an existing one is not written, and the existing file stays") {
     folding_world w;
     const auto before = w.picture();
     const auto result =
@@ -52,7 +52,7 @@ TEST_CASE("a second name that the file system takes for the first is not written
     CHECK(w.staging().empty());
 }
 
-TEST_CASE("a look at a name that is not listed tells of the file that has the listed one") {
+TEST_CASE("a scan of another spelling of a name reports the file under its listed name") {
     folding_world w;
     for (const char* name : {"report", "docs"}) {
         const auto seen = w.scan(w.local, {{.path = name, .grace_over = true}});
@@ -66,17 +66,17 @@ TEST_CASE("a look at a name that is not listed tells of the file that has the li
     CHECK(all.findings[0].what == finding::kind::changed);
 }
 
-TEST_CASE("a file that takes another one's place under another spelling of its name is one file") {
+TEST_CASE("a file that replaces another under a different spelling is reported under one name") {
     folding_world w;
     w.write("new", "saved");
-    SECTION("over it: its name stays") {
+    SECTION("renamed over the old file: the old spelling stays") {
         w.rename("new", "report");
         const auto seen = w.scan(w.local, {{.path = "report", .grace_over = true}});
         REQUIRE(seen.findings.size() == 1);
         CHECK(seen.findings[0].path == "Report");
         CHECK(seen.findings[0].what == finding::kind::changed);
     }
-    SECTION("after it was removed: it has the new name") {
+    SECTION("renamed after the old file was removed: the new spelling is used") {
         w.remove("Report");
         w.rename("new", "report");
         const auto seen = w.scan(w.local, {{.path = "Report", .grace_over = true}});
@@ -135,9 +135,9 @@ TEST_CASE("after a restart, a file that replaced another spelling of its new nam
     CHECK(recovered.state.synced.path_of(id(3)) == "draft");
 }
 
-TEST_CASE("a rename that changes only the case is found, and is done for others") {
+TEST_CASE("a rename that changes only the case is replicated") {
     folding_world w;
-    SECTION("found") {
+    SECTION("the scanner finds it") {
         for (const auto& [from, to] : {std::pair("Report", "report"), std::pair("Docs", "docs")}) {
             w.rename(from, "between");
             w.rename("between", to);
@@ -147,7 +147,7 @@ TEST_CASE("a rename that changes only the case is found, and is done for others"
         CHECK(found["report"] == finding::kind::moved);
         CHECK(found["docs"] == finding::kind::moved);
     }
-    SECTION("done") {
+    SECTION("the materialiser carries it out") {
         const bool is_closed = GENERATE(false, true);
         if (is_closed) {
             w.set_mode("Docs", 0500);

@@ -34,30 +34,30 @@ TEST_CASE("a large file that nobody holds open is read at once, each time") {
     CHECK(pace.due(file(50'000, false, false), start) <= start);
 }
 
-TEST_CASE("one that is held open is read again when time for what was read went by, and at once when it is closed") {
+TEST_CASE("an open file is read again after a pause proportional to the last read, or when it is closed") {
     open_file_pace pace(1000);
     CHECK(pace.due(file(50'500, true, true), start) <= start);
     pace.was_read(read(50'500), start);
     for (bool still : {false, true}) CHECK(pace.due(file(50'500, true, still), start + 3s) == start + 50'500ms);
-    CHECK(pace.due(file(900'000, true, false), start + 4s) == start + 50'500ms);  // it grew, as fast as it likes
+    CHECK(pace.due(file(900'000, true, false), start + 4s) == start + 50'500ms);  // growth does not extend the pause
     CHECK(pace.due(file(900'000, false, false), start + 5s) <= start + 5s);
-    CHECK(pace.due(file(900'000, true, true), start + 6s) <= start + 6s);  // opened anew
+    CHECK(pace.due(file(900'000, true, true), start + 6s) <= start + 6s);  // opened again
 }
 
-TEST_CASE("one that is being copied is left until it is closed, or time for its size went by") {
+TEST_CASE("a file that is being copied is read when it is closed, or after a pause proportional to its size") {
     open_file_pace pace(1000);
     CHECK(pace.due(file(5'000, true, false), start) == start + 5s);
     CHECK(pace.due(file(90'000, true, false), start + 4s) == start + 5s);
     CHECK(pace.due(file(90'000, false, false), start + 4s) <= start + 4s);
 }
 
-TEST_CASE("one that could not be read is tried again the sooner, the less was read of it") {
+TEST_CASE("the pause after an aborted read depends on the bytes read, not on the file size") {
     open_file_pace pace(1000);
     pace.was_read(read(100), start);
     CHECK(pace.due(file(1'000'000, true, false), start) == start + 100ms);
 }
 
-TEST_CASE("a size that takes longer than any clock counts is no trouble") {
+TEST_CASE("the pause for a huge file does not overflow") {
     open_file_pace pace(1);
     CHECK(pace.due(file(~std::uint64_t{0}, true, false), start) > start + std::chrono::hours(24 * 365));
 }

@@ -1,5 +1,5 @@
-// Proposals that a run leaves behind: what is written is read again, damage is left out, and what they say of the disk depends on
-// what the cluster took.
+// Recorded proposals of an earlier run: their encoding, the handling of damage, and how they update the local tree if
+// the cluster accepted them.
 #include <lockstep/sync/proposed_edits.hpp>
 
 #include <tests/catch.hpp>
@@ -64,7 +64,7 @@ TEST_CASE("proposals are read as they were written, and damaged ones are left ou
     CHECK(read_proposals(records) == std::vector{removal});
 }
 
-TEST_CASE("a synced record takes the place of the proposals before it, and a short journal says the same") {
+TEST_CASE("a synced record supersedes earlier proposals, also in a shortened journal") {
     const auto first = edit_of(1, operation::write, record_of("first", 1)),
                second = edit_of(2, operation::write, record_of("second", 2));
     const auto third = edit_of(3, operation::write, record_of("third", 3)),
@@ -75,13 +75,13 @@ TEST_CASE("a synced record takes the place of the proposals before it, and a sho
     CHECK(shorten_proposals(encoded({first, edit_recorded{file}})).value().empty());
 }
 
-TEST_CASE("an edit that the cluster took is what the disk is known to hold") {
+TEST_CASE("a proposed edit that the cluster accepted updates the local record") {
     local_tree synced;
     synced.put(record_of("old", 1));
     const auto edit = edit_of(4, operation::write, record_of("first", 1));
     folder::tree committed;
     committed.put(committed_as(*edit.record, 20));
-    for (const ended_sessions& ended : {ended_sessions{{7, 4}}, ended_sessions{}}) {  // without them the tree tells
+    for (const ended_sessions& ended : {ended_sessions{{7, 4}}, ended_sessions{}}) {  // if empty, the tree is compared
         const auto known = with_decided_edits(synced, {edit}, ended, committed);
         REQUIRE(known.local.find(file));
         CHECK(known.local.find(file)->hash == edit.record->hash);
@@ -90,7 +90,7 @@ TEST_CASE("an edit that the cluster took is what the disk is known to hold") {
     }
 }
 
-TEST_CASE("an edit that the cluster took counts although the clock was set back before it") {
+TEST_CASE("an accepted edit counts even if the clock was set back before it") {
     local_tree synced;
     synced.put(record_of("old", 1));
     auto edit = edit_of(4, operation::write, record_of("new", 1));
@@ -102,7 +102,7 @@ TEST_CASE("an edit that the cluster took counts although the clock was set back 
     CHECK(known.local.find(file)->content_version == log_index(20));
 }
 
-TEST_CASE("an edit that the cluster did not take, or that a synced record covers, says nothing") {
+TEST_CASE("a proposed edit is ignored if the cluster did not accept it, or a synced record is newer") {
     local_tree synced;
     synced.put(record_of("old", 1));
     folder::tree committed;
@@ -116,7 +116,7 @@ TEST_CASE("an edit that the cluster did not take, or that a synced record covers
     CHECK(known.unsynced.empty());
 }
 
-TEST_CASE("a new file that the cluster took for another of the same content goes on as that one") {
+TEST_CASE("a new file that was merged with an equal one gets the id of that entry") {
     constexpr entry_id ours{session, 4}, theirs{{node_id(1), 2}, 8};
     const auto create = edit_of(4, operation::create, record_of("same", 0, ours));
     folder::tree committed;
@@ -127,20 +127,20 @@ TEST_CASE("a new file that the cluster took for another of the same content goes
     CHECK(known.local.find(theirs)->content_version == log_index(20));
 }
 
-TEST_CASE("records of what is not durable are not written as synced ones") {
+TEST_CASE("records of unsynced edits are not written as synced records") {
     local_tree synced;
     synced.put(record_of("old", 1));
     const auto edit = edit_of(4, operation::write, record_of("first", 1));
     folder::tree committed;
     committed.put(committed_as(*edit.record, 20));
     auto known = with_decided_edits(synced, {edit}, {{7, 4}}, committed);
-    SECTION("the old record stays, and the proposal says the same at the next start") {
+    SECTION("the old record stays, and the proposal restores the edit at the next start") {
         const auto durable = durable_part(known.local, synced, known);
         CHECK(*durable.find(file) == *synced.find(file));
         const auto again = read_proposals(encode_unsynced(known.local, synced, known.unsynced));
         CHECK(*with_decided_edits(durable, again, {}, committed).local.find(file) == *known.local.find(file));
     }
-    SECTION("unless something else is known of the entry by now") {
+    SECTION("a newer record of the entry is written") {
         local_tree now = known.local;
         now.put(record_of("written by the node", 40));
         CHECK(*durable_part(now, synced, known).find(file) == *now.find(file));

@@ -1,4 +1,4 @@
-// Links and renamed directories: which tree a disk is planned for while something is missing below what they lead to.
+// Links and renamed directories: which tree the planner gets while files below their targets are still missing.
 #include <lockstep/base/random.hpp>
 #include <lockstep/sync/link_goal.hpp>
 #include <lockstep/sync/publications.hpp>
@@ -11,7 +11,7 @@ namespace {
 
 entry_id id(std::uint64_t n) { return {session_id{node_id(1), 1}, n}; }
 
-/// A release with a page, and a link to it. Committed as is, and here in part.
+/// A committed tree, and a local tree that has a part of it.
 struct released {
     folder::tree committed;
     sync::local_tree local;
@@ -60,7 +60,7 @@ constexpr auto link_type = folder::entry_type::symlink;
 
 }  // namespace
 
-TEST_CASE("a link leads to its new target once all that was committed before it is there") {
+TEST_CASE("a link switches to its new target once all files committed before it are written") {
     released r;
     r.have(r.put(1, directory, "one"));
     r.have(r.put(2, directory, "two"));
@@ -81,23 +81,23 @@ TEST_CASE("a link leads to its new target once all that was committed before it 
     CHECK(r.next().find(id(3))->hash == r.local.find(id(3))->hash);
     CHECK(r.publications.is_delayed(id(3)));
     CHECK(r.next().find(id(4)));  // nothing else waits
-    SECTION("it came") { r.behind.done(id(4)); }
-    SECTION("it cannot come") {
+    SECTION("the missing file arrives") { r.behind.done(id(4)); }
+    SECTION("the missing file cannot arrive") {
         CHECK(r.next(sync::arrival::not_awaited) == r.committed);
         return;
     }
-    SECTION("it comes after a repair") {
+    SECTION("the missing file arrives after a repair") {
         (void)r.next(sync::arrival::after_repair);
         r.publications.give_up();
         CHECK(r.next(sync::arrival::after_repair).find(id(3))->hash != current.hash);
         r.behind.done(id(4));
     }
-    SECTION("it needs a repair, and the old release was removed") {
+    SECTION("the missing file needs a repair, and the old release was removed") {
         r.committed.erase(id(1));
         CHECK(r.next(sync::arrival::after_repair).find(id(3))->hash == current.hash);
         return;
     }
-    SECTION("nobody waits any longer") { r.publications.give_up(); }
+    SECTION("the wait times out") { r.publications.give_up(); }
     CHECK(r.next() == r.committed);
     CHECK_FALSE(r.publications.is_delayed(id(3)));
     r.have(current);
@@ -125,7 +125,7 @@ TEST_CASE("removals from the old release wait until its link has switched, and n
     CHECK(r.next() == r.committed);
 }
 
-TEST_CASE("the way of a link leads through other links, and ends in a loop") {
+TEST_CASE("a link is resolved through other links, and resolving a loop terminates") {
     released r;
     for (const std::uint64_t n : {1u, 2u}) r.put(n, link_type, "link" + std::to_string(n));
     r.point(id(1), log_index(2), "link2/public");
@@ -137,7 +137,7 @@ TEST_CASE("the way of a link leads through other links, and ends in a loop") {
     CHECK(way().size() == 8);
 }
 
-TEST_CASE("a new link is not there before its target") {
+TEST_CASE("a new link is not written before the files of its target") {
     released r;
     r.have(r.put(1, directory, "one"));
     r.put(2, file, "page", id(1), 10);
@@ -149,7 +149,7 @@ TEST_CASE("a new link is not there before its target") {
     CHECK(r.next().find(id(3)));
 }
 
-TEST_CASE("of two directories that change places the old one stays until the new one is whole") {
+TEST_CASE("a directory keeps its name until the directory that replaces it is complete") {
     released r;
     folder::entry site = r.put(1, directory, "site");
     folder::entry fresh = r.put(2, directory, "site.new");
@@ -178,8 +178,7 @@ TEST_CASE("of two directories that change places the old one stays until the new
     CHECK(r.next() == r.committed);
 }
 
-TEST_CASE(
-    "a directory that was replaced and removed stays whole until the new one is, and then gives up its name at once") {
+TEST_CASE("a removed directory stays intact until its replacement is complete, then frees its name at once") {
     released r;
     const folder::entry site = r.put(1, directory, "site");
     folder::entry fresh = r.put(2, directory, "site.new");
@@ -212,7 +211,7 @@ TEST_CASE(
     CHECK(r.publications.empty());
 }
 
-TEST_CASE("the tree without what waits is a tree, whatever else was changed in it") {
+TEST_CASE("the tree without the delayed changes is valid after random changes") {
     const auto seed = GENERATE(range(0u, 400u));
     random_generator random(seed);
     released r;
@@ -249,7 +248,7 @@ TEST_CASE("the tree without what waits is a tree, whatever else was changed in i
     }
 }
 
-TEST_CASE("where a link leads, by names alone") {
+TEST_CASE("link_goal resolves the target of a link lexically") {
     using sync::link_goal;
     CHECK(link_goal("a/b", "c", "/srv") == "a/b/c");
     CHECK(link_goal("a/b", "../c/./d/", "/srv") == "a/c/d");

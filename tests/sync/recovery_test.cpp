@@ -1,4 +1,4 @@
-// What a start makes of things that a run left in staging.
+// How recovery handles the staged files and unrecorded changes of an earlier run.
 #include <tests/sync/disk_fixture.hpp>
 
 using namespace lockstep;
@@ -64,7 +64,7 @@ struct mounted_world : disk_world {
 
 }  // namespace
 
-TEST_CASE("names of parked things tell their entries") {
+TEST_CASE("the name of a parked entry encodes its id") {
     CHECK(entry_of_parked(parked_name(lost)) == lost);
     for (const char* name : {"", "parked-", "parked-3-2", "parked-3-2-", "parked-3-2-5-", "parked-3-2-x",
                              "parked-03-2-5", "new-3-2-5", "parked-3-2-5-1"}) {
@@ -73,7 +73,7 @@ TEST_CASE("names of parked things tell their entries") {
     }
 }
 
-TEST_CASE("a parked file that no record knows is looked at as an edit of what the cluster has") {
+TEST_CASE("an unrecorded parked file is checked as an edit of the committed file") {
     parked_world w;
     w.write(staging + parked_name(lost), "what was committed, and more");
     folder::tree committed;
@@ -84,12 +84,12 @@ TEST_CASE("a parked file that no record knows is looked at as an edit of what th
     CHECK(item.staged == parked_name(lost));
     CHECK(item.path == "c");
     CHECK(item.expected.id == lost);
-    CHECK(item.expected.content_version == log_index());  // whoever else edited it since does not lose by it
+    CHECK(item.expected.content_version == log_index());  // so that it cannot overwrite another node's edit
     auto dir = w.fs().open_directory("/r/.lockstep/staging").value();
     CHECK(check_displaced(w.fs(), dir, item.staged, item.expected) == displaced_state::edited);
 }
 
-TEST_CASE("a parked file that holds what the cluster has is nobody's edit") {
+TEST_CASE("a parked file with the committed content is not an edit") {
     parked_world w;
     w.write(staging + parked_name(lost), "what was committed");
     folder::tree committed;
@@ -101,7 +101,7 @@ TEST_CASE("a parked file that holds what the cluster has is nobody's edit") {
           displaced_state::expected);
 }
 
-TEST_CASE("parked things that neither a record nor the cluster knows come back to the top level") {
+TEST_CASE("parked entries that are neither recorded nor committed return to the root") {
     parked_world w;
     w.write(staging + parked_name(lost), "a user's");
     w.make_directory(staging + "parked-1-1-1");
@@ -114,7 +114,7 @@ TEST_CASE("parked things that neither a record nor the cluster knows come back t
     CHECK(!w.disk().find("/r/" + staging + parked_name(lost)));
 }
 
-TEST_CASE("what no intent speaks of is removed from staging, but kept where intents may have been lost") {
+TEST_CASE("staged files without an intent are removed, unless intents may have been lost") {
     parked_world w;
     w.write(staging + "new-1-1", "being built, or a user's");
     w.write(staging + "new-1-2", "likewise");
@@ -135,7 +135,7 @@ TEST_CASE("what no intent speaks of is removed from staging, but kept where inte
     CHECK(!w.disk().find("/r/" + staging + "new-1-2"));
 }
 
-TEST_CASE("a recorded file that stands elsewhere is not what the cluster has instead of it by now") {
+TEST_CASE("a file that moved keeps its entry, unless its old path holds a newer committed version") {
     for (const bool newer : {false, true}) {
         parked_world w;
         w.write("c", "recorded");
@@ -157,7 +157,7 @@ TEST_CASE("a recorded file that stands elsewhere is not what the cluster has ins
         auto changes = changed_since(state.synced, committed);
         const auto recovered = disk_recovery<files>(w.fs(), w.root(), std::move(state), std::move(changes)).run();
         const local_record* at_v = recovered.state.synced.find_inode(w.status("v"));
-        CHECK((at_v == nullptr) == newer);  // else a look takes it for moved
+        CHECK((at_v == nullptr) == newer);  // otherwise a scan would report a move
         REQUIRE(recovered.state.synced.find(lost));
         CHECK(recovered.state.synced.find(lost)->stamps_trusted != newer);
     }
@@ -183,8 +183,8 @@ TEST_CASE("an edit from another node follows a moved file, unless the edit may b
     CHECK(follows == (knows_own && !is_own));
 }
 
-TEST_CASE("after a power failure, a new file at the old path of a moved file is no edit of that") {
-    // The earlier run had copied the file to another disk, and the power took the record of that.
+TEST_CASE("after a power failure, a new file at the old path of a moved file is not an edit of that file") {
+    // The earlier run copied the file to another disk, and the record of that was lost in the power failure.
     const bool doubted = GENERATE(false, true), maybe_done = GENERATE(false, true);
     parked_world w;
     w.write("v", "moved");
@@ -209,7 +209,7 @@ TEST_CASE("after a power failure, a new file at the old path of a moved file is 
     CHECK((recovered.state.synced.find(lost) == nullptr) == (doubted && maybe_done));
 }
 
-TEST_CASE("what a start finds done is on the disk before a record says so") {
+TEST_CASE("recovery syncs the directory of a completed step before it records the step") {
     for (const bool removal : {false, true}) {
         parked_world w;
         w.make_directory("d");
@@ -237,8 +237,8 @@ TEST_CASE("what a start finds done is on the disk before a record says so") {
     }
 }
 
-// Swarm seed 1008977: a start went round and round.
-TEST_CASE("a directory that stands in another than the cluster has there is not believed to be below itself") {
+// A cycle in the records would make recovery loop forever.
+TEST_CASE("recovery records no cycle when a directory and its parent have changed places") {
     for (const bool another : {true, false}) {
         parked_world w;
         w.make_directory("b");
@@ -262,10 +262,10 @@ TEST_CASE("a directory that stands in another than the cluster has there is not 
             e.placement_version = log_index(7);
             if (id == f)
                 e.hash = sha256(as_bytes("another")),
-                e.content_version = log_index(8);  // so that its path is asked for
+                e.content_version = log_index(8);  // so that recovery looks up its path
             committed.put(e);
         };
-        // Once b was in a. In the cluster, a is in b by now.
+        // In the records, b is in a. In the committed tree, a is in b.
         stood(a, {root_entry, "a"}, {b, "a"}, "b/a");
         stood(b, {a, "b"}, {root_entry, "b"}, "b");
         stood(f, {a, "f"}, {a, "f"}, "b/a/f");

@@ -9,7 +9,7 @@ using namespace sync_test;
 namespace {
 
 struct copied_world : disk_world {
-    /// A record as it was before the copy: the same but for what a copy cannot keep.
+    /// A record from before the copy. It differs only in inode and birth time, which a copy cannot keep.
     sync::local_record before_copy(const std::string& path, std::uint64_t n, entry_id parent = root_entry) {
         auto record = record_at(path, n, parent);
         record.disk.inode += 1000;
@@ -25,7 +25,7 @@ struct copied_world : disk_world {
 
 }  // namespace
 
-TEST_CASE("records of a copied directory name what stands at their paths") {
+TEST_CASE("records of a copied directory are matched with the files at their paths") {
     copied_world w;
     w.make_directory("d");
     w.write("d/same", "same");
@@ -47,7 +47,7 @@ TEST_CASE("records of a copied directory name what stands at their paths") {
     CHECK(!now.find(id(4)));  // an incomplete copy removes nothing
 }
 
-TEST_CASE("a copied file that is older than its record is no edit") {
+TEST_CASE("a copied file that is older than its record is not an edit") {
     copied_world w;
     w.write("f", "from an earlier backup");
     auto record = w.before_copy("f", 1);
@@ -69,7 +69,7 @@ TEST_CASE("a copied file with other permissions than its record gets those of th
     const std::uint32_t here = w.status("f").mode & 0777;
     REQUIRE(here != 0755);
     const auto known = w.relocate(std::move(state)).synced;
-    CHECK(known.find(id(1))->mode == here);  // so that the plan sets the cluster's
+    CHECK(known.find(id(1))->mode == here);  // so that the planner restores the committed mode
 
     folder::tree committed;
     folder::entry e;
@@ -85,7 +85,7 @@ TEST_CASE("a copied file with other permissions than its record gets those of th
     CHECK(sync::seen_files<files>(w.fs(), root, {}).run(committed, {}).find(id(1))->mode == here);
 }
 
-TEST_CASE("a file of a later version than the records say is known by what the log says of it") {
+TEST_CASE("a copied file that is newer than the records is identified by its command in the log") {
     copied_world w;
     w.write("f", "second");
     w.write("gone", "made and removed");
@@ -118,7 +118,7 @@ TEST_CASE("a file of a later version than the records say is known by what the l
     const auto known = sync::seen_files<files>(w.fs(), root, {}).run(committed, seen);
     REQUIRE(known.find(id(1)));
     CHECK(known.find(id(1))->content_version == log_index(20));
-    CHECK(known.find(id(1))->doubted);  // its bytes are not known yet: others are kept beside it, and replace nothing
+    CHECK(known.find(id(1))->doubted);  // not hashed yet: different content becomes a conflict copy
     REQUIRE(known.find(id(2)));         // so that it is removed here, too
     CHECK_FALSE(known.find(id(3)));     // it is proposed again
 }

@@ -1,5 +1,5 @@
-// What the scanner takes for a removal: a name that is missing from a directory that was changed. Anything else is told with
-// the reason why nobody removed it.
+// The scanner counts a missing name as removed if its directory has changed. It reports any other missing name with the
+// reason for holding it.
 #include <tests/sync/disk_fixture.hpp>
 
 using namespace lockstep;
@@ -9,7 +9,7 @@ using kind = sync::finding::kind;
 
 namespace {
 
-/// A file at the top, and a directory with two files. All are known, and were seen to be complete.
+/// A file in the root, and a directory with two files. All are recorded, and a scan found both directories complete.
 struct known_world : disk_world {
     known_world() {
         write("top", "text");
@@ -23,7 +23,7 @@ struct known_world : disk_world {
         local.put(record_at("d/two", 4, id(2)));
         learn(scan(local, {{.path = "", .inside = true}, {.path = "d", .inside = true}}));
     }
-    /// As the node does with what was found complete.
+    /// Records the complete listings of a scan, as the node does.
     void learn(const sync::scan_result<files::directory>& found) {
         for (const auto& listing : found.complete) {
             const auto known = local.resolve(listing.path).value();
@@ -36,7 +36,7 @@ struct known_world : disk_world {
             local.put(record);
         }
     }
-    /// The name goes, and the directory looks as if nothing had happened: a file system lost it.
+    /// Removes a name and restores the mtime of its directory, as if the file system had lost the name.
     void lose(const std::string& path) {
         const std::string above = sync::split_path(path).parent;
         const auto fd = disk().open_directory(sim::sim_disk::user, above.empty() ? "/r" : "/r/" + above).value();
@@ -57,7 +57,7 @@ struct known_world : disk_world {
 
 }  // namespace
 
-TEST_CASE("a name that is missing from a directory that did not change was removed by nobody") {
+TEST_CASE("a name that is missing from an unchanged directory is held") {
     known_world w;
     w.lose("d/one");
     w.lose("top");
@@ -65,7 +65,7 @@ TEST_CASE("a name that is missing from a directory that did not change was remov
     CHECK(w.why_missing("top") == sync::hold::unexplained);
 }
 
-TEST_CASE("a removal is believed: of a file, of a directory with all in it, and of one that was made anew") {
+TEST_CASE("a removed file, a removed directory and the files of a replaced directory count as removed") {
     known_world w;
     w.remove("d/one");
     CHECK(w.why_missing("d/one") == sync::hold::none);
@@ -79,7 +79,7 @@ TEST_CASE("a removal is believed: of a file, of a directory with all in it, and 
     CHECK(w.why_missing("top") == sync::hold::none);
 }
 
-TEST_CASE("nothing was removed from a disk that is an older copy of itself") {
+TEST_CASE("a file that is missing from a rolled-back disk is held, unless the clock was set back") {
     known_world w;
     const bool clock_is_back = GENERATE(false, true);
     w.remove("d/one");
@@ -93,7 +93,7 @@ TEST_CASE("nothing was removed from a disk that is an older copy of itself") {
     CHECK(w.why_missing("d/one") == (clock_is_back ? sync::hold::none : sync::hold::unexplained));
 }
 
-TEST_CASE("what stands on the disk under a passing name is held, and what never stood there is not") {
+TEST_CASE("a missing entry with a temporary name is held only if it had that name on the disk") {
     known_world w;
     w.lose("top");
     for (const bool is_on_disk : {true, false}) {
@@ -104,7 +104,7 @@ TEST_CASE("what stands on the disk under a passing name is held, and what never 
     }
 }
 
-TEST_CASE("a removal that the kernel told of is believed whatever the directory's time says") {
+TEST_CASE("a removal that the kernel reported counts even if the mtime of the directory is unchanged") {
     known_world w;
     w.lose("d/one");
     w.wait(200ms);
@@ -115,7 +115,7 @@ TEST_CASE("a removal that the kernel told of is believed whatever the directory'
     CHECK(found.front().missing == sync::hold::none);
 }
 
-TEST_CASE("a directory is complete only once its time can tell a later change, and nothing in it is missing") {
+TEST_CASE("a listing is complete only if the directory's mtime is trusted and no entry is missing") {
     known_world w;
     w.write("d/three", "3");
     CHECK(w.scan(w.local, {{.path = "d", .inside = true}}).complete.empty());  // changed just now
@@ -124,13 +124,13 @@ TEST_CASE("a directory is complete only once its time can tell a later change, a
     REQUIRE(later.size() == 1);
     CHECK(later.front().path == "d");
     w.learn(w.scan(w.local, {{.path = "d", .inside = true}}));
-    CHECK(w.scan(w.local, {{.path = "d", .inside = true}}).complete.empty());  // as known
+    CHECK(w.scan(w.local, {{.path = "d", .inside = true}}).complete.empty());  // already recorded
     w.remove("d/one");
     w.wait(200ms);
     CHECK(w.scan(w.local, {{.path = "d", .inside = true}}).complete.empty());
 }
 
-TEST_CASE("where it is not known when a directory was complete, what is missing there was removed") {
+TEST_CASE("a missing name counts as removed if its directory has no recorded complete listing") {
     known_world w;
     sync::local_record record = *w.local.find(id(2));
     record.listed_ns = 0;
@@ -139,7 +139,7 @@ TEST_CASE("where it is not known when a directory was complete, what is missing 
     CHECK(w.why_missing("d/one") == sync::hold::none);
 }
 
-TEST_CASE("a disk in the place of another is told from it, though its top has the same inode number and times") {
+TEST_CASE("another disk at a mount point is detected even if its top has the same inode number and times") {
     disk_world w;
     w.make_directory("media");
     const auto first = w.disk().make_volume({}), second = w.disk().make_volume({});
@@ -173,7 +173,7 @@ TEST_CASE("a disk in the place of another is told from it, though its top has th
     CHECK(sync::same_inode(w.record_at("media", 1).disk, local.find(id(1))->disk));
     CHECK(missing() == sync::hold::covered);
 
-    // Nothing is written there either: it would be missed once the disk is back.
+    // Nothing is written to the wrong disk either: those entries would be missing once the right disk is back.
     sync::disk_action make;
     make.what = sync::disk_action::kind::make_directory;
     make.entry = id(3);
@@ -195,7 +195,7 @@ TEST_CASE("a disk in the place of another is told from it, though its top has th
     CHECK(missing() == sync::hold::none);
 }
 
-TEST_CASE("records of the first format tell a mount by its device") {
+TEST_CASE("in records of the first format, mounts are recognised by their device numbers") {
     sync::local_tree tree;
     const auto add = [&](std::uint64_t n, entry_id parent, const char* name, file_type type, std::uint64_t device) {
         sync::local_record record;
@@ -219,7 +219,7 @@ TEST_CASE("records of the first format tell a mount by its device") {
     CHECK(marked == std::map<std::string, bool>{{"disk", true}, {"disk/below/nested", true}});
 }
 
-TEST_CASE("what a disk holds that was mounted since the last look is told after the mount itself") {
+TEST_CASE("a scan reports a new mount before the files on it") {
     disk_world w;
     w.make_directory("media");
     sync::local_tree local;
@@ -233,7 +233,7 @@ TEST_CASE("what a disk holds that was mounted since the last look is told after 
     CHECK(found[1].path == "media/photo");
 }
 
-TEST_CASE("an empty disk that is away is held, so that nothing is written below its mount point") {
+TEST_CASE("an empty disk that is unmounted is held, so that nothing is written below its mount point") {
     disk_world w;
     w.make_directory("media");
     const auto disk = w.disk().make_volume();
@@ -247,7 +247,7 @@ TEST_CASE("an empty disk that is away is held, so that nothing is written below 
     for (const auto& missing : found) CHECK(missing.missing == sync::hold::disk_absent);
 }
 
-TEST_CASE("what the node keeps on a disk is not replicated when the disk is mounted somewhere for the first time") {
+TEST_CASE("the control directory on a newly mounted disk is not replicated") {
     disk_world w;
     w.make_directory("media");
     sync::local_tree local;

@@ -1,4 +1,4 @@
-// What the queue of looks promises about looks that ask for one place at different times.
+// How the scan queue merges, delays and orders requests.
 #include <lockstep/sync/scan_queue.hpp>
 
 #include <tests/catch.hpp>
@@ -16,7 +16,7 @@ scan_target grace_over(const std::string& path) { return {.path = path, .grace_o
 
 }  // namespace
 
-TEST_CASE("looks at one place become one, that asks for all of it, for the oldest of them") {
+TEST_CASE("requests for one place merge into one scan with all their flags and the oldest generation") {
     scan_queue queue;
     queue.add({.path = "a", .inside = true}, 3);
     queue.add({.path = "a", .inside = true, .deep = true}, 2);
@@ -29,7 +29,7 @@ TEST_CASE("looks at one place become one, that asks for all of it, for the oldes
     CHECK(queue.idle());
 }
 
-TEST_CASE("a look for later comes when it is due, or as it is when a barrier is in a hurry") {
+TEST_CASE("a delayed scan runs when it is due, or at once for a barrier") {
     scan_queue queue;
     queue.add_at(at(30), grace_over("a"), 1);
     queue.add_at(at(90), {.path = "b", .written = open_file::between_writes}, 2);
@@ -46,8 +46,8 @@ TEST_CASE("a look for later comes when it is due, or as it is when a barrier is 
     CHECK(batch.targets[0].written == open_file::take);
 }
 
-// A file was read, and was to be looked at again for the grain of its stamps, when it was missed: that look was believed.
-TEST_CASE("a look that somebody else asked for is not settled, and the settled one comes at its time") {
+// A file may go missing while a scan for its untrusted timestamps is pending. That scan must not confirm a removal.
+TEST_CASE("an earlier scan of the same place does not shorten a grace period") {
     scan_queue queue;
     const bool settled_first = GENERATE(true, false);
     const auto ask = [&](bool is_settled) {
@@ -63,21 +63,21 @@ TEST_CASE("a look that somebody else asked for is not settled, and the settled o
     CHECK_FALSE(earlier.targets[0].grace_over);
     CHECK(queue.next_due() == at(200));
     CHECK(queue.oldest_generation() == 1);
-    SECTION("at its time") {
+    SECTION("a second scan follows at the end of the period") {
         queue.turn(at(200), {});
         const auto later = queue.take(10);
         REQUIRE(later.targets.size() == 1);
         CHECK(later.targets[0].grace_over);
         CHECK(queue.next_due() == never);
     }
-    SECTION("or not, as something happened there") {
+    SECTION("a change at the place cancels the period") {
         queue.add_changed({.path = "a"}, 3);
         queue.turn(at(200), {});
         const auto later = queue.take(10);
         REQUIRE(later.targets.size() == 1);
         CHECK_FALSE(later.targets[0].grace_over);
     }
-    SECTION("or at once for a barrier") {
+    SECTION("a barrier ends the period at once") {
         queue.turn(at(61), 1);
         const auto later = queue.take(10);
         REQUIRE(later.targets.size() == 1);
@@ -86,7 +86,7 @@ TEST_CASE("a look that somebody else asked for is not settled, and the settled o
     }
 }
 
-TEST_CASE("an earlier settled look stands for a later one of any kind") {
+TEST_CASE("a scan at the end of a grace period also satisfies a later request") {
     scan_queue queue;
     queue.add_at(at(30), grace_over("a"), 1);
     queue.add_at(at(60), {.path = "a"}, 1);
@@ -95,14 +95,14 @@ TEST_CASE("an earlier settled look stands for a later one of any kind") {
     CHECK(queue.next_due() == never);
 }
 
-TEST_CASE("what happens at a place starts its settling anew") {
+TEST_CASE("a change at a place restarts its grace period") {
     scan_queue queue;
     queue.add_at(at(30), grace_over("a"), 1);
     queue.add_changed({.path = "a"}, 5);
     auto batch = queue.take(10);
     REQUIRE(batch.targets.size() == 1);
     CHECK(!batch.targets[0].grace_over);
-    CHECK(batch.generation == 1);  // whoever waits for the first look waits for this one
+    CHECK(batch.generation == 1);  // a barrier that waits for the first scan waits for this one
     queue.add_at(at(50), grace_over("a"), 5);
     CHECK(queue.next_due() == at(50));
 
@@ -112,7 +112,7 @@ TEST_CASE("what happens at a place starts its settling anew") {
     CHECK(!queue.take(10).targets.at(0).grace_over);
 }
 
-TEST_CASE("an open file's next look stays when it is, whatever happens at its place") {
+TEST_CASE("a change to an open file does not reschedule its delayed scan") {
     scan_queue queue;
     queue.add_at(at(1000), {.path = "log", .grace_over = true, .written = open_file::between_writes}, 1);
     queue.add_changed({.path = "log"}, 1);
@@ -124,7 +124,7 @@ TEST_CASE("an open file's next look stays when it is, whatever happens at its pl
     CHECK(!batch.targets.at(0).grace_over);
 }
 
-TEST_CASE("everything is looked at in passing again and again, one pass at a time") {
+TEST_CASE("full scans repeat in the background, one at a time") {
     scan_queue queue;
     queue.schedule_full_scan(at(0), std::chrono::seconds(60));
     queue.schedule_full_scan(at(500), std::chrono::seconds(60));
@@ -139,7 +139,7 @@ TEST_CASE("everything is looked at in passing again and again, one pass at a tim
     CHECK(batch.generation == scan_queue::background);
     queue.add({.path = "d", .inside = true, .deep = true}, scan_queue::background);
     queue.schedule_full_scan(at(61000), std::chrono::seconds(60));
-    CHECK(queue.next_due() == never);  // not at its end yet
+    CHECK(queue.next_due() == never);  // the full scan is still running
     CHECK(queue.take(10).targets.size() == 1);
     queue.schedule_full_scan(at(62000), std::chrono::seconds(60));
     CHECK(queue.next_due() == at(122000));
@@ -149,7 +149,7 @@ TEST_CASE("everything is looked at in passing again and again, one pass at a tim
     CHECK(idle.next_due() == never);
 }
 
-TEST_CASE("a look in passing comes behind all others, holds up no barrier, and is one with what is asked for as well") {
+TEST_CASE("a background scan runs last, delays no barrier, and merges with other requests") {
     scan_queue queue;
     queue.schedule_full_scan(at(0), std::chrono::seconds(60));
     queue.turn(at(10), 1000);
@@ -171,7 +171,7 @@ TEST_CASE("a look in passing comes behind all others, holds up no barrier, and i
     CHECK(queue.take(10).targets.empty());
 }
 
-TEST_CASE("a barrier that waits does not have all looks gone through at each turn") {
+TEST_CASE("a waiting barrier does not make each turn visit all queued scans") {
     constexpr std::uint64_t count = 1000;
     scan_queue queue;
     for (std::uint64_t i = 0; i < count; ++i) queue.add({.path = "ready " + std::to_string(i)}, 1);
@@ -185,7 +185,7 @@ TEST_CASE("a barrier that waits does not have all looks gone through at each tur
     CHECK(queue.idle());
 }
 
-TEST_CASE("what is asked for while a barrier is in a hurry is hurried if it is old enough") {
+TEST_CASE("a scan requested during a barrier is hurried if its generation is old enough") {
     scan_queue queue;
     queue.turn(at(0), 2);
     queue.add({.path = "old"}, 2);
@@ -203,7 +203,7 @@ TEST_CASE("what is asked for while a barrier is in a hurry is hurried if it is o
     CHECK(!queue.oldest_generation());
 }
 
-TEST_CASE("the oldest generation is known whatever becomes of the looks") {
+TEST_CASE("the oldest generation stays correct as scans are merged and taken") {
     scan_queue queue;
     queue.add_at(at(10), {.path = "a"}, 4);
     queue.add_at(at(20), {.path = "a"}, 2);
@@ -218,10 +218,10 @@ TEST_CASE("the oldest generation is known whatever becomes of the looks") {
     CHECK(!queue.oldest_generation());
 }
 
-TEST_CASE("a barrier hastens a place that asks for itself again and again only so often") {
+TEST_CASE("a barrier hurries repeated scans of one place only a limited number of times") {
     scan_queue queue;
     int looks = 0;
-    const auto ask = [&](int now) {  // until it has to wait
+    const auto ask = [&](int now) {  // requests scans until one has to wait
         for (;; ++looks) {
             REQUIRE(looks < 100);
             queue.add_at(at(now + 30), grace_over("a"), 1);
@@ -231,14 +231,14 @@ TEST_CASE("a barrier hastens a place that asks for itself again and again only s
         }
     };
     ask(0);
-    CHECK(looks > 5);  // as many as it takes to believe that something is gone
+    CHECK(looks > 5);  // enough scans to accept a removal
     CHECK(queue.next_due() == at(30));
     CHECK(queue.oldest_generation() == 1);
-    SECTION("it comes at its time") {
+    SECTION("the next scan runs when it is due") {
         queue.turn(at(30), 5);
         CHECK(queue.take(10).targets.at(0).grace_over);
     }
-    SECTION("the next barrier hastens it anew") {
+    SECTION("the next barrier hurries it again") {
         queue.turn(at(1), 6);
         CHECK(queue.take(10).targets.size() == 1);
     }

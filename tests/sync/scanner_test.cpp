@@ -1,4 +1,4 @@
-// What the scanner says of each way in which a disk can differ from what is known of it, and of what changes under it.
+// The scanner's findings for each kind of difference from the local tree, and for changes during a scan.
 #include <tests/sync/disk_fixture.hpp>
 
 #include <algorithm>
@@ -55,7 +55,7 @@ using brief_t = std::vector<std::pair<std::string, kind>>;
 
 }  // namespace
 
-TEST_CASE("a disk that is as known gives no finding, and nothing is read") {
+TEST_CASE("a disk that matches the records gives no findings") {
     scan_world w;
     bool read = false;
     w.box().set_before_call([&](sim::fs_call c) { read = read || c == sim::fs_call::open_file; });
@@ -64,7 +64,7 @@ TEST_CASE("a disk that is as known gives no finding, and nothing is read") {
     CHECK(w.all().empty());
 }
 
-TEST_CASE("a new file, link and directory appear, with what they hold") {
+TEST_CASE("a new file, link and directory are reported with their contents") {
     scan_world w;
     w.write("new", "bytes");
     w.make_symlink("d/link", "there");
@@ -81,7 +81,7 @@ TEST_CASE("a new file, link and directory appear, with what they hold") {
     CHECK(text_of(found[2].content) == "there");
 }
 
-TEST_CASE("a changed content is told with its bytes, changed attributes without") {
+TEST_CASE("changed content is reported with its bytes, and changed attributes without them") {
     scan_world w;
     w.write("f", "longer content");
     auto found = w.all();
@@ -98,7 +98,7 @@ TEST_CASE("a changed content is told with its bytes, changed attributes without"
     CHECK(only(found).disk.mode == 0600);
 }
 
-TEST_CASE("a file that was written with what it held already is only known anew") {
+TEST_CASE("a file that is rewritten with the same content is only refreshed") {
     scan_world w;
     auto known = *w.local.find(id(1));
     w.write("f", "content");
@@ -109,7 +109,7 @@ TEST_CASE("a file that was written with what it held already is only known anew"
     CHECK(only(found).disk == w.status("f"));
 }
 
-TEST_CASE("a renamed file is its entry elsewhere, and what is missing is told last") {
+TEST_CASE("a renamed file is reported as moved before its old path is reported as missing") {
     scan_world w;
     w.rename("f", "h");
     auto found = w.all();
@@ -119,7 +119,7 @@ TEST_CASE("a renamed file is its entry elsewhere, and what is missing is told la
     CHECK(found[0].still);
 }
 
-TEST_CASE("a renamed directory is one finding, and is looked into under its new name") {
+TEST_CASE("a renamed directory is one move, and is scanned under its new name") {
     scan_world w;
     w.rename("d", "e");
     const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}});
@@ -139,16 +139,16 @@ TEST_CASE("a hard link is a new entry, and the old one stays") {
     CHECK(told.size() <= 2);
 }
 
-TEST_CASE("an inode number that is used again is no rename") {
+TEST_CASE("a reused inode number is not a rename") {
     scan_world w;
     const auto before = w.status("f");
     w.remove("f");
     w.write("other", "something else");
-    if (w.status("other").inode != before.inode) return;  // the disk gave it another one
+    if (w.status("other").inode != before.inode) return;  // the number was not reused
     CHECK(brief(w.all()) == brief_t{{"other", kind::appeared}, {"f", kind::vanished}});
 }
 
-TEST_CASE("an editor's backup with the old inode is a new entry, and the name keeps its own") {
+TEST_CASE("an editor's backup with the old inode is a new entry, and the saved file keeps the old entry") {
     scan_world w;
     w.rename("f", "f~");
     w.write("f", "saved");
@@ -158,7 +158,7 @@ TEST_CASE("an editor's backup with the old inode is a new entry, and the name ke
     CHECK(text_of(found[0].content) == "saved");
 }
 
-TEST_CASE("each change of type is a change of the entry, with the new thing's content") {
+TEST_CASE("a change of type is reported as a change of the entry, with the new content") {
     scan_world w;
     w.remove("f");
     SECTION("file to directory") {
@@ -189,14 +189,14 @@ TEST_CASE("each change of type is a change of the entry, with the new thing's co
     }
 }
 
-TEST_CASE("what was written within the clock's grain of the look is not certain, and is hashed again") {
+TEST_CASE("a file written just before a scan has untrusted timestamps, and is hashed again") {
     scan_world w;
     w.write("f", "CONTENT");
     auto found = w.look("f");
     CHECK_FALSE(only(found).stamps_trusted);
     CHECK(text_of(only(found).content) == "CONTENT");
 
-    // The same size and times, and other bytes: only a second read tells.
+    // Size and times are the same, so only a second read reveals the new bytes.
     sync::local_record known = w.record_at("f", 1);
     known.stamps_trusted = false;
     w.local.put(known);
@@ -210,7 +210,7 @@ TEST_CASE("what was written within the clock's grain of the look is not certain,
     CHECK(w.look("f").empty());
 }
 
-TEST_CASE("a time in the future is as good as any: what has it is not hashed again and again") {
+TEST_CASE("the timestamps of a file become trusted even if its mtime is in the future") {
     scan_world w;
     w.write("f", "CONTENT");
     w.set_mtime("f", w.fs().clock_ns() + 3'600'000'000'000);
@@ -219,7 +219,7 @@ TEST_CASE("a time in the future is as good as any: what has it is not hashed aga
     CHECK(only(w.look("f")).stamps_trusted);
 }
 
-TEST_CASE("what is missing is told as it was looked for, and still only where nothing else goes on") {
+TEST_CASE("the finding of a missing file says whether the grace period is over and the directory is quiet") {
     scan_world w;
     w.remove("f");
     auto found = w.look("f", false);
@@ -234,7 +234,7 @@ TEST_CASE("what is missing is told as it was looked for, and still only where no
     CHECK_FALSE(only(w.look("f", true)).still);
 }
 
-TEST_CASE("what was written before the clock was set back is not taken for written just now") {
+TEST_CASE("a change from before the clock was set back does not count as recent") {
     scan_world w;
     w.remove("f");
     w.wait(200ms);
@@ -242,7 +242,7 @@ TEST_CASE("what was written before the clock was set back is not taken for writt
     CHECK(only(w.look("f", true)).still);
 }
 
-TEST_CASE("a directory that is gone is told, not what stood in it") {
+TEST_CASE("a missing directory is reported without its entries") {
     scan_world w;
     w.remove("d/g");
     w.remove("d");
@@ -250,7 +250,7 @@ TEST_CASE("a directory that is gone is told, not what stood in it") {
     CHECK(brief(w.all()) == brief_t{{"d", kind::vanished}});
 }
 
-TEST_CASE("a directory that was moved into a new one of its own name is not in the way of that one") {
+TEST_CASE("a directory moved into a new one of the same name is reported as moved, and its path as refreshed") {
     scan_world w;
     w.rename("d", "moved");
     w.make_directory("d");
@@ -275,7 +275,7 @@ TEST_CASE("a directory that was made again under its name is the same entry") {
           brief_t{{"d/g", kind::vanished}});
 }
 
-TEST_CASE("what vanishes while it is looked at is gone or looked at again, never told as something") {
+TEST_CASE("a change at any point of a scan causes no false finding, and the next scan reports it") {
     scan_world counts;
     counts.write("f", "changed");
     counts.wait(200ms);
@@ -317,7 +317,7 @@ TEST_CASE("what vanishes while it is looked at is gone or looked at again, never
                 CHECK((text == "changed" || text == "in the midst of it" || text == "below"));
                 CHECK(f.hash == sha256(f.content.view()));
             }
-            // Nothing stays hidden from the look that the edit's own hint asks for.
+            // The edit causes another scan, which must find it.
             std::set<std::string> told;
             for (const auto& f : w.all()) told.insert(f.path);
             CHECK(told.contains(w.local.find(id(3)) && &act == &edits[2] ? "d" : "f"));
@@ -325,7 +325,7 @@ TEST_CASE("what vanishes while it is looked at is gone or looked at again, never
     }
 }
 
-TEST_CASE("a root without its marker, at the start of a look or at its end, gives no findings") {
+TEST_CASE("a scan gives no findings if the marker of the root is missing or wrong") {
     scan_world w;
     w.remove("f");
     SECTION("at the start") { w.remove(".lockstep/marker"); }
@@ -339,7 +339,7 @@ TEST_CASE("a root without its marker, at the start of a look or at its end, give
     CHECK(result.findings.empty());
 }
 
-TEST_CASE("a file that is open for writing waits, is taken between writes, or as it is") {
+TEST_CASE("a file that is open for writing is postponed, read between writes or read as it is, as requested") {
     scan_world w;
     w.write("f", "content, and more");
     const auto writer = w.hold("f");
@@ -348,21 +348,21 @@ TEST_CASE("a file that is open for writing waits, is taken between writes, or as
     SECTION("it only grew") {
         CHECK(text_of(only(w.look("f", false, open_file::between_writes)).content) == "content, and more");
     }
-    SECTION("it was written in another way") {
+    SECTION("it was overwritten") {
         REQUIRE(w.disk().write_at(writer, 0, as_bytes("CONTENT")));
         w.wait(100ms);
         CHECK(only(w.look("f", false, open_file::between_writes)).what == kind::changing);
         w.wait(1s);
         CHECK(text_of(only(w.look("f", false, open_file::between_writes)).content) == "CONTENT, and more");
     }
-    SECTION("whatever it is") {
+    SECTION("it is read as it is") {
         CHECK(text_of(only(w.look("f", false, open_file::take)).content) == "content, and more");
     }
     w.disk().close(writer);
     CHECK(only(w.look("f")).what == kind::changed);
 }
 
-TEST_CASE("a large file is named and not read, and a look that found enough hands back the rest") {
+TEST_CASE("a large file is reported without being read, and a scan at its limit returns the remaining targets") {
     scan_world w;
     w.write("large", std::string(100, 'x'));
     w.write("also new", "y");
@@ -380,7 +380,7 @@ TEST_CASE("a large file is named and not read, and a look that found enough hand
     CHECK(brief(more) == brief_t{{"large", kind::appeared}});
 }
 
-TEST_CASE("what a file that is held open holds is never certain: read again in passing and once it is closed") {
+TEST_CASE("the timestamps of a file that is open for writing are not trusted until it is closed") {
     scan_world w;
     const auto writer = w.hold("f");
     w.wait(1s);
@@ -398,12 +398,12 @@ TEST_CASE("what a file that is held open holds is never certain: read again in p
     CHECK(only(w.look("f")).stamps_trusted);
 }
 
-TEST_CASE("a file that is held open is read twice, and counts the looks that found it in the midst of being written") {
+TEST_CASE("an open file is read twice, and is reported as changing if the reads differ") {
     scan_world w;
     w.write("f", "content, and more");
     const auto writer = w.hold("f");
     w.wait(1s);
-    w.box().set_before_call([&, reads = 0](sim::fs_call c) mutable {  // the marker, the file, the file
+    w.box().set_before_call([&, reads = 0](sim::fs_call c) mutable {  // reads: the marker, then the file twice
         if (c == sim::fs_call::read && ++reads == 3) REQUIRE(w.disk().write_at(writer, 0, as_bytes("CON")));
     });
     sync::scan_target target{.path = "f", .written = open_file::take, .changing = 7};
@@ -415,7 +415,7 @@ TEST_CASE("a file that is held open is read twice, and counts the looks that fou
     w.disk().close(writer);
 }
 
-TEST_CASE("a deep look tells which directories are new, or only on its way") {
+TEST_CASE("a deep scan distinguishes new directories from recorded ones") {
     scan_world w;
     w.make_directory("new");
     const auto found = w.scan(w.local, {{.path = "", .inside = true, .deep = true}}).directories;
@@ -438,13 +438,13 @@ TEST_CASE("a scan names the file systems that keep whole seconds") {
     local.put(w.record_at("coarse", 1));
     local.put(w.record_at("fine", 2));
     CHECK(w.scan(local, {{.path = "", .inside = true, .deep = true}})
-              .coarse_volumes.empty());  // what is in them comes next
+              .coarse_volumes.empty());  // their files are not scanned yet
     const auto found = w.scan(
         local, {{.path = "coarse", .inside = true, .deep = true}, {.path = "fine", .inside = true, .deep = true}});
     CHECK(found.coarse_volumes == std::set<std::string>{"coarse"});
 }
 
-TEST_CASE("a look that runs out of open files gives no findings, at whichever call that is") {
+TEST_CASE("a scan that runs out of file descriptors at any call gives no findings") {
     scan_world w;
     w.write("d/new", "text");
     w.remove("l");
@@ -466,7 +466,7 @@ TEST_CASE("a look that runs out of open files gives no findings, at whichever ca
     }
 }
 
-TEST_CASE("a look hands over few open directories at a time, and the rest to be looked at") {
+TEST_CASE("a scan returns at most open_max open directories, and the others as remaining targets") {
     scan_world w;
     for (int i = 0; i < 20; ++i) w.make_directory("many" + std::to_string(i));
     const auto result = w.scan(w.local, {{.path = "", .inside = true, .deep = true, .grace_over = true}},

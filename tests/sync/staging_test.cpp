@@ -1,4 +1,4 @@
-// What is told of a thing that an exchange brought out, and what examining it aside does.
+// How a displaced file in staging is checked for edits, and when it is deleted.
 #include <tests/sync/disk_fixture.hpp>
 
 using namespace lockstep;
@@ -9,7 +9,7 @@ using aside = sync::displaced_result::state;
 
 namespace {
 
-/// A file of the user's that now stands in staging, and what was known of it before.
+/// A displaced file in staging, and its record from before the move.
 struct aside_world : disk_world {
     explicit aside_world(std::uint64_t seed = 1) : disk_world(seed) {
         write("f", "known");
@@ -32,7 +32,7 @@ struct aside_world : disk_world {
 
 }  // namespace
 
-TEST_CASE("paths are cut at their last name, and parked names tell entries apart") {
+TEST_CASE("split_path splits off the last name, and different entries have different parked names") {
     CHECK(sync::split_path("a/b/c").parent == "a/b");
     CHECK(sync::split_path("a/b/c").name == "c");
     CHECK(sync::split_path("c").parent.empty());
@@ -41,7 +41,7 @@ TEST_CASE("paths are cut at their last name, and parked names tell entries apart
     CHECK(sync::parked_name({session_id{node_id(1), 23}, 4}) != sync::parked_name({session_id{node_id(12), 3}, 4}));
 }
 
-TEST_CASE("what came out is as expected where only a rename touched it, and else a user's") {
+TEST_CASE("check_displaced distinguishes an unchanged file from an edited one") {
     aside_world w;
     CHECK(w.look() == displaced_state::expected);
     SECTION("touched, with the same bytes") {
@@ -52,16 +52,16 @@ TEST_CASE("what came out is as expected where only a rename touched it, and else
         w.write(w.staged(), "KNOWN");
         CHECK(w.look() == displaced_state::edited);
     }
-    SECTION("the same bytes and times, where times prove nothing") {
+    SECTION("other bytes with the same size and times") {
         const auto before = w.item.expected;
         w.write(w.staged(), "KNOWN");
         w.item.expected.disk = w.status(w.staged());
-        CHECK(w.look() == displaced_state::expected);  // what certain means
+        CHECK(w.look() == displaced_state::expected);  // trusted timestamps: the file is not read
         w.item.expected.stamps_trusted = false;
         CHECK(w.look() == displaced_state::edited);
     }
-    // Swarm seed 1406968: the clock came to the very tick that another's had given the file, as a user wrote to it.
-    SECTION("a time that lay ahead, and that a write left anew") {
+    // A user writes in the very clock tick of the future mtime that another node gave the file.
+    SECTION("a write reproduces an mtime that was in the future") {
         w.write(w.staged(), "KNOWN");
         w.item.expected.disk = w.status(w.staged());
         w.item.expected.disk.ctime_ns -= 1'000'000'000;
@@ -82,14 +82,14 @@ TEST_CASE("what came out is as expected where only a rename touched it, and else
         w.remove(w.staged());
         CHECK(w.look() == displaced_state::gone);
     }
-    SECTION("not to be looked at") {
+    SECTION("unreadable") {
         w.write(w.staged(), "other");
         w.box().fail_at_call(1, errc::io_error, [](sim::fs_call c) { return c == sim::fs_call::read; });
         CHECK(w.look() == displaced_state::unknown);
     }
 }
 
-TEST_CASE("an edit aside is given with its bytes, stays until it is safe, and is then deleted and done with") {
+TEST_CASE("an edited displaced file is returned with its bytes, and deleted only once the edit is safe") {
     aside_world w;
     w.write(w.staged(), "a user's");
     for (int i = 0; i < 2; ++i) {
@@ -107,13 +107,13 @@ TEST_CASE("an edit aside is given with its bytes, stays until it is safe, and is
     CHECK(w.examine().what == aside::gone);
 }
 
-TEST_CASE("what is aside and was not edited goes at once, what is large or cannot be read stays") {
+TEST_CASE("an unchanged displaced file is deleted at once, and a large or unreadable one stays") {
     aside_world w;
     SECTION("not edited") {
         CHECK(w.examine().what == aside::gone);
         CHECK(w.staging().empty());
     }
-    SECTION("large: it is read in pieces, by others") {
+    SECTION("large: the caller must read it in pieces") {
         w.write(w.staged(), std::string(1001, 'x'));
         const auto found = w.examine();
         CHECK(found.what == aside::large);
@@ -136,7 +136,7 @@ TEST_CASE("what is aside and was not edited goes at once, what is large or canno
     }
 }
 
-TEST_CASE("an edit aside is not deleted by a look that is killed or fails at any call") {
+TEST_CASE("an edited displaced file survives an error or a crash at any call of its check") {
     aside_world whole;
     whole.write(whole.staged(), "a user's");
     const auto first = whole.box().calls();

@@ -1,4 +1,4 @@
-// When the stamps of a file can be trusted, on file systems whose steps nobody tells.
+// When the timestamps of a file can be trusted, on file systems that do not report their resolution.
 #include <tests/catch.hpp>
 #include <tests/sync/disk_fixture.hpp>
 
@@ -25,7 +25,7 @@ file_status stamped(std::int64_t mtime_ns, std::int64_t ctime_ns) {
 
 }  // namespace
 
-TEST_CASE("a stamp with a fraction of a second can be trusted once the clock went on") {
+TEST_CASE("a stamp with a fraction of a second can be trusted once the clock has passed its grain") {
     const std::int64_t at = 1000 * second + 1;
     CHECK(until_time_tells(at, at, grain) == grain + 1);
     CHECK(until_time_tells(at, at + grain, grain) == 1);
@@ -49,13 +49,13 @@ TEST_CASE("a disk with coarse stamps keeps the time that a file was given, round
     CHECK(keeps_mtime(stamped(1000 * second, 2000 * second), wanted));
     CHECK(keeps_mtime(stamped(1001 * second + 120'000'000, 2000 * second + 30'000'000), wanted));
     CHECK(keeps_mtime(stamped(wanted - 89, 2000 * second + 500), wanted));
-    // Its ctime says that the disk could have kept it, or it is another time.
+    // Either the ctime shows that the disk has a finer resolution, or rounding does not explain the difference.
     CHECK_FALSE(keeps_mtime(stamped(1001 * second, 2000 * second + 1), wanted));
     CHECK_FALSE(keeps_mtime(stamped(999 * second, 2000 * second), wanted));
     CHECK_FALSE(keeps_mtime(stamped(1002 * second, 2000 * second), wanted));
 }
 
-TEST_CASE("times as far apart as can be are compared without overflow") {
+TEST_CASE("extreme times are compared without overflow") {
     constexpr std::int64_t first = std::numeric_limits<std::int64_t>::min(),
                            last = std::numeric_limits<std::int64_t>::max();
     CHECK_FALSE(keeps_mtime(stamped(first, 7), last));
@@ -64,7 +64,7 @@ TEST_CASE("times as far apart as can be are compared without overflow") {
     CHECK(until_time_tells(last, 1000 * second, grain) == 0);
 }
 
-TEST_CASE("a time that the disk cannot hold stays known as long as nobody gives the file another") {
+TEST_CASE("an mtime beyond the range of the disk is preserved until the file gets another one") {
     const std::int64_t in_2100 = 4'102'444'800 * second + 5, in_2038 = 2'147'483'647 * second;
     const file_status known = stamped(in_2038, 1000 * second), edited = stamped(2000 * second, 2000 * second);
     CHECK(sync::has_known_mtime(stamped(in_2038, 3000 * second), known, in_2100));
@@ -73,14 +73,14 @@ TEST_CASE("a time that the disk cannot hold stays known as long as nobody gives 
     CHECK(sync::mtime_of_edit(stamped(in_2038, 2000 * second), known, in_2100) == in_2100);
 }
 
-TEST_CASE("an edit within the same whole second as the version before is later than that") {
+TEST_CASE("an edit in the same whole second as the previous version gets a later mtime") {
     const std::int64_t known_ns = 1000 * second + 123'456'789;
     const file_status known = stamped(1000 * second, 1000 * second);
     CHECK(sync::mtime_of_edit(known, known, known_ns) == known_ns + 1);
     CHECK(sync::mtime_of_edit(stamped(1001 * second, 1001 * second), known, known_ns) == 1001 * second);
 }
 
-TEST_CASE("a file on a disk that keeps whole seconds is certain only once a save would leave other stamps") {
+TEST_CASE("on a disk with whole seconds, timestamps are trusted only once a write would change them") {
     disk_world w;
     sim::disk_options coarse;
     coarse.stamp_grain_ns = second;

@@ -1,4 +1,4 @@
-// An edit tracker without a disk. A log with one order of all commands stands for the cluster.
+// An edit tracker without a disk. A single log of all commands stands in for the cluster.
 #pragma once
 
 #include <lockstep/sync/edit_tracker.hpp>
@@ -71,20 +71,20 @@ struct tracked {
         tracker.find(f, generation);
         if (f.disk.type == file_type::directory) proposes_moves();
     }
-    /// No other directory takes an old name. All edits below the directories were found, or `wait` is how long the moves
-    /// may wait for them.
+    /// Proposes delayed moves, after the pause in which another directory could take an old name. `wait` is how long
+    /// the moves may wait for edits below the directories; zero means that all were found.
     void proposes_moves(duration wait = {}) {
         for (int n = 0; n < 2; ++n) {
             tracker.propose_moves(now, [=](const std::string&) { return wait; });
             now += std::chrono::milliseconds(20);
         }
     }
-    /// What is proposed and not in the log yet.
+    /// The commands that are proposed and not in the log yet.
     std::vector<folder::command>& proposed() {
         for (auto& c : tracker.take_commands()) waiting.push_back(std::move(c));
         return waiting;
     }
-    /// All that was proposed is decided.
+    /// Decides all proposed commands, and returns their outcomes.
     std::vector<outcome_kind> decide() {
         std::vector<outcome_kind> kinds;
         proposed();

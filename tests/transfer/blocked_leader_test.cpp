@@ -1,4 +1,4 @@
-// When a leader that lost a content lets another lead: with a host that is told what stands in its log and what is here.
+// When a leader that lost a content steps down. A fake host supplies the log and the stored contents.
 #include <lockstep/transfer/blocked_leader.hpp>
 
 #include <tests/catch.hpp>
@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Stands for a member and for an exchange of contents.
+/// Stands in for a member and a content exchange.
 struct log_host {
     using id = int;
     bool is_leader() const { return leads; }
@@ -48,7 +48,7 @@ struct leading {
         host.here.insert(sha256(test::manifest_of(1).view()));
         host.commit = log_index(1);
     }
-    /// Many looks pass.
+    /// Advances time by enough for several checks.
     void go_on() {
         for (int i = 0; i < 10; ++i) watch.turn(now += 2s);
     }
@@ -60,7 +60,7 @@ struct leading {
 
 }  // namespace
 
-TEST_CASE("a leader that lacks what its log names, and commits nothing, lets another lead") {
+TEST_CASE("a leader steps down if it lacks a content of its log and commits nothing") {
     leading l;
     l.watch.doubt();
     l.go_on();
@@ -68,14 +68,14 @@ TEST_CASE("a leader that lacks what its log names, and commits nothing, lets ano
     CHECK(l.host.wishes.empty());
 }
 
-TEST_CASE("a leader goes on") {
+TEST_CASE("a leader does not step down") {
     leading l;
-    SECTION("that found no damage") {}
-    SECTION("that has all that it names") {
+    SECTION("if it found no damage") {}
+    SECTION("if it has all contents of its log") {
         l.watch.doubt();
         l.host.here.insert(sha256(test::manifest_of(2).view()));
     }
-    SECTION("that has committed all") {
+    SECTION("if its whole log is committed") {
         l.watch.doubt();
         l.host.commit = log_index(2);
     }
@@ -84,17 +84,17 @@ TEST_CASE("a leader goes on") {
     CHECK(l.host.wishes.empty());
 }
 
-TEST_CASE("what others have in time is no reason to yield, nor is what was committed meanwhile") {
+TEST_CASE("a leader does not step down if a missing content arrives or is committed in time") {
     leading l;
     l.watch.doubt();
     for (int i = 0; i < 4 && l.host.wishes.empty(); ++i) l.watch.turn(l.now += 5s);
     REQUIRE(l.host.wishes.size() == 1);
-    SECTION("it came") {
+    SECTION("the content arrives") {
         auto done = std::move(l.host.wishes.begin()->second);
         l.host.wishes.clear();
         done();
     }
-    SECTION("it is committed") {}
+    SECTION("the entry is committed") {}
     l.host.commit = log_index(2);
     l.go_on();
     CHECK(l.host.yielded == 0);

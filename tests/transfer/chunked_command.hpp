@@ -1,4 +1,4 @@
-// Log entries that name large contents, told apart by a number.
+// Log entries that refer to large contents. A number identifies each content.
 #pragma once
 
 #include <lockstep/codec/command.hpp>
@@ -11,7 +11,7 @@ namespace test {
 
 using namespace lockstep;
 
-/// A well-formed manifest of a content of one chunk that no other number has.
+/// A well-formed manifest with one chunk, unique to `number`.
 inline shared_bytes manifest_of(std::uint64_t number) {
     const std::string text = "content " + std::to_string(number);
     const content::chunk_ref ref{sha256(as_bytes(text)), 70000};

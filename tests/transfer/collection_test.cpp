@@ -1,4 +1,4 @@
-// What a collection keeps, what it removes, and what it does when something cannot be read meanwhile.
+// Which chunks a collection keeps and removes, and how it handles read errors.
 #include <tests/transfer/keeper_fixture.hpp>
 
 using namespace node_test;
@@ -19,7 +19,7 @@ struct collecting {
         REQUIRE(w[1].put(rubbish.chunks));
     }
 
-    /// Runs the one that is due. Whether it came to its end.
+    /// Runs a collection if one is due. Returns whether one was completed.
     bool run() {
         const int before = k.collections;
         k.collect.turn();
@@ -27,7 +27,7 @@ struct collecting {
         return k.collections > before;
     }
     bool has_rubbish() {
-        for (std::size_t i = 0; i < 50; ++i)  // of the first pack, which nothing else is in
+        for (std::size_t i = 0; i < 50; ++i)  // these chunks are in the first pack, which holds only rubbish
             if (w[1].store->holds(rubbish.chunks[i].hash)) return true;
         return false;
     }
@@ -37,7 +37,7 @@ struct collecting {
     keeper k;
 };
 
-/// Flips a byte of a chunk where it stands in a pack.
+/// Flips a byte of a chunk in its pack file.
 void damage_chunk(exchange_world::node& n, byte_view chunk) {
     for (const auto& file : std::filesystem::directory_iterator(n.chunk_directory())) {
         if (file.path().extension() == ".index") continue;
@@ -54,8 +54,7 @@ void damage_chunk(exchange_world::node& n, byte_view chunk) {
 
 }  // namespace
 
-TEST_CASE(
-    "what the tree, the log, a snapshot and the host name is there after a collection, and what nobody names is gone") {
+TEST_CASE("a collection keeps the chunks of the tree, log, snapshot and host, and removes unreferenced ones") {
     collecting c;
     const made_content in_tree = make_content(1, 5);
     const made_content in_log = make_content(11, 5);
@@ -81,7 +80,7 @@ TEST_CASE(
     CHECK(c.w[1].store->holds(sha256(c.k.newest.manifest.view())));
 }
 
-TEST_CASE("what comes, is found or gets a name while a collection is under way is kept") {
+TEST_CASE("chunks that are stored, requested or referenced during a collection are kept") {
     collecting c;
     const made_content comes = make_content(1, 5);
     const made_content found = make_content(11, 5);
@@ -90,7 +89,7 @@ TEST_CASE("what comes, is found or gets a name while a collection is under way i
     REQUIRE(c.w[1].put(named.all()));
     c.w.loop().hold(lane::reads);
     c.w.loop().hold(lane::chunks);
-    c.k.write_large("first", named);  // its entry is behind what is read at first
+    c.k.write_large("first", named);  // only this command refers to the content
     c.k.collect.turn();
     REQUIRE(c.k.collect.under_way());
     bool put = false;
@@ -106,20 +105,20 @@ TEST_CASE("what comes, is found or gets a name while a collection is under way i
     for (const auto* content : {&comes, &found, &named}) CHECK(c.w[1].has_all(*content));
 }
 
-TEST_CASE("after a start, what came before the command that names it is there until its origin can have asked again") {
+TEST_CASE("the first collection after a start is delayed, so that peers can claim prepared contents again") {
     collection_options o = always();
     o.first_after = 60s;
     collecting c(o);
-    SECTION("unless the disk is full then") {
+    SECTION("it runs at once if the disk is full") {
         c.w[1].files.fail_writes(errc::no_space);
         CHECK(c.run());
     }
-    SECTION("or somebody is in a hurry") {
+    SECTION("it runs at once after hurry()") {
         CHECK(!c.run());
         c.k.collect.hurry();
         CHECK(c.run());
     }
-    SECTION("and is nobody's from then on") {
+    SECTION("otherwise it runs after the delay") {
         CHECK(!c.run());
         REQUIRE(c.w.pass(59s));
         CHECK(!c.run());
@@ -129,7 +128,7 @@ TEST_CASE("after a start, what came before the command that names it is there un
     CHECK(!c.has_rubbish());
 }
 
-TEST_CASE("one begins when the store has grown enough, or somebody is in a hurry, and not too often") {
+TEST_CASE("a collection starts when the store has grown enough or after hurry(), at a limited rate") {
     collection_options o = always();
     o.grown_bytes = 150000;
     collecting c(o);
@@ -147,10 +146,10 @@ TEST_CASE("one begins when the store has grown enough, or somebody is in a hurry
     CHECK(c.run());
 }
 
-TEST_CASE("where the log cannot be read nothing is removed, and it is tried again after a while") {
+TEST_CASE("a collection removes nothing if the log is unreadable, and is retried later") {
     collecting c;
-    SECTION("because the store has grown") {}
-    SECTION("because somebody was in a hurry") { c.k.collect.hurry(); }
+    SECTION("started by growth of the store") {}
+    SECTION("started by hurry()") { c.k.collect.hurry(); }
     c.k.write("f", "x");
     c.k.log_is_broken = true;
     CHECK(!c.run());
@@ -162,13 +161,13 @@ TEST_CASE("where the log cannot be read nothing is removed, and it is tried agai
     CHECK(!c.has_rubbish());
 }
 
-TEST_CASE("a manifest that is here and cannot be read now costs nothing of what it lists") {
+TEST_CASE("a temporary read error on a manifest loses none of its chunks") {
     collecting c;
     const made_content large = make_content(1, 700, 50);
     c.k.write_large("f", large);
     REQUIRE(c.w[1].put(large.all()));
-    std::uint64_t call = 1;  // the first is of the manifest, the others may be of pieces
-    SECTION("itself") {}
+    std::uint64_t call = 1;  // the first call is for the manifest; later ones may be for pieces of its list
+    SECTION("the manifest itself") {}
     SECTION("a piece of its list") { call = 3; }
     c.w[1].files.fail_at(c.w[1].files.calls() + call, make_error_code(boost::system::errc::too_many_files_open));
     c.run();
@@ -179,8 +178,7 @@ TEST_CASE("a manifest that is here and cannot be read now costs nothing of what 
     CHECK(!c.has_rubbish());
 }
 
-TEST_CASE("what is damaged of a content is fetched from others by a collection, and a damaged list costs nothing of "
-          "what it lists") {
+TEST_CASE("a collection fetches damaged parts of a content from peers, and keeps its other chunks") {
     collecting c(always(), 2);
     const made_content large = make_content(1, 700, 50);
     c.k.write_large("f", large);
@@ -198,7 +196,7 @@ TEST_CASE("what is damaged of a content is fetched from others by a collection, 
         for (const auto& chunk : large.all())
             if (chunk.hash == lost) damage_chunk(c.w[1], chunk.bytes.view());
     }
-    SECTION("a chunk, which somebody reads") {
+    SECTION("a chunk whose damage a read has found") {
         is_list = false;
         lost = large.chunks[300].hash;
         damage_chunk(c.w[1], large.chunks[300].bytes.view());
@@ -208,7 +206,7 @@ TEST_CASE("what is damaged of a content is fetched from others by a collection, 
         CHECK(c.w[1].damaged == 1);
         CHECK(!c.w[1].store->holds(lost));
     }
-    CHECK(c.run() == !is_list);  // where nobody knows what is listed nothing is removed
+    CHECK(c.run() == !is_list);  // nothing is removed while a list of chunks is unreadable
     CHECK(c.w[1].damaged == 1);
     REQUIRE(c.w.settle());
     CHECK(c.w[1].has_all(large));
@@ -234,10 +232,10 @@ TEST_CASE("a content of the snapshot that is gone from the store is fetched agai
     CHECK(c.k.holds("an inline content that the snapshot names"));
 }
 
-TEST_CASE("what nobody has any more is not asked for longer than somebody names it") {
+TEST_CASE("a content that no node has is requested only while it is referenced") {
     collecting c(always(), 2);
     const made_content large = make_content(1, 5);
-    c.k.more_roots.push_back(large.name);  // it is not here
+    c.k.more_roots.push_back(large.name);  // the content is not in the store
     CHECK(!c.run());
     REQUIRE(c.w.pass(31s));
     CHECK(c.w[1].queries_to[node_id(2)] > 0);
@@ -247,7 +245,7 @@ TEST_CASE("what nobody has any more is not asked for longer than somebody names 
     CHECK(!c.w[1].exchange->awaits(large.name));
 }
 
-TEST_CASE("a collection after which the store is done for tells its host, whichever call failed") {
+TEST_CASE("a collection reports a fatal error of the store, whichever call failed") {
     int failed = 0;
     for (std::uint64_t n = 1; n <= 60; ++n) {
         collecting c;

@@ -1,4 +1,4 @@
-// Contents come, are given and are prepared: over stores on real disks and a network that loses, forges and comes back.
+// Fetching, serving and preparing contents, with stores on real disks and a network that loses and forges messages.
 #include <tests/transfer/exchange_fixture.hpp>
 
 #include <tests/storage/storage_fixture.hpp>
@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Counts how often it was told.
+/// Counts the calls of a completion callback.
 struct told {
     std::function<void()> once() {
         return [this] { ++times; };
@@ -18,7 +18,7 @@ struct told {
     int times = 0;
 };
 
-/// Flips a byte in the middle of whatever stands in the packs of a node.
+/// Flips one byte in every thousand in the packs of a node.
 void damage_packs(exchange_world::node& n) {
     for (const auto& file : std::filesystem::directory_iterator(n.chunk_directory())) {
         if (file.path().extension() == ".index") continue;
@@ -31,7 +31,7 @@ void damage_packs(exchange_world::node& n) {
 
 }  // namespace
 
-TEST_CASE("a content comes by its manifest, by the name of that, and as single chunks; each chunk is asked for once") {
+TEST_CASE("a content is fetched with one request for each chunk") {
     exchange_world w(2);
     const made_content c = make_content(1, 10);
     REQUIRE(w[2].put(c.all()));
@@ -41,7 +41,7 @@ TEST_CASE("a content comes by its manifest, by the name of that, and as single c
         w[1].exchange->ensure(c.manifest, node_id(2), t.once());
         asked = 10;
     }
-    SECTION("by its name") {
+    SECTION("by the hash of its manifest") {
         w[1].exchange->ensure(c.name, node_id(2), t.once());
         asked = 11;
     }
@@ -49,7 +49,7 @@ TEST_CASE("a content comes by its manifest, by the name of that, and as single c
         w[1].exchange->ensure(c.refs(), node_id(2), t.once());
         asked = 10;
     }
-    SECTION("by nobody in particular") {
+    SECTION("without a preferred source") {
         w[1].exchange->ensure(c.manifest, no_node, t.once());
         asked = 10;
     }
@@ -61,7 +61,7 @@ TEST_CASE("a content comes by its manifest, by the name of that, and as single c
     CHECK(w[1].exchange->bytes_missing() == 0);
 }
 
-TEST_CASE("what came is durable when it is told") {
+TEST_CASE("a fetched content is durable when its callback runs") {
     exchange_world w(2);
     const made_content c = make_content(1, 10);
     REQUIRE(w[2].put(c.all()));
@@ -76,14 +76,14 @@ TEST_CASE("what came is durable when it is told") {
     CHECK(durable);
 }
 
-TEST_CASE("a long list of chunks comes in pieces, and then what stands in them") {
+TEST_CASE("a long list of chunks is fetched in pieces, followed by the chunks") {
     exchange_world w(2);
     const made_content c = make_content(1, 700, 50);
     REQUIRE(!c.lists.empty());
     REQUIRE(w[2].put(c.all()));
     told t;
     SECTION("by its manifest") { w[1].exchange->ensure(c.manifest, node_id(2), t.once()); }
-    SECTION("by its name") { w[1].exchange->ensure(c.name, node_id(2), t.once()); }
+    SECTION("by the hash of its manifest") { w[1].exchange->ensure(c.name, node_id(2), t.once()); }
     REQUIRE(w.settle());
     CHECK(t.times == 1);
     CHECK(w[1].has_all(c));
@@ -91,7 +91,7 @@ TEST_CASE("a long list of chunks comes in pieces, and then what stands in them")
     CHECK(w[1].chunks_asked <= c.all().size());
 }
 
-TEST_CASE("what is here is told without asking anybody") {
+TEST_CASE("a request for a stored content completes without asking a peer") {
     exchange_world w(2);
     const made_content c = make_content(1, 100);
     REQUIRE(w[1].put(c.all()));
@@ -106,7 +106,7 @@ TEST_CASE("what is here is told without asking anybody") {
     CHECK(w[1].exchange->complete(c.manifest));
 }
 
-TEST_CASE("a source that does not have it sends nobody away: others are asked") {
+TEST_CASE("other peers are asked if the preferred source lacks a content") {
     exchange_world w(3);
     const made_content c = make_content(1, 10);
     REQUIRE(w[3].put(c.all()));
@@ -117,7 +117,7 @@ TEST_CASE("a source that does not have it sends nobody away: others are asked") 
     CHECK(w[1].queries_to[node_id(2)] > 0);
 }
 
-TEST_CASE("what nobody has is asked for now and then until somebody has it") {
+TEST_CASE("a content that no peer has is requested periodically until one has it") {
     exchange_world w(2);
     const made_content c = make_content(1, 3);
     told t;
@@ -132,7 +132,7 @@ TEST_CASE("what nobody has is asked for now and then until somebody has it") {
     CHECK(t.times == 1);
 }
 
-TEST_CASE("a damaged chunk is not given away, is noticed, and is fetched again") {
+TEST_CASE("a read detects a damaged chunk and does not return it, and the chunk is fetched again") {
     exchange_world w(3);
     const made_content c = make_content(1, 10);
     for (const std::uint64_t i : {1u, 3u}) REQUIRE(w[i].put(c.all()));
@@ -159,7 +159,7 @@ TEST_CASE("a damaged chunk is not given away, is noticed, and is fetched again")
     CHECK(right == c.chunks.size());
 }
 
-TEST_CASE("whoever finds a chunk of its own damaged says that it does not have it") {
+TEST_CASE("a peer whose chunk is damaged answers that it lacks the chunk") {
     exchange_world w(3);
     const made_content c = make_content(1, 10);
     for (const std::uint64_t i : {2u, 3u}) REQUIRE(w[i].put(c.all()));
@@ -172,7 +172,7 @@ TEST_CASE("whoever finds a chunk of its own damaged says that it does not have i
     CHECK(w[1].queries_to[node_id(3)] > 0);
 }
 
-TEST_CASE("answers of other bytes than were asked for are not kept, and the chunks are asked of others") {
+TEST_CASE("chunks with wrong bytes are discarded and requested from other peers") {
     exchange_world w(3);
     const made_content c = make_content(1, 5);
     for (const std::uint64_t i : {2u, 3u}) REQUIRE(w[i].put(c.all()));
@@ -181,13 +181,13 @@ TEST_CASE("answers of other bytes than were asked for are not kept, and the chun
     };
     told t;
     w[1].exchange->ensure(c.manifest, node_id(2), t.once());
-    REQUIRE(w.settle());  // and not for ever the same answer of the same peer
+    REQUIRE(w.settle());  // fails if the same peer is asked forever
     CHECK(t.times == 1);
     CHECK(w[1].has_all(c));
     CHECK(!w[1].store->holds(sha256(as_bytes("something else"))));
 }
 
-TEST_CASE("where the only peer answers wrong bytes it is asked again by and by, not at once and for ever") {
+TEST_CASE("if the only peer sends wrong bytes, it is asked again after a pause") {
     exchange_world w(2);
     const made_content c = make_content(1, 5);
     REQUIRE(w[2].put(c.all()));
@@ -203,7 +203,7 @@ TEST_CASE("where the only peer answers wrong bytes it is asked again by and by, 
     CHECK(t.times == 1);
 }
 
-TEST_CASE("an answer that nobody asked for, or of another number of chunks, does nothing") {
+TEST_CASE("an answer is ignored if it is unsolicited or has the wrong number of chunks") {
     exchange_world w(2);
     const made_content c = make_content(1, 3);
     w[1].exchange->handle(node_id(2), chunk_answer{1, {c.chunks[0].bytes}});
@@ -216,11 +216,11 @@ TEST_CASE("an answer that nobody asked for, or of another number of chunks, does
     REQUIRE(w.settle());
     CHECK(t.times == 0);
     w[2].forge = nullptr;
-    REQUIRE(w.pass(12s));  // as if it had never answered
+    REQUIRE(w.pass(12s));  // the query times out as if it had no answer
     CHECK(t.times == 1);
 }
 
-TEST_CASE("of two wishes for the same chunks one may end: the other goes on") {
+TEST_CASE("cancelling one of two requests for the same chunks does not affect the other") {
     exchange_world w(2);
     const made_content c = make_content(1, 5);
     told first;
@@ -238,7 +238,7 @@ TEST_CASE("of two wishes for the same chunks one may end: the other goes on") {
     w[1].exchange->cancel(b);
 }
 
-TEST_CASE("once nobody wants it nobody is asked") {
+TEST_CASE("a cancelled request causes no more queries") {
     exchange_world w(2);
     const made_content c = make_content(1, 5);
     told t;
@@ -248,7 +248,9 @@ TEST_CASE("once nobody wants it nobody is asked") {
         REQUIRE(w.settle());
         w[1].exchange->cancel(ticket);
     }
-    SECTION("by its name") { w[1].exchange->cancel(w[1].exchange->ensure(c.name, node_id(2), t.once())); }
+    SECTION("by the hash of its manifest") {
+        w[1].exchange->cancel(w[1].exchange->ensure(c.name, node_id(2), t.once()));
+    }
     SECTION("as chunks") { w[1].exchange->cancel(w[1].exchange->ensure(c.refs(), node_id(2), t.once())); }
     CHECK(w[1].exchange->bytes_missing() == 0);
     const auto asked = w[1].chunks_asked;
@@ -258,9 +260,9 @@ TEST_CASE("once nobody wants it nobody is asked") {
     CHECK(t.times == 0);
 }
 
-TEST_CASE("a connection that was lost interrupts a transfer, and what came before it does not come again") {
+TEST_CASE("a transfer resumes after a lost connection without fetching any chunk twice") {
     exchange_world w(2);
-    const made_content c = make_content(1, 40, 100000);  // of several answers
+    const made_content c = make_content(1, 40, 100000);  // needs several answers
     REQUIRE(w[2].put({c.chunks.begin(), c.chunks.begin() + 20}));
     REQUIRE(w[2].put({c.chunks.begin() + 20, c.chunks.end()}));
     told t;
@@ -270,7 +272,7 @@ TEST_CASE("a connection that was lost interrupts a transfer, and what came befor
         for (const auto& chunk : c.chunks) count += w[1].store->holds(chunk.hash);
         return count;
     };
-    w[2].forge = [&](chunk_answer&) { w[2].bulk_is_full = true; };  // behind the first
+    w[2].forge = [&](chunk_answer&) { w[2].bulk_is_full = true; };  // only the first answer is sent
     REQUIRE(w.settle());
     w.cut(1, 2);
     w[2].forge = nullptr;
@@ -288,7 +290,7 @@ TEST_CASE("a connection that was lost interrupts a transfer, and what came befor
     CHECK(w[1].chunks_asked - asked == c.chunks.size() - here);
 }
 
-TEST_CASE("answers that find no room on the way wait for it, and a peer that is gone leaves no one waiting") {
+TEST_CASE("answers wait while the bulk channel is full, and reconnections do not stall the transfer") {
     exchange_world w(2);
     const made_content c = make_content(1, 40, 100000);
     REQUIRE(w[2].put({c.chunks.begin(), c.chunks.begin() + 20}));
@@ -298,8 +300,8 @@ TEST_CASE("answers that find no room on the way wait for it, and a peer that is 
     w[1].exchange->ensure(c.refs(), node_id(2), t.once());
     REQUIRE(w.settle());
     CHECK(w[2].answers_sent == 0);
-    SECTION("there is room") {}
-    SECTION("the peer comes back, again and again") {
+    SECTION("the connection stays up") {}
+    SECTION("the peer reconnects repeatedly") {
         for (int i = 0; i < 20; ++i) {
             w.cut(1, 2);
             w.connect(1, 2);
@@ -312,7 +314,7 @@ TEST_CASE("answers that find no room on the way wait for it, and a peer that is 
     CHECK(t.times == 1);
 }
 
-TEST_CASE("a manifest whose pieces are no lists is waited for, and not read for ever") {
+TEST_CASE("a manifest with malformed list pieces stays incomplete without a busy loop") {
     exchange_world w(2);
     const made_content c = make_content(1, 700, 50);
     std::vector<content::chunk_ref> no_lists;
@@ -358,7 +360,7 @@ TEST_CASE("a content is prepared once a majority has it durably, the leader and 
         REQUIRE(w.pass(2s));
         CHECK(t.times == 1);
     }
-    SECTION("nor is one without any leader") {
+    SECTION("a majority is not enough while there is no leader") {
         w.leader = no_node;
         w[1].exchange->prepare(c.manifest, t.once());
         REQUIRE(w.pass(5s));
@@ -367,7 +369,7 @@ TEST_CASE("a content is prepared once a majority has it durably, the leader and 
         REQUIRE(w.pass(2s));
         CHECK(t.times == 1);
     }
-    SECTION("a node on another disk than its founding one does not count") {
+    SECTION("a node without its founding disk does not count") {
         w.strangers.insert(node_id(2));
         w.cut(1, 3);
         w[1].exchange->prepare(c.manifest, t.once());
@@ -377,7 +379,7 @@ TEST_CASE("a content is prepared once a majority has it durably, the leader and 
     CHECK(t.times <= 1);
 }
 
-TEST_CASE("the leader alone of three is no majority, whatever it has itself") {
+TEST_CASE("a content is not prepared while only the leader of three nodes has it") {
     exchange_world w(3);
     const made_content c = make_content(1, 10);
     REQUIRE(w[1].put(c.all()));
@@ -389,7 +391,7 @@ TEST_CASE("the leader alone of three is no majority, whatever it has itself") {
     CHECK(t.times == 0);
 }
 
-TEST_CASE("who is asked to prepare answers when everything is durable, and not before") {
+TEST_CASE("a node answers a prepare query only when the whole content is durable") {
     exchange_world w(2);
     const made_content c = make_content(1, 10);
     w[2].exchange->handle(node_id(1), prepare_query{7, c.manifest});
@@ -403,7 +405,7 @@ TEST_CASE("who is asked to prepare answers when everything is durable, and not b
     CHECK(w[2].prepared_for == std::vector{node_id(1)});
 }
 
-TEST_CASE("each question is answered, also those that came while the content did, and what is no manifest is not") {
+TEST_CASE("each distinct prepare query with a valid manifest is answered, during or after the fetch") {
     exchange_world w(2);
     const made_content c = make_content(1, 5);
     for (const std::uint64_t id : {7u, 7u, 8u}) w[2].exchange->handle(node_id(1), prepare_query{id, c.manifest});
@@ -416,7 +418,7 @@ TEST_CASE("each question is answered, also those that came while the content did
     CHECK(w[2].prepared_for.size() == 3);
 }
 
-TEST_CASE("what a peer wished for ends a minute after it asked last") {
+TEST_CASE("a fetch for a peer's prepare query ends a minute after the last query") {
     exchange_world w(2);
     const made_content c = make_content(1, 5);
     w[2].exchange->handle(node_id(1), prepare_query{7, c.manifest});
@@ -427,16 +429,16 @@ TEST_CASE("what a peer wished for ends a minute after it asked last") {
     CHECK(w[2].exchange->bytes_missing() > 0);
     REQUIRE(w.pass(11s));
     CHECK(w[2].exchange->bytes_missing() == 0);
-    // It may begin anew.
+    // A new query starts the fetch again.
     REQUIRE(w[1].put(c.all()));
     w[2].exchange->handle(node_id(1), prepare_query{8, c.manifest});
     REQUIRE(w.pass(2s));
     CHECK(w[2].prepared_for == std::vector{node_id(1)});
 }
 
-// --- beside a collection and a full disk ---
+// --- collections and full disks ---
 
-TEST_CASE("a collection is told of everything that is on its way, is prepared, or was prepared for others lately") {
+TEST_CASE("a collection keeps contents that are being fetched or prepared, or were just prepared for peers") {
     exchange_world w(4);
     const made_content by_manifest = make_content(1, 3);
     const made_content by_name = make_content(11, 3);
@@ -465,14 +467,14 @@ TEST_CASE("a collection is told of everything that is on its way, is prepared, o
     CHECK(manifests == std::set{by_manifest.name, by_name.name, prepared.name, pinned.name});
     CHECK(chunks.size() == 3);
     for (const auto& ref : as_chunks.refs()) CHECK(chunks.contains(ref.hash));
-    // What is complete is looked for anew: nobody else would tell the store that it is used.
+    // Complete contents must be checked again: only that check marks their chunks as used in the store.
     CHECK(!w[1].exchange->complete(pinned.manifest));
-    // A pin is a hint, and ends.
+    // A pin is only a hint, and expires.
     REQUIRE(w.pass(61s));
     CHECK(!named().first.contains(pinned.name));
 }
 
-TEST_CASE("where the disk is full what came waits for room, is asked for once, and is told when it is durable") {
+TEST_CASE("on a full disk, fetched chunks wait for room and are not requested again") {
     exchange_world w(2);
     const made_content c = make_content(1, 10);
     REQUIRE(w[2].put(c.all()));
@@ -493,7 +495,7 @@ TEST_CASE("where the disk is full what came waits for room, is asked for once, a
     CHECK(!w[1].failed);
 }
 
-TEST_CASE("a disk that fails otherwise is told, and nothing that may not be durable is") {
+TEST_CASE("an I/O error in the store is reported, and the fetch does not complete") {
     exchange_world w(2);
     const made_content c = make_content(1, 3);
     REQUIRE(w[2].put(c.all()));
@@ -505,13 +507,13 @@ TEST_CASE("a disk that fails otherwise is told, and nothing that may not be dura
     CHECK(t.times == 0);
 }
 
-TEST_CASE("a full disk and a silent peer keep nobody busy: the next turn is never due at once") {
+TEST_CASE("a full disk and a silent peer cause no busy loop") {
     exchange_world w(3);
     const made_content c = make_content(1, 200, 250000);
     for (std::size_t at = 0; at < c.chunks.size(); at += 4)
         REQUIRE(w[2].put({c.chunks.begin() + static_cast<std::ptrdiff_t>(at),
                           c.chunks.begin() + static_cast<std::ptrdiff_t>(at) + 4}));
-    w.silence(3);  // it takes questions and never answers
+    w.silence(3);  // node 3 receives queries and never answers
     told t;
     w[1].files.fail_writes(make_error_code(errc::no_space));
     w[1].exchange->ensure(c.refs(), no_node, t.once());

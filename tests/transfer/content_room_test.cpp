@@ -19,7 +19,7 @@ struct fetching {
 
     fetching() { exchange.reachable(peer); }
 
-    // --- what the exchange asks of its member ---
+    // --- the member interface that the exchange uses ---
 
     template <class Message>
     void send(node_id, const Message&) {}
@@ -81,7 +81,7 @@ struct fetching {
 
 }  // namespace
 
-TEST_CASE("while the store is full, no more is fetched than memory may hold, and all of it once there is room") {
+TEST_CASE("a full store limits fetching to a memory bound, and the rest is fetched once there is room") {
     fetching w;
     w.store.full = true;
     const auto chunks = w.make(200);  // 50 MiB
@@ -100,7 +100,7 @@ TEST_CASE("while the store is full, no more is fetched than memory may hold, and
     CHECK(w.exchange.bytes_missing() == 0);
 }
 
-TEST_CASE("what came for somebody who waits no more is let go though the store is full, and others are served") {
+TEST_CASE("chunks that wait for a full store are dropped when their request is cancelled") {
     fetching w;
     w.store.full = true;
     const auto ticket = w.exchange.ensure(w.make(200), peer, [] { FAIL("not here"); });
@@ -135,7 +135,7 @@ TEST_CASE("a full store soon stops fetching a content that its peer no longer as
     CHECK_FALSE(w.exchange.is_full());
 }
 
-TEST_CASE("a little is stored though much waits for room") {
+TEST_CASE("small chunks are stored while a large one waits for room") {
     fetching w;
     w.store.refuses = [](const auto& chunks) {
         std::size_t bytes = 0;
@@ -146,7 +146,7 @@ TEST_CASE("a little is stored though much waits for room") {
     w.exchange.ensure(w.make(1), peer, [&] { here = true; });
     w.pass(2);
     REQUIRE(w.exchange.is_full());
-    for (int i = 1; i <= 30; ++i) {  // while the large one is tried, too
+    for (int i = 1; i <= 30; ++i) {  // long enough to overlap with retries of the large chunk
         w.rt.advance(100ms);
         const shared_bytes little(byte_buffer(5'000, static_cast<std::byte>(i)));
         int stored = 0;

@@ -1,5 +1,5 @@
-// Some nodes that exchange contents: chunk stores on real directories, and between them a network that is a queue. Messages
-// arrive when the loop comes round; connections are cut, answers are forged, and time is moved by the test.
+// Nodes that exchange contents, with chunk stores on real directories. The event loop delivers their messages. Tests
+// cut connections, forge answers and advance time.
 #pragma once
 
 #include <lockstep/transfer/content_exchange.hpp>
@@ -21,10 +21,10 @@ using namespace lockstep;
 using lockstep::testing::faulty_files;
 using lockstep::testing::manual_runtime;
 
-/// A content, as whoever cut it has it.
+/// A content with its chunks and manifest.
 struct made_content {
-    std::vector<storage::named_chunk> chunks;  ///< of the bytes
-    std::vector<storage::named_chunk> lists;   ///< pieces of the list, where it has two levels
+    std::vector<storage::named_chunk> chunks;  ///< the data
+    std::vector<storage::named_chunk> lists;   ///< pieces of the chunk list, if the manifest has two levels
     shared_bytes manifest;
     content_hash name;
 
@@ -42,7 +42,7 @@ struct made_content {
     }
 };
 
-/// Of `count` chunks, the first of which is made_chunk(first).
+/// A content of `count` chunks, starting with made_chunk(first).
 inline made_content make_content(std::uint64_t first, std::uint64_t count, std::size_t chunk_bytes = 1000) {
     made_content out;
     for (std::uint64_t i = 0; i < count; ++i)
@@ -63,7 +63,7 @@ public:
 
         node(exchange_world& w, std::uint64_t number) : files(base_), w_(w), self_(number) { start(); }
 
-        // --- what the exchange asks of its member ---
+        // --- the member interface that the exchange uses ---
 
         template <class Message>
         void send(node_id to, const Message& m) {
@@ -89,7 +89,7 @@ public:
 
         // --- for tests ---
 
-        /// The process ends; what is durable stays.
+        /// Restarts the node. Only the files of its store survive.
         void restart() {
             alive_ = std::make_shared<int>(0);
             exchange = nullptr;
@@ -109,13 +109,13 @@ public:
         }
         std::string chunk_directory() const { return directory_.path() + "/chunks"; }
 
-        std::uint64_t chunks_asked = 0;  ///< of others
+        std::uint64_t chunks_asked = 0;  ///< number of chunks requested from peers
         std::map<node_id, std::uint64_t> queries_to;
         std::uint64_t answers_sent = 0;
-        std::vector<node_id> prepared_for;  ///< prepare_answers that it gave are seen by whom
+        std::vector<node_id> prepared_for;  ///< the receiver of each delivered prepare_answer
         bool bulk_is_full = false;
         std::function<void(chunk_answer&)> forge;
-        std::function<void()> answering;  ///< that it is prepared
+        std::function<void()> answering;  ///< called when the node sends a prepare_answer
         bool failed = false;
         std::size_t damaged = 0;
         std::vector<bool> room;
@@ -175,16 +175,16 @@ public:
         (*this)[a].exchange->unreachable(node_id(b));
         (*this)[b].exchange->unreachable(node_id(a));
     }
-    /// Messages vanish, and nobody is told.
+    /// Drops all messages from a node, without reporting a lost connection.
     void silence(std::uint64_t from) { silent_.insert(node_id(from)); }
 
-    /// What can happen without time passing; bounded, as something may go round for ever.
+    /// Runs the loop until it is idle, without advancing time. Returns false if it is still busy after `most` steps.
     bool settle(std::size_t most = 20000) {
         for (std::size_t i = 0; i < most; ++i)
             if (!loop_.run_one()) return true;
         return false;
     }
-    /// Moves time on, with a turn of everybody's each time that one of them wants to be woken.
+    /// Advances time, and gives all nodes a turn at each deadline of any node. Returns false on a busy loop.
     bool pass(duration by) {
         const time_point end = loop_.now() + by;
         if (!settle()) return false;
@@ -201,7 +201,7 @@ public:
 
     node_id leader = node_id(1);
     std::set<node_id> voters;
-    std::set<node_id> strangers;  ///< on a disk that is not their founding one
+    std::set<node_id> strangers;  ///< nodes without their founding disk
 
 private:
     static std::pair<std::uint64_t, std::uint64_t> way(std::uint64_t a, std::uint64_t b) {

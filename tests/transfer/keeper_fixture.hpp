@@ -1,4 +1,4 @@
-// A node's log, trees and directory round an exchange. It stands for a member and for an applied state.
+// Adds a log, trees and a directory to a content exchange. Stands in for a member and its applied state.
 #pragma once
 
 #include <lockstep/snapshot/catch_up.hpp>
@@ -34,7 +34,7 @@ public:
         std::ofstream(directory.path() + "/.lockstep/marker") << "m";
     }
 
-    // --- what they ask of a member and of an applied state ---
+    // --- the interfaces of a member and an applied state ---
 
     void read_log(log_index from, log_index to, std::size_t bytes_max,
                   unique_function<void(std::vector<raft::entry>)> done) {
@@ -69,7 +69,7 @@ public:
     log_index log_durable() const { return history.last; }
     log_index log_base() const { return base; }
 
-    // --- what they report ---
+    // --- callbacks of the parts under test ---
 
     catch_up_type::callbacks_type catch_up_callbacks() {
         catch_up_type::callbacks_type told;
@@ -151,7 +151,7 @@ public:
     int snapshots_fail = 0;
     std::vector<content_hash> more_roots;
 
-    std::vector<log_index> kept;  ///< what was said to be droppable with each snapshot
+    std::vector<log_index> kept;  ///< the `drop_to` index of each call of keep_snapshot()
     int covered = 0;
     int compactions_failed = 0;
     int collections = 0;

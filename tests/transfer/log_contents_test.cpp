@@ -1,4 +1,4 @@
-// What stands only in the log is brought into the chunk store for another node that asks for it.
+// Contents that exist only in the log are copied to the chunk store when another node requests them.
 #include <tests/transfer/keeper_fixture.hpp>
 
 using namespace node_test;
@@ -7,7 +7,7 @@ using namespace std::chrono_literals;
 namespace {
 
 struct asked_node {
-    /// Asks for them in one query; whether that is done now.
+    /// Requests the contents in one query. The returned flag is set when the request completes.
     std::shared_ptr<bool> ask(std::initializer_list<std::string_view> texts) {
         std::vector<content::chunk_ref> chunks;
         for (const auto text : texts)
@@ -23,7 +23,7 @@ struct asked_node {
 
 }  // namespace
 
-TEST_CASE("a content of the applied tree that only the log has is in the store once another node asked for it") {
+TEST_CASE("a content of the applied tree is copied from the log to the store when a peer requests it") {
     asked_node c;
     c.node.write("a", "before the snapshot");
     c.node.newest = c.node.snapshot();
@@ -41,7 +41,7 @@ TEST_CASE("a content of the applied tree that only the log has is in the store o
     CHECK(!c.node.holds("not asked for"));
 }
 
-TEST_CASE("what the tree does not have any more is not looked for in the log") {
+TEST_CASE("a content that is no longer in the tree is not copied from the log") {
     asked_node c;
     c.node.write("a", "old");
     c.node.commit(c.node.writer.write(c.node.history.committed, c.node.history.at("a"), "new"));
@@ -51,7 +51,7 @@ TEST_CASE("what the tree does not have any more is not looked for in the log") {
     CHECK(!c.node.holds("old"));
 }
 
-TEST_CASE("who asks during a look is answered at once, and has it on asking again") {
+TEST_CASE("a request during a search of the log completes at once, and gets its content when it is repeated") {
     asked_node c;
     c.node.write("a", "one");
     c.node.write("b", "two");
@@ -68,14 +68,14 @@ TEST_CASE("who asks during a look is answered at once, and has it on asking agai
     CHECK(c.node.holds("two"));
 }
 
-TEST_CASE("what is in the store already is not looked for") {
+TEST_CASE("the log is not searched for a content that is already in the store") {
     asked_node c;
     c.node.write("a", "here");
     REQUIRE(c.w[1].put({{sha256(as_bytes("here")), shared_bytes::copy_of("here")}}));
     CHECK(*c.ask({"here"}));
 }
 
-TEST_CASE("where the log cannot be read the question is answered all the same") {
+TEST_CASE("a request completes even if the log is unreadable") {
     asked_node c;
     c.node.write("a", "one");
     c.node.log_is_broken = true;

@@ -14,7 +14,7 @@ raft::entry entry(std::uint64_t index, char version, raft::entry_kind kind = raf
 
 }  // namespace
 
-TEST_CASE("an append names its first command that is newer than the log format that a node reads") {
+TEST_CASE("newer_entry_in finds the first command of an append whose format is too new") {
     raft::message m;
     m.body = raft::append_request{{}, {}, {}, {entry(5, 1), entry(6, 4), entry(7, 5)}};
     CHECK(newer_entry_in(m, 5) == std::nullopt);
@@ -26,7 +26,7 @@ TEST_CASE("an append names its first command that is newer than the log format t
     CHECK(newer_entry_in(m, 3) == std::nullopt);
 }
 
-TEST_CASE("of a proposal that this node cannot read as a whole only what comes before is taken") {
+TEST_CASE("a forwarded proposal is cut before its first command whose format is too new") {
     raft::message m;
     m.body = raft::forwarded_proposal{
         {command_of_version(1), command_of_version(3), command_of_version(4), command_of_version(1)}};

@@ -1,4 +1,4 @@
-// What goes through the gate, in which order, and what it asks for and lets go of: with a host that is told what is here.
+// Which messages pass the payload gate and in which order, and which fetches it starts and cancels.
 #include <lockstep/transfer/payload_gate.hpp>
 
 #include <lockstep/base/unique_function.hpp>
@@ -17,7 +17,7 @@ using namespace test;
 
 namespace {
 
-/// Stands for an exchange of contents.
+/// Stands in for a content exchange.
 struct contents {
     using id = int;
     struct wish {
@@ -37,7 +37,7 @@ struct contents {
     void cancel(int w) { REQUIRE(wishes.erase(w) == 1); }
     void hint(const shared_bytes& manifest, node_id source) { hints.emplace_back(sha256(manifest.view()), source); }
 
-    /// It has come: whoever waits for it is told.
+    /// Marks a content as stored, and completes all requests for it.
     void arrives(std::uint64_t number) {
         const content_hash name = sha256(manifest_of(number).view());
         here.insert(name);
@@ -84,7 +84,7 @@ struct guarded_core {
     }
 
     contents host;
-    std::uint64_t commit = 0;  ///< of the leader
+    std::uint64_t commit = 0;  ///< the leader's commit index
     payload_gate<contents> gate{host, [this](raft::message m) { host.through.push_back(std::move(m)); }};
 };
 
@@ -92,7 +92,7 @@ using indexes = std::vector<std::uint64_t>;
 
 }  // namespace
 
-TEST_CASE("what names nothing, or only what is here, goes through at once") {
+TEST_CASE("a message passes at once if none of its contents is missing") {
     guarded_core c;
     c.host.arrives(1);
     c.append(0, {plain(1)});
@@ -104,7 +104,7 @@ TEST_CASE("what names nothing, or only what is here, goes through at once") {
     CHECK(c.gate.waiting() == 0);
 }
 
-TEST_CASE("on a full disk what is committed goes through without its contents, and nothing else") {
+TEST_CASE("on a full disk, only committed entries pass without their contents") {
     guarded_core c;
     c.append(0, {naming(1, 1)});
     c.append(1, {naming(2, 2)});
@@ -122,7 +122,7 @@ TEST_CASE("on a full disk what is committed goes through without its contents, a
     CHECK(c.host.wishes.empty());
 }
 
-TEST_CASE("an append waits for everything that it names, and is asked of its sender") {
+TEST_CASE("an append waits for all its contents, which are requested from its sender") {
     guarded_core c;
     c.append(0, {naming(1, 1), plain(2), naming(3, 2)});
     CHECK(c.host.appends().empty());
@@ -135,7 +135,7 @@ TEST_CASE("an append waits for everything that it names, and is asked of its sen
     CHECK(c.gate.waiting() == 0);
 }
 
-TEST_CASE("appends of one leader stay in order, and wait only for what they and those before them name") {
+TEST_CASE("appends of one leader wait behind earlier ones, and pass in order") {
     guarded_core c;
     c.append(0, {naming(1, 1)});
     c.append(1, {plain(2)});
@@ -158,7 +158,7 @@ TEST_CASE("an append that waits holds up nothing else: heartbeats, votes, anothe
     CHECK(c.gate.waiting() == 1);
 }
 
-TEST_CASE("what only asks is dropped behind an append that waits") {
+TEST_CASE("an empty append is dropped behind a waiting one") {
     guarded_core c;
     c.append(0, {naming(1, 1)});
     c.append(1, {});
@@ -167,7 +167,7 @@ TEST_CASE("what only asks is dropped behind an append that waits") {
     CHECK(c.host.appends() == indexes{0});
 }
 
-TEST_CASE("a content that is there as soon as it is asked for lets its append through, once") {
+TEST_CASE("an append passes exactly once if its fetches complete immediately") {
     guarded_core c;
     c.host.at_once = true;
     c.append(0, {naming(1, 1), naming(2, 2)});
@@ -175,7 +175,7 @@ TEST_CASE("a content that is there as soon as it is asked for lets its append th
     CHECK(c.gate.waiting() == 0);
 }
 
-TEST_CASE("a new term drops what waited, and what it waited for is not asked for any more") {
+TEST_CASE("a new term drops the waiting appends and cancels their fetches") {
     guarded_core c;
     c.append(0, {naming(1, 1), naming(2, 2)});
     c.append(2, {naming(3, 3)});
@@ -191,7 +191,7 @@ TEST_CASE("a new term drops what waited, and what it waited for is not asked for
     CHECK(c.host.through[0].term == term(2));
 }
 
-TEST_CASE("what is decided need not come: its wishes end, and the appends go on") {
+TEST_CASE("entries that a snapshot covers pass without their contents, and their fetches are cancelled") {
     guarded_core c;
     c.append(0, {naming(1, 1), naming(2, 2)});
     c.append(2, {naming(3, 3)});
@@ -218,12 +218,12 @@ TEST_CASE("proposals are cut before the first content that is missing, and all t
     CHECK(c.host.hints[0] == std::pair(sha256(manifest_of(2).view()), node_id(3)));
     CHECK(c.host.hints[1] == std::pair(sha256(manifest_of(3).view()), node_id(3)));
 
-    c.propose({chunked(2), chunked(1)});  // nothing is left of it
+    c.propose({chunked(2), chunked(1)});  // the whole proposal is dropped
     CHECK(c.host.through.size() == 1);
     CHECK(c.host.hints.size() == 3);
 }
 
-TEST_CASE("what cannot be decoded is not waited for") {
+TEST_CASE("an entry that cannot be decoded passes at once") {
     guarded_core c;
     const shared_bytes whole = chunked(1);
     raft::entry broken = naming(1, 1);
@@ -233,7 +233,7 @@ TEST_CASE("what cannot be decoded is not waited for") {
     CHECK(c.host.appends() == indexes{0});
 }
 
-TEST_CASE("everything that a waiting append names is a root, whether it came already or not") {
+TEST_CASE("all contents of a waiting append are roots for a collection, whether stored or missing") {
     guarded_core c;
     c.host.arrives(1);
     c.append(0, {naming(1, 1), naming(2, 2), plain(3)});
@@ -246,7 +246,7 @@ TEST_CASE("everything that a waiting append names is a root, whether it came alr
     CHECK(roots.empty());
 }
 
-TEST_CASE("what waits is bounded in bytes, but for one append of each leader") {
+TEST_CASE("waiting appends are limited in bytes, but one append of each leader may always wait") {
     guarded_core c;
     raft::entry large = plain(2);
     large.data = shared_bytes(byte_buffer(payload_gate<contents>::waiting_bytes_max / 2));
@@ -262,13 +262,13 @@ TEST_CASE("what waits is bounded in bytes, but for one append of each leader") {
     CHECK(c.host.appends() == indexes{0, 1});
     c.host.arrives(2);
     CHECK(c.host.appends().size() == 3);
-    // Nothing is counted any more.
+    // Appends that have passed no longer count towards the limit.
     c.append(9, {naming(10, 3)});
     c.append(10, {large});
     CHECK(c.gate.waiting() == 2);
 }
 
-TEST_CASE("what any of the proposals lacks is fetched at once, not one each time that all are said again") {
+TEST_CASE("all missing contents of a proposal are fetched together, not one for each resend") {
     guarded_core c;
     c.propose({chunked(1), chunked(2), chunked(3)});
     CHECK(c.host.through.empty());
