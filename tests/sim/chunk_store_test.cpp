@@ -1,5 +1,5 @@
-// The chunk store over the simulated disk: whatever call it crashes at, whatever the power takes and whatever fails,
-// each chunk that somebody relies on is there again and reads back right, with collections running all the time.
+// Tests the chunk store on the simulated disk, with collections running throughout. Every live chunk must read back
+// correctly after a crash at any call, a power failure or a failed call.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -32,14 +32,15 @@ const storage::named_chunk& chunk(std::uint64_t id) {
     return all[id];
 }
 
-/// Survives the crashes.
+/// The test's state, which survives crashes.
 struct expectation {
-    std::set<std::uint64_t> roots;  ///< ids that have to be there: put or found, and not given up since
+    std::set<std::uint64_t> roots;  ///< ids that must exist: stored or found, and not released since
     std::size_t opens = 0, puts = 0, collections = 0, removed = 0, copied = 0, reads = 0, refused = 0, failures = 0;
     std::string wrong;
 };
 
-/// The program: opens, checks that all roots are there, then puts, asks, reads, gives up and collects at random.
+/// The simulated program. Opens the store and checks all roots, then stores, looks up, reads, releases and collects
+/// chunks at random.
 class store_user : public std::enable_shared_from_this<store_user> {
 public:
     store_user(node_system& s, expectation& e)
@@ -71,7 +72,7 @@ private:
         if (!where.all_found()) return fail("a chunk that was acknowledged is not there after a start");
         read(std::move(where), [this] {
             ++e_.opens;
-            // What was found at a start is relied on like what was acknowledged.
+            // Chunks found at a start must be as durable as acknowledged ones.
             for (std::uint64_t id = 0; id < ids; ++id)
                 if (store_.has(chunk(id).hash)) e_.roots.insert(id);
             act();
@@ -89,7 +90,7 @@ private:
             }
             return {};
         };
-        // The pins go with the job; these here go too, or a pack would wait for them.
+        // The job has its own copy of the pins. Release these, or they would delay the removal of a pack.
         where = {};
         offload(s_.runtime, lane::reads, std::move(job), [this, then](error_code error) {
             if (error == errc::halted) return;
@@ -142,7 +143,7 @@ private:
         else if (e_.roots.contains(id) && store_.works()) fail("a chunk that was acknowledged is not there");
     }
 
-    /// Located now, read some time later.
+    /// Locates chunks, and reads them after a delay.
     void look() {
         std::vector<content_hash> hashes;
         for (const auto id : e_.roots)
@@ -209,7 +210,7 @@ std::string run(std::uint64_t seed, expectation& e) {
     random_generator draw = b.w.fork("crashes");
     for (int life = 0; life < 10 && e.wrong.empty(); ++life) {
         b.start();
-        // One draw after the other: compilers evaluate arguments in orders of their own.
+        // Draw in separate statements: the order of argument evaluation depends on the compiler.
         const std::uint64_t crash_at = draw.between(1, draw.one_in(2) ? 40 : 600);
         b.m.crash_at_call(crash_at, draw.one_in(3) ? crash_kind::process : crash_kind::power);
         if (draw.one_in(3)) {
@@ -230,7 +231,7 @@ std::string run(std::uint64_t seed, expectation& e) {
 
 }  // namespace
 
-TEST_CASE("chunks that are relied on survive crashes, full disks and failing devices, with collections among all") {
+TEST_CASE("live chunks survive crashes, full disks and failing devices while collections run") {
     expectation sum;
     for (std::uint64_t seed = 0; seed < 300; ++seed) {
         expectation e;

@@ -1,4 +1,4 @@
-// Runs that are not the same twice are found, and the first event that differs is named.
+// Tests that nondeterministic runs are detected, and that the first differing event is reported.
 #include <tests/catch.hpp>
 
 #include <sim/determinism.hpp>
@@ -22,7 +22,7 @@ scenario short_run(std::uint64_t seed) {
     return draw_scenario(seed, how);
 }
 
-/// Runs it as --check-determinism does, with something planted in its world.
+/// Runs `s` as --check-determinism does. `plant` adds events to the world of each run.
 run_result checked(const scenario& s, std::function<void(world&)> plant) {
     run_hooks hooks;
     hooks.prepare = std::move(plant);
@@ -33,7 +33,7 @@ bool has(const run_result& r, const std::string& text) { return r.outcome.text.f
 
 }  // namespace
 
-TEST_CASE("the block in which two runs part holds the first event that differs") {
+TEST_CASE("the block in which two runs diverge contains the first differing event") {
     for (const std::uint64_t events : {1u, 5u, 4095u, 4096u, 4097u, 10'000u, 100'000u})
         for (const std::uint64_t first : {std::uint64_t{1}, events / 3 + 1, events}) {
             const auto found = block_hashes::first_difference(hashes_of(events, events + 1), hashes_of(events, first));
@@ -44,7 +44,7 @@ TEST_CASE("the block in which two runs part holds the first event that differs")
     CHECK(!block_hashes::first_difference(hashes_of(5000, 5001), hashes_of(5000, 5001)));
 }
 
-TEST_CASE("runs of different lengths part at the latest where one ends") {
+TEST_CASE("runs of different lengths diverge no later than the end of the shorter one") {
     for (const std::uint64_t longer : {101u, 5000u, 50'000u}) {
         const auto found = block_hashes::first_difference(hashes_of(100, 1'000'000), hashes_of(longer, 1'000'000));
         REQUIRE(found);
@@ -61,7 +61,7 @@ TEST_CASE("a run that is a function of its seed passes") {
     CHECK(r.outcome.text == "");
 }
 
-TEST_CASE("an event that another run has otherwise is named, in both") {
+TEST_CASE("an event that differs between two runs is reported in both versions") {
     std::uint64_t runs = 0;
     const run_result r = checked(short_run(4), [&](world& w) {
         w.after(std::chrono::milliseconds(2500), trace_kind::world, nullptr, 0xabc000 + ++runs, [] {});
@@ -73,7 +73,7 @@ TEST_CASE("an event that another run has otherwise is named, in both") {
     CHECK(has(r, "| the other time: world event at 2.5s, digest 0000000000abc004, "));
 }
 
-TEST_CASE("an event that does something else each time is named, whatever follows from it") {
+TEST_CASE("an event whose effect differs between two runs is reported") {
     std::uint64_t runs = 0;
     const run_result r = checked(short_run(5), [&](world& w) {
         ++runs;
@@ -94,7 +94,7 @@ TEST_CASE("an event that only some runs have is named") {
     CHECK(has(r, "| the other time: fault event at 1.25s, digest 0000000000000005"));
 }
 
-TEST_CASE("a difference that never shows again is told as far as it is known") {
+TEST_CASE("a divergence that does not recur is reported as a range of events") {
     std::uint64_t runs = 0;
     const run_result r = checked(short_run(7), [&](world& w) {
         if (++runs == 2) w.after(std::chrono::milliseconds(1250), trace_kind::fault, nullptr, 5, [] {});

@@ -1,4 +1,4 @@
-// What befalls a replicated directory, each seen to bite: on a machine of its own, and in whole runs of the node.
+// Tests that each fault of a replicated directory takes effect, on a single machine and in whole runs.
 #include <tests/catch.hpp>
 
 #include <sim/features.hpp>
@@ -42,7 +42,7 @@ struct bench {
     directory_faults faults;
 };
 
-/// A whole run that passes.
+/// Runs a scenario and checks that it passes.
 run_result run(const std::string& text) {
     const auto read = parse_scenario("scenario 1\nfaulty 20s\n" + text);
     REQUIRE(read.wrong == "");
@@ -63,12 +63,12 @@ std::string edits(int nodes, int each, int every_ms) {
 
 }  // namespace
 
-TEST_CASE("something in the directory is kept from programs for its time; what a node keeps for itself never is") {
+TEST_CASE("deny blocks access to a path for its duration, but never to .lockstep") {
     bench b;
     std::string told;
     b.faults.on_allow = [&](node_id, const std::string& path) { told = path; };
     for (std::uint64_t n = 0; n < 4; ++n) {
-        REQUIRE(b.faults.deny(b.box, n, 1s));  // d and f, and round again
+        REQUIRE(b.faults.deny(b.box, n, 1s));  // alternates between d and f
         if (n % 2 == 1) CHECK_FALSE(b.faults.deny(b.box, n, 1s));
         CHECK((b.opens("f") == errc::permission_denied) == (n % 2 == 1));
         CHECK(b.fs().open_directory("/data/d").has_error() == (n % 2 == 0));
@@ -83,7 +83,7 @@ TEST_CASE("something in the directory is kept from programs for its time; what a
     CHECK(!b.opens("f"));
 }
 
-TEST_CASE("a directory is taken away and comes back as it was, also when the power goes meanwhile") {
+TEST_CASE("a root that was taken away returns unchanged, even after a power failure") {
     for (const stand_in what : {stand_in::nothing, stand_in::empty_directory}) {
         bench b;
         const std::uint64_t serial = b.box.disk().find("/data")->serial;
@@ -96,7 +96,7 @@ TEST_CASE("a directory is taken away and comes back as it was, also when the pow
         b.run_for(1s);
         b.box.crash(crash_kind::power);
         b.run_for(1ms);
-        // Under a mount that is gone nothing is started; a node that finds no directory may be, and has to refuse.
+        // No node starts while its root is unmounted. A node whose root is missing may start, and must refuse to run.
         CHECK(b.box.start() == (what == stand_in::nothing));
         b.run_for(1500ms);
         CHECK(b.box.disk().find("/data")->serial == serial);
@@ -109,19 +109,19 @@ TEST_CASE("a directory is taken away and comes back as it was, also when the pow
     }
 }
 
-TEST_CASE("a directory is not unmounted under a node that has not found it yet") {
+TEST_CASE("a root is not unmounted before its node has taken the lock") {
     bench b;
     auto control = b.box.disk().open_directory(sim_disk::user, "/data/.lockstep").value();
     b.box.crash(crash_kind::process);
     b.run_for(1ms);
-    b.box.set_program([](node_system&) { return std::make_shared<int>(0); });  // it has not come to its lock
+    b.box.set_program([](node_system&) { return std::make_shared<int>(0); });  // this program has not taken the lock
     REQUIRE(b.box.start());
     CHECK_FALSE(b.faults.take_root(b.box, stand_in::empty_directory, 2s));
     CHECK(b.faults.take_root(b.box, stand_in::nothing, 2s));
     b.box.disk().close(control);
 }
 
-TEST_CASE("a node that writes into what stands in for its directory has failed") {
+TEST_CASE("a write to the empty directory that replaces a node's root fails the run") {
     bench b;
     REQUIRE(b.faults.take_root(b.box, stand_in::empty_directory, 2s));
     auto data = b.fs().open_directory("/data").value();
@@ -131,7 +131,7 @@ TEST_CASE("a node that writes into what stands in for its directory has failed")
     CHECK(b.w.failed()->text.find("made mine in a directory that stands") != std::string::npos);
 }
 
-TEST_CASE("whole runs: what a node may not use it names, and is in step again when it may") {
+TEST_CASE("whole runs: a node reports denied paths, and catches up once access returns") {
     std::uint64_t named = 0, denied = 0;
     for (int seed = 1; seed <= 3; ++seed) {
         std::string text = "seed " + std::to_string(seed) + "\nset rescan-interval 5s\n" + edits(3, 30, 400);
@@ -146,7 +146,7 @@ TEST_CASE("whole runs: what a node may not use it names, and is in step again wh
     CHECK(named >= 3);
 }
 
-TEST_CASE("whole runs: a directory that goes is missed, nothing is removed for it, and all goes on when it is back") {
+TEST_CASE("whole runs: a missing root is reported, causes no removals, and replicates again on its return") {
     for (const char* what : {"0", "1"}) {
         const run_result r = run("seed 5\n" + edits(3, 30, 400) + "at 6s root-gone 2 by " + what +
                                  " for 3s\nat 12s root-gone leader by " + what +
@@ -158,14 +158,14 @@ TEST_CASE("whole runs: a directory that goes is missed, nothing is removed for i
     }
 }
 
-TEST_CASE("whole runs: kernel events that get lost without a word cost a pass over everything, and nothing else") {
+TEST_CASE("whole runs: a full scan makes up for silently lost kernel events") {
     const run_result r = run(
         "seed 3\nset event-dropped-one-in 20\nset event-halved-one-in 4\nset rescan-interval 5s\n" + edits(3, 40, 300));
     CHECK(r.chances.events.dropped > 5);
     CHECK(r.chances.events.halved > 0);
 }
 
-TEST_CASE("whole runs: new directories are full before they can be watched, and all in them arrives") {
+TEST_CASE("whole runs: files created in a new directory before it is watched are replicated") {
     std::uint64_t filled = 0;
     for (int seed = 1; seed <= 3; ++seed)
         filled += run("seed " + std::to_string(seed) + "\nset trees-one-in 1\n" + edits(3, 40, 300))
@@ -173,8 +173,7 @@ TEST_CASE("whole runs: new directories are full before they can be watched, and 
     CHECK(filled > 3);
 }
 
-TEST_CASE("whole runs: files are written anew to the same size in a moment, nothing passes over everything, and all "
-          "arrives") {
+TEST_CASE("whole runs: rapid rewrites of the same size are replicated without periodic full scans") {
     std::uint64_t contents = 0;
     for (int seed = 1; seed <= 3; ++seed)
         contents += run("seed " + std::to_string(seed) + "\nset rewrites-one-in 1\nset rescan-interval 0s\n" +
@@ -183,22 +182,21 @@ TEST_CASE("whole runs: files are written anew to the same size in a moment, noth
     CHECK(contents > 150);
 }
 
-TEST_CASE("whole runs: files that are written on and on show elsewhere as they stood, and whole once they are closed") {
+TEST_CASE("whole runs: continuously written files replicate in states that existed, and fully once closed") {
     const run_result r = run("seed 2\nset logs 3\nset open-file-interval 200ms\n" + edits(3, 20, 500) +
                              "at 5s crash 1 power down 1s\nat 9s crash 2 process down 1s\n");
     CHECK(r.log_lines > 100);
     CHECK(r.log_states > 100);
 }
 
-TEST_CASE("whole runs: what is written on and on comes to all, while it is open") {
+TEST_CASE("whole runs: a continuously written file reaches all nodes while it is open") {
     std::uint64_t open = 0;
     for (int seed = 1; seed <= 4; ++seed)
         open += run("seed " + std::to_string(seed) + "\nset logs 3\n" + edits(3, 20, 500)).logs_open;
     CHECK(open != 0);
 }
 
-TEST_CASE(
-    "whole runs: what could not be looked at is looked at before a run is over, though a file is open to the end") {
+TEST_CASE("whole runs: an unreadable path is rescanned before the run ends, even if a file stays open") {
     std::uint64_t open = 0;
     for (int seed = 1; seed <= 4; ++seed) {
         const run_result r = run("seed " + std::to_string(seed) + "\nnodes 1\nquiet\nset logs 1\nset unreadable 20s\n" +
@@ -210,7 +208,7 @@ TEST_CASE(
     CHECK(open != 0);
 }
 
-TEST_CASE("whole runs: users race for what nodes are at work on") {
+TEST_CASE("whole runs: users edit paths that nodes are working on") {
     const run_result r = run("seed 4\nset races-one-in 20\n" + edits(3, 30, 400));
     CHECK(r.races > 20);
 }
@@ -220,7 +218,7 @@ TEST_CASE("whole runs: barriers pass while users edit, and wait while their node
         run("seed 7\nquiet\nset barrier-pause 500ms\n" + edits(3, 30, 400) + "at 5s cut 2 | 1 3 for 4s\n");
     CHECK(r.barriers > 100);
     CHECK(r.barriers_late > 3);
-    // Nobody is ever out of reach here: each that passes has its edits on all disks.
+    // All nodes stay reachable here, so each passed barrier requires its edits on all disks.
     CHECK(run("seed 7\nquiet\nset barrier-pause 500ms\n" + edits(3, 30, 400)).barriers > 100);
 }
 
@@ -229,7 +227,7 @@ TEST_CASE("whole runs: clocks are wrong from the beginning") {
     CHECK(r.clocks_off == 3);
 }
 
-TEST_CASE("whole runs: faults find who leads, and who would lead next") {
+TEST_CASE("whole runs: faults can target the leader and the likely next leader") {
     const run_result none = run("seed 8\n" + edits(3, 10, 1000));
     const run_result both =
         run("seed 8\n" + edits(3, 10, 1000) + "at 5s crash next process down 3s\nat 6s crash leader process down 1s\n");
@@ -237,7 +235,7 @@ TEST_CASE("whole runs: faults find who leads, and who would lead next") {
     CHECK(count_of(both.faults, fault_kind::crash) == 2);
 }
 
-TEST_CASE("what a run has and what was left out of it is told") {
+TEST_CASE("features_of lists the enabled and disabled features of a run") {
     const auto read = parse_scenario("scenario 1\nset lost-one-in 20\nat 1s pause 1 for 1s\nat 2s pause next for 1s\n");
     REQUIRE(read.wrong == "");
     const std::string text = features_of(read.what);

@@ -1,4 +1,4 @@
-// The faults of disks, each seen to bite: what the shipped log and chunk store make of it, and what the plan counts.
+// Tests that each disk fault takes effect, how the log and chunk store react, and that the fault plan counts it.
 #include <tests/catch.hpp>
 
 #include <sim/faults/attendant.hpp>
@@ -114,7 +114,7 @@ fault of(fault_kind kind, node_id whom, std::int64_t by, duration lasts = {}, du
     return f;
 }
 
-/// A number that picks a place whose file's name begins so.
+/// Calls `strike` with successive numbers until it damages a file whose name starts with `name`.
 template <class Damage>
 void until_it_hits(disk_damage& damage, const std::string& name, Damage strike) {
     for (std::uint64_t pick = 1; pick < 10'000; ++pick) {
@@ -126,8 +126,7 @@ void until_it_hits(disk_damage& damage, const std::string& name, Damage strike) 
 
 }  // namespace
 
-TEST_CASE(
-    "a bit of a log that rots, anywhere but in its last batch, is refused at the next start, by file and offset") {
+TEST_CASE("a flipped bit before a log's last batch is reported with file and offset at the next start") {
     for (std::uint64_t pick = 1; pick <= 60; ++pick) {
         bench b(pick);
         b.start();
@@ -148,7 +147,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("what nobody could tell from a crash is spared: the last batch of a log, and what was not synced") {
+TEST_CASE("damage spares a log's last batch and unsynced files, where it would look like a crash") {
     bench b;
     b.start();
     const auto end_of_log = [&] {
@@ -168,7 +167,7 @@ TEST_CASE("what nobody could tell from a crash is spared: the last batch of a lo
     CHECK(end_of_log() == 0);
 }
 
-TEST_CASE("a chunk that rots is found damaged when it is read or at a start, and put again it is there") {
+TEST_CASE("a corrupt chunk is detected when it is read, and storing it again repairs it") {
     bench b;
     b.start();
     const shared_bytes chunk = chunk_of('c', 100'000);
@@ -203,7 +202,7 @@ TEST_CASE("a sector that cannot be read fails each read that needs it, until it 
     CHECK(b.running->fs.read_at(file, sector * sector_bytes, bytes).has_value());
 }
 
-TEST_CASE("a replica whose log cannot be read stops, and says so, instead of waiting for ever") {
+TEST_CASE("a replica whose log is unreadable stops and reports the damage") {
     bench b;
     b.start();
     std::uint64_t applied = 0;
@@ -239,7 +238,7 @@ TEST_CASE("a replica whose log cannot be read stops, and says so, instead of wai
     CHECK(read == r.core().last_index().value);
 }
 
-TEST_CASE("reads that rot do so on the way only: the disk is as it was") {
+TEST_CASE("read corruption leaves the data on the disk intact") {
     bench b;
     b.start();
     const shared_bytes chunk = chunk_of('c', 3000);
@@ -251,7 +250,7 @@ TEST_CASE("reads that rot do so on the way only: the disk is as it was") {
     CHECK(b.box().damage().counts().rotten_reads > 0);
 }
 
-TEST_CASE("a write that goes astray is not where it should be, and is over something else") {
+TEST_CASE("a misdirected write misses its target and overwrites other data") {
     bench b;
     b.start();
     for (int i = 0; i < 20; ++i) REQUIRE_FALSE(b.append().code);
@@ -262,18 +261,17 @@ TEST_CASE("a write that goes astray is not where it should be, and is over somet
         const auto before = b.box().damage().counts().astray_writes;
         for (char c = 'a'; c <= 'z' && b.box().damage().counts().astray_writes == before; ++c) {
             const shared_bytes chunk = shared_bytes::copy_of(std::string(700, c) + std::to_string(pick));
-            REQUIRE_FALSE(b.put(chunk).code);  // nobody is told
+            REQUIRE_FALSE(b.put(chunk).code);  // the write reports no error
             if (b.box().damage().counts().astray_writes != before) lost += !b.read(chunk).has_value();
         }
         CHECK(b.box().damage().counts().astray_writes == before + 1);
     }
-    CHECK(lost > 20);  // others were headers and indexes
+    CHECK(lost > 20);  // the other writes were headers and indexes
     b.restart(crash_kind::power);
     CHECK((b.running->log_error.code || b.running->report.damaged != 0));
 }
 
-TEST_CASE(
-    "a write or sync that fails ends a log for good, and what was acknowledged before is there after a power failure") {
+TEST_CASE("a failed write or sync stops the log, and acknowledged entries survive the restart") {
     for (const bool sync : {false, true}) {
         for (std::uint64_t seed = 1; seed <= 20; ++seed) {
             bench b(seed);
@@ -284,7 +282,7 @@ TEST_CASE(
             b.w.run_until(b.w.now() + 2ms);
             const log_index acknowledged = b.last;
             CHECK(b.append().code == errc::io_error);
-            CHECK(b.append().code == errc::io_error);  // it never tries again and then trusts
+            CHECK(b.append().code == errc::io_error);  // the log never retries
             CHECK(count_of(plan.counts(), fault_kind::fail_sync) == (sync ? 1 : 0));
             CHECK(count_of(plan.counts(), fault_kind::fail_write) == (sync ? 0 : 1));
             b.restart(seed % 2 ? crash_kind::power : crash_kind::process);
@@ -295,7 +293,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("whichever sync fails, what is acknowledged after the next start survives a power failure") {
+TEST_CASE("whichever sync fails, writes acknowledged after the next start survive a power failure") {
     for (std::int64_t n = 1; n <= 12; ++n) {
         for (std::uint64_t seed = 1; seed <= 12; ++seed) {
             INFO("sync " << n << ", seed " << seed);
@@ -305,11 +303,11 @@ TEST_CASE("whichever sync fails, what is acknowledged after the next start survi
             plan.start(b.w.now() + 60s);
             b.w.run_until(b.w.now() + 2ms);
             for (char c = 'a'; c <= 'h' && count_of(plan.counts(), fault_kind::fail_sync) == 0; ++c) {
-                (void)b.put(chunk_of(c, 2500));  // a pack has room for one
+                (void)b.put(chunk_of(c, 2500));  // each pack has room for one such chunk
                 if (count_of(plan.counts(), fault_kind::fail_sync) == 0) (void)b.append();
             }
             REQUIRE(count_of(plan.counts(), fault_kind::fail_sync) == 1);
-            b.restart(crash_kind::process);  // the page cache shows what the disk may not have
+            b.restart(crash_kind::process);  // the page cache may hold data that the disk lacks
             REQUIRE_FALSE(b.running->log_error.code);
             REQUIRE_FALSE(b.running->chunks_error.code);
             b.last = b.running->found.last_index;
@@ -328,8 +326,7 @@ TEST_CASE("whichever sync fails, what is acknowledged after the next start survi
     }
 }
 
-TEST_CASE("a slow disk takes so many times as long, and one that stalls gives nothing back before its time; then they "
-          "are as usual") {
+TEST_CASE("slow and stalled disks delay writes for the duration of the fault") {
     bench b;
     b.start();
     const auto time_of_append = [&] {
@@ -354,7 +351,7 @@ TEST_CASE("a slow disk takes so many times as long, and one that stalls gives no
     CHECK(count_of(plan.counts(), fault_kind::stall_disk) == 1);
 }
 
-TEST_CASE("a wiped node begins with nothing; the atlas lets that befall one of three") {
+TEST_CASE("a wiped node starts empty, and the atlas allows damage to only one of three nodes") {
     bench b;
     for (auto& box : b.boxes) REQUIRE(box->start());
     b.w.run_until(b.w.now() + 1s);
@@ -371,7 +368,7 @@ TEST_CASE("a wiped node begins with nothing; the atlas lets that befall one of t
     });
     plan.start(b.w.now() + 60s);
     b.w.run_until(b.w.now() + 10s);
-    CHECK(asked == 2);  // it was put off once
+    CHECK(asked == 2);  // the wipe was postponed once
     CHECK(b.running->found.last_index == log_index{});
     CHECK(plan.atlas().is_wiped(node_id(1)));
     CHECK(b.boxes[1]->starts() == 1);
@@ -380,7 +377,7 @@ TEST_CASE("a wiped node begins with nothing; the atlas lets that befall one of t
     CHECK(plan.atlas().refused() == 2);
 }
 
-TEST_CASE("a node finds what an older binary would have left, and goes on from there") {
+TEST_CASE("a node continues from a log in an older format") {
     bench b;
     b.start();
     for (int i = 0; i < 5; ++i) REQUIRE_FALSE(b.append().code);
@@ -396,8 +393,7 @@ TEST_CASE("a node finds what an older binary would have left, and goes on from t
     CHECK(count_of(plan.counts(), fault_kind::older) == 1);
 }
 
-TEST_CASE(
-    "whoever ends itself for what befell its disk is started again, and wiped where it will not start; nobody else") {
+TEST_CASE("the attendant restarts only nodes stopped by a disk fault, and wipes those that cannot start") {
     bench b;
     b.start();
     for (int i = 0; i < 5; ++i) REQUIRE_FALSE(b.append().code);
@@ -410,11 +406,11 @@ TEST_CASE(
     CHECK(b.append().code == errc::io_error);
     CHECK_FALSE(looks.ended(*b.boxes[1], io));
     CHECK_FALSE(looks.ended(b.box(), "something else"));
-    CHECK_FALSE(looks.refused(b.box(), errc::corrupt, "the log"));  // not yet
+    CHECK_FALSE(looks.refused(b.box(), errc::corrupt, "the log"));  // the disk is not damaged yet
     CHECK(looks.ended(b.box(), io));
     b.w.run_until(b.w.now() + 1s);
     CHECK(b.box().starts() == 2);
-    CHECK_FALSE(looks.ended(b.box(), io));  // once only
+    CHECK_FALSE(looks.ended(b.box(), io));  // a failed call explains only one stop
     b.w.run_until(b.w.now() + 5s);
     CHECK(looks.refused(b.box(), errc::corrupt, "the log"));
     b.w.run_until(b.w.now() + 1s);
@@ -430,7 +426,7 @@ TEST_CASE(
     CHECK_FALSE(looks.refused(*b.boxes[2], errc::corrupt, "the log"));
 }
 
-TEST_CASE("plain seeds have none of these, swarms have each of them, mostly on a few disks") {
+TEST_CASE("disk faults occur only in swarm seeds, and mostly on a few disks") {
     std::set<fault_kind> plain, swarm;
     std::uint64_t damage = 0, on_one = 0;
     for (std::uint64_t seed = 0; seed < 200; ++seed) {

@@ -1,4 +1,4 @@
-// File systems that are mounted over directories of a simulated disk, and taken away again.
+// Tests mounting and unmounting file systems on a simulated disk.
 #include <tests/catch.hpp>
 
 #include <sim/disk/sim_disk.hpp>
@@ -13,7 +13,7 @@ using namespace lockstep::sim;
 
 namespace {
 
-/// What is told of directories, as text.
+/// Records directory events as text.
 struct listener final : disk_observer {
     void changed(const disk_inode& directory, event_kind kind, bool, std::uint32_t, std::string_view name) override {
         told.push_back(std::to_string(directory.serial) + " " + std::to_string(static_cast<int>(kind)) + " " +
@@ -62,7 +62,7 @@ using std::chrono::seconds;
 
 }  // namespace
 
-TEST_CASE("a mounted file system hides a directory, which is there again afterwards as it was") {
+TEST_CASE("a mount hides a directory, which reappears unchanged after the unmount") {
     fixture f;
     f.write("/data/media", "old", "covered");
     const file_status covered = f.status("/data/media"), above = f.status("/data");
@@ -92,7 +92,7 @@ TEST_CASE("a mounted file system hides a directory, which is there again afterwa
     CHECK(f.disk.mount(f.disk.make_volume(), "/data/media/photo").error() == errc::not_a_directory);
 }
 
-TEST_CASE("a disk may be mounted in another one, and goes with it") {
+TEST_CASE("a nested mount disappears when the outer disk is unmounted") {
     fixture f;
     const auto outer = f.disk.make_volume(), inner = f.disk.make_volume();
     REQUIRE(f.disk.mount(outer, "/data/media"));
@@ -107,7 +107,7 @@ TEST_CASE("a disk may be mounted in another one, and goes with it") {
     CHECK(f.read("/data/media/more/photo") == "(none)");
     REQUIRE(f.disk.mount(inner, "/data/media/more"));
     CHECK(f.read("/data/media/more/photo") == "P");
-    // And over another one.
+    // A disk can also be mounted over another one.
     const auto over = f.disk.make_volume();
     REQUIRE(f.disk.mount(over, "/data/media"));
     CHECK(f.read("/data/media/more/photo") == "(none)");
@@ -115,7 +115,7 @@ TEST_CASE("a disk may be mounted in another one, and goes with it") {
     CHECK(f.read("/data/media/more/photo") == "P");
 }
 
-TEST_CASE("nothing is renamed or linked from one file system to another, and no mount point is removed or replaced") {
+TEST_CASE("renames and links cannot cross file systems, and mount points cannot be removed or replaced") {
     fixture f;
     const auto id = f.disk.make_volume();
     f.write("/data", "f", "F");
@@ -133,7 +133,7 @@ TEST_CASE("nothing is renamed or linked from one file system to another, and no 
     CHECK(f.disk.rename(media, "photo", media, "picture", rename_mode::no_replace));
 }
 
-TEST_CASE("watchers hear of an unmount once nothing there is open, and nothing of a mount") {
+TEST_CASE("watchers get no event for a mount, and unmount events only after the last close") {
     fixture f;
     const auto id = f.disk.make_volume();
     listener heard;
@@ -161,7 +161,7 @@ TEST_CASE("watchers hear of an unmount once nothing there is open, and nothing o
     CHECK(std::vector<std::string>(heard.told.begin(), heard.told.begin() + 4) == gone);
 }
 
-TEST_CASE("a mounted file system has its own room, and stamps of its own grain") {
+TEST_CASE("a mounted file system has its own capacity and timestamp granularity") {
     fixture f;
     disk_options coarse;
     coarse.capacity_bytes = 10;
@@ -184,7 +184,7 @@ TEST_CASE("a mounted file system has its own room, and stamps of its own grain")
     CHECK(f.disk.status(file)->mtime_ns == -2'000'000'000);
 }
 
-TEST_CASE("a loss of power takes of each file system what its rules say, and all are mounted again") {
+TEST_CASE("a power failure follows the durability rules of each file system, and all are remounted") {
     std::set<std::string> seen;
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
         fixture f(seed);
@@ -206,13 +206,13 @@ TEST_CASE("a loss of power takes of each file system what its rules say, and all
         CHECK(f.read("/data/usual/synced") == "S");
         CHECK(f.read("/data/never/synced") == "(none)");
         for (const auto id : ids) CHECK(f.disk.is_mounted(id));
-        CHECK(devices.contains(f.status("/data").device));  // it has the number that another one had
+        CHECK(devices.contains(f.status("/data").device));  // device numbers are reassigned
         seen.insert(f.read("/data/usual/not"));
     }
     CHECK(seen == std::set<std::string>{"(none)", "", "N", std::string(1, '\0')});
 }
 
-TEST_CASE("a disk whose mount point the power took stays away until somebody mounts it") {
+TEST_CASE("a disk whose mount point was lost in a power failure stays unmounted") {
     bool lost = false;
     for (std::uint64_t seed = 0; seed < 50; ++seed) {
         fixture f(seed);

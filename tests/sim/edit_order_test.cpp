@@ -1,4 +1,4 @@
-// What a scenario tells a user to do, he does, and when it says.
+// Tests that the simulated user makes a scenario's explicit edits at the specified times.
 #include <tests/catch.hpp>
 
 #include <sim/scenario.hpp>
@@ -30,7 +30,7 @@ struct desk {
         disk.close(top);
         user = std::make_unique<sim_user>(w, disk, node_id(1), history);
     }
-    /// A line a second, each an edit but for its beginning.
+    /// Makes one edit per second. Each of `orders` is a scenario's edit line from the verb on.
     void does(std::initializer_list<std::string_view> orders) {
         std::string text = "scenario 1\n";
         std::uint64_t n = 0;
@@ -54,7 +54,7 @@ struct desk {
 
 }  // namespace
 
-TEST_CASE("each order does what it says") {
+TEST_CASE("each edit verb has its specified effect") {
     desk d;
     SECTION("write, append, truncate") {
         d.does({"write a 20", "append a 5", "write b 30", "truncate b 4", "write c 20", "write c 3"});
@@ -62,9 +62,9 @@ TEST_CASE("each order does what it says") {
         CHECK(d.text_at("b") == "n3 o");
         CHECK(d.text_at("c") == "n6 ");
         d.does({"write d 6", "overwrite d 4 synced"});
-        CHECK(d.text_at("d") == "n2 of ");  // 4 bytes of the second one, and what was behind them
+        CHECK(d.text_at("d") == "n2 of ");  // 4 new bytes, then the rest of the old content
     }
-    SECTION("a file is held open for as long as is said") {
+    SECTION("held keeps a file open for the given time") {
         d.does({"write a 20"});
         const auto read = parse_scenario("scenario 1\nat 1s edit 1 n7 append a 20 held 2s\n");
         REQUIRE(read.wrong == "");
@@ -76,7 +76,7 @@ TEST_CASE("each order does what it says") {
         CHECK(d.at("a")->open == 0);
         CHECK(d.text_at("a").size() == 40);
     }
-    SECTION("save puts another file there, write the same") {
+    SECTION("save replaces the inode, and write keeps it") {
         d.does({"write a 20"});
         const auto first = d.at("a")->serial;
         d.does({"write a 20"});
@@ -85,7 +85,7 @@ TEST_CASE("each order does what it says") {
         CHECK(d.at("a")->serial != first);
         CHECK(d.at("")->entries.size() == 1);
     }
-    SECTION("synced is durable, and nothing else is") {
+    SECTION("only synced edits are durable") {
         d.does({"write a 20 synced", "save b 20 synced", "write c 20"});
         CHECK(d.at("a")->unsynced.empty());
         CHECK(d.at("b")->unsynced.empty());
@@ -123,19 +123,19 @@ TEST_CASE("each order does what it says") {
         d.does({"touch a"});
         CHECK(d.at("a")->mtime_ns > before);
     }
-    SECTION("what cannot be done is given up, and the next edit is made") {
+    SECTION("an impossible edit is skipped, and the next edit is made") {
         d.does({"move nothing a", "remove nothing", "write no/where 5", "write a 5"});
         CHECK(d.text_at("a") == "n4 of");
     }
 }
 
-TEST_CASE("an edit at a call is whole before that call, and none before it") {
+TEST_CASE("an edit tied to a call is made in full just before that call") {
     desk d;
     const auto read =
         parse_scenario("scenario 1\nat 1s edit 1 n1 call 3 write a 2000\nat 1s edit 1 n2 call 4 append a 10\n");
     REQUIRE(read.wrong == "");
     d.user->start(read.what.edits);
-    d.user->before_call();  // calls are counted from its time on
+    d.user->before_call();  // calls before the edit's time do not count
     d.w.run_until(d.w.now() + 2s);
     for (int call = 1; call <= 4; ++call) {
         d.user->before_call();
@@ -143,7 +143,7 @@ TEST_CASE("an edit at a call is whole before that call, and none before it") {
         CHECK(d.text_at("a").size() == (call < 3 ? std::string("nothing").size() : call == 3 ? 2000 : 2010));
     }
     CHECK(d.user->edits() == 2);
-    SECTION("no more once the faults are over") {
+    SECTION("no such edit is made after the faults have ended") {
         d.user->start(read.what.edits);
         d.w.run_until(d.w.now() + 2s);
         d.user->stop();
@@ -152,7 +152,7 @@ TEST_CASE("an edit at a call is whole before that call, and none before it") {
     }
 }
 
-TEST_CASE("orders come back from their text") {
+TEST_CASE("explicit edits survive a round trip through text") {
     const std::string text = "scenario 1\n"
                              "at 1s edit 1 n1 write a/b 300\nat 1s edit 2 n1 call 7 save a 3 synced\nat 1s edit 1 n1 "
                              "overwrite a 3 synced held 0.25s\nat 1s edit 1 n2 append a 0\n"
@@ -171,7 +171,7 @@ TEST_CASE("orders come back from their text") {
     for (const planned_edit& e : read.what.edits) CHECK(text.find(line_of(e) + "\n") != std::string::npos);
 }
 
-TEST_CASE("an order that makes no sense is refused") {
+TEST_CASE("an invalid edit line is refused") {
     const std::pair<const char*, const char*> cases[] = {
         {"hope a", "edit: want a verb, as write or move"},
         {"call 3", "edit: want a verb, as write or move"},
@@ -207,7 +207,7 @@ TEST_CASE("an order that makes no sense is refused") {
           "line 3: no node shows anything where there are no folders");
 }
 
-TEST_CASE("what a scenario orders is on every node, and it can tell") {
+TEST_CASE("explicit edits are replicated, and expect synced checks their progress") {
     const auto run = [](const char* expected) {
         const auto read =
             parse_scenario("scenario 1\nquiet\nfaulty 4s\nat 2s edit 1 n1 mkdir d\nat 2.1s edit 2 n1 write d/f 300\n" +
@@ -215,7 +215,7 @@ TEST_CASE("what a scenario orders is on every node, and it can tell") {
         REQUIRE(read.wrong == "");
         return simulate(read.what);
     };
-    // Three sessions begin behind the leader's first entry.
+    // Six entries: the leader's first entry, three session starts and two edits.
     CHECK(run("at 3s expect 3 synced 6\n").outcome.text == "");
     CHECK(run("at 3s expect 3 synced 7\n").outcome.what == exit_class::liveness);
     CHECK(run("at 1s expect 3 synced 6\n").outcome.what == exit_class::liveness);

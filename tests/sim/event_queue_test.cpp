@@ -40,13 +40,13 @@ TEST_CASE("events come in order of time, and those of one time in the order in w
     CHECK(q.first() == nullptr);
 }
 
-TEST_CASE("an event that was removed does not come, and its key names no other one", "[sim]") {
+TEST_CASE("a removed event does not run, and its key matches no later event", "[sim]") {
     queue q;
     const event_key a = q.add(at(1), "a");
     q.add(at(1), "b");
     q.remove(a);
     const event_key c = q.add(at(1), "c");
-    CHECK(c.slot == a.slot);  // its place is used again
+    CHECK(c.slot == a.slot);  // the slot is reused
     q.remove(a);
     q.remove(event_key{});
     CHECK(q.size() == 2);
@@ -55,17 +55,17 @@ TEST_CASE("an event that was removed does not come, and its key names no other o
     CHECK(q.size() == 0);
 }
 
-TEST_CASE("an event that is put off goes behind what is scheduled for that time", "[sim]") {
+TEST_CASE("a postponed event runs after the events already scheduled for its new time", "[sim]") {
     queue q;
     const event_key a = q.add(at(1), "a");
     q.add(at(2), "b");
     REQUIRE(q.first());
     q.put_off_first(at(2));
-    q.remove(a);  // its key is another one now
+    q.remove(a);  // no effect: postponing changed the key
     CHECK(drained(q) == "ba");
 }
 
-TEST_CASE("events that are taken out by a rule are given in their order", "[sim]") {
+TEST_CASE("take_if returns the matching events in order", "[sim]") {
     queue q;
     for (const char* text : {"d4", "a1", "x2", "c3", "b2"}) q.add(at(text[1] - '0'), text);
     const auto taken = q.take_if([](const std::string& s) { return s[0] != 'x'; });
@@ -89,7 +89,7 @@ TEST_CASE("an event may add and remove others when it is destroyed", "[sim]") {
     CHECK(q.size() == 100);
 }
 
-TEST_CASE("a queue does as a sorted map does, whatever is added, removed and put off", "[sim]") {
+TEST_CASE("the queue behaves like a sorted map under random adds, removals and postponements", "[sim]") {
     random_generator random(7);
     queue q;
     std::map<std::pair<time_point, std::uint64_t>, std::string> model;

@@ -1,4 +1,4 @@
-// The atlas never lets a run lose what nobody could get back.
+// Tests that the fault atlas prevents unrecoverable data loss.
 #include <tests/catch.hpp>
 
 #include <sim/faults/fault_atlas.hpp>
@@ -6,7 +6,7 @@
 using namespace lockstep;
 using namespace lockstep::sim;
 
-TEST_CASE("damage befalls a minority of the voters, and always the same one") {
+TEST_CASE("damage is limited to a fixed minority of the voters") {
     for (std::uint64_t voters = 1; voters <= 9; ++voters) {
         fault_atlas atlas(voters);
         std::uint64_t taken = 0;
@@ -17,12 +17,12 @@ TEST_CASE("damage befalls a minority of the voters, and always the same one") {
         CHECK(atlas.refused() == voters - taken);
         for (std::uint64_t id = 1; id <= voters; ++id) {
             CHECK(atlas.is_damaged(node_id(id)) == (id <= taken));
-            CHECK(atlas.take(node_id(id)) == (id <= taken));  // again and again
+            CHECK(atlas.take(node_id(id)) == (id <= taken));  // a damaged disk may be damaged again
         }
     }
 }
 
-TEST_CASE("a disk that was wiped counts for ever") {
+TEST_CASE("a wiped disk counts as damaged for the rest of the run") {
     fault_atlas atlas(3);
     REQUIRE(atlas.take(node_id(2)));
     CHECK_FALSE(atlas.is_wiped(node_id(2)));

@@ -1,4 +1,4 @@
-// Histories in files: what other tools wrote is read as they meant it, and judged as they say.
+// Tests that history files of other tools are parsed correctly and get the expected verdicts.
 #include <tests/catch.hpp>
 
 #include <sim/history/history_file.hpp>
@@ -37,12 +37,12 @@ std::string read_file(const std::filesystem::path& path) {
 
 }  // namespace
 
-TEST_CASE("a log of Jepsen's is read as it was meant") {
+TEST_CASE("a Jepsen log is parsed and checked") {
     CHECK(judge(jepsen({"0\t:invoke\t:read\tnil", "0\t:ok\t:read\tnil"})) == verdict::linearizable);
     CHECK(judge(jepsen({"0\t:invoke\t:read\tnil", "0\t:ok\t:read\t3"})) == verdict::violation);
     CHECK(judge(jepsen({"0\t:invoke\t:write\t3", "0\t:ok\t:write\t3", "1\t:invoke\t:cas\t[3 4]", "1\t:ok\t:cas\t[3 4]",
                         "0\t:invoke\t:read\tnil", "0\t:ok\t:read\t4"})) == verdict::linearizable);
-    // One that failed has compared; one that nobody heard of may have been done, and a read that failed was not.
+    // A failed cas has compared its value. A timed-out write may have taken effect. A failed read is ignored.
     CHECK(judge(jepsen({"0\t:invoke\t:write\t3", "0\t:ok\t:write\t3", "1\t:invoke\t:cas\t[3 4]",
                         "1\t:fail\t:cas\t[3 4]"})) == verdict::violation);
     CHECK(judge(jepsen({"0\t:invoke\t:write\t3", "0\t:info\t:write\t:timed-out", "1\t:invoke\t:read\tnil",
@@ -50,8 +50,8 @@ TEST_CASE("a log of Jepsen's is read as it was meant") {
     CHECK(judge(jepsen({"0\t:invoke\t:read\tnil", "0\t:fail\t:read\t:timed-out"})) == verdict::linearizable);
 }
 
-TEST_CASE("what failed is taken out of a history, in whatever order it ended") {
-    // Client 2's read stays: nobody wrote what it read.
+TEST_CASE("failed operations are removed from a history, in whatever order they ended") {
+    // Client 2's read remains, and returns a value that no client wrote.
     CHECK(judge(jepsen({"0\t:invoke\t:write\t1", "1\t:invoke\t:write\t2", "2\t:invoke\t:read\tnil",
                         "1\t:fail\t:write\t2", "0\t:fail\t:write\t1", "2\t:ok\t:read\t3"})) == verdict::violation);
     const auto h = parse_history("{:process 1, :type :invoke, :f :put, :key \"a\", :value \"1\"}\n{:process 2, :type "
@@ -64,7 +64,7 @@ TEST_CASE("what failed is taken out of a history, in whatever order it ended") {
     CHECK(describe(h, 0) == "client 2, lines 2 to 6: put \"a\" \"2\"");
 }
 
-TEST_CASE("what is no history is refused by its line") {
+TEST_CASE("an invalid history is refused with the line number") {
     CHECK(parse_history("").wrong == "neither a log of Jepsen's nor a list of operations");
     CHECK(parse_history("INFO  jepsen.util - 0\t:invoke\t:write\t1").wrong ==
           "the last line has no end: the file may be cut off there. If it is whole, end that line");
@@ -90,7 +90,7 @@ TEST_CASE("what is no history is refused by its line") {
           "line 1: \":pop\" is no operation of texts");
 }
 
-TEST_CASE("an operation can be shown to a person") {
+TEST_CASE("describe formats an operation with its client and lines") {
     const auto h = parse_history("{:process 1, :type :invoke, :f :append, :key \"a\", :value \"x\"}\n{:process 1, "
                                  ":type :ok, :f :append, :key \"a\", :value \"x\"}\n"
                                  "{:process 2, :type :invoke, :f :get, :key \"a\", :value nil}\n{:process 2, :type "
@@ -101,8 +101,8 @@ TEST_CASE("an operation can be shown to a person") {
     CHECK(check(h, {}).what == verdict::linearizable);
 }
 
-/// Of its own for ctest, which says so where there is no collection.
-TEST_CASE("every history of Porcupine's collection is judged as it says", "[.porcupine]") {
+/// A separate ctest test, so that ctest reports it as skipped if the collection is missing.
+TEST_CASE("every history of Porcupine's collection gets its expected verdict", "[.porcupine]") {
     const char* conformance = std::getenv("LOCKSTEP_CONFORMANCE_DIR");
     if (conformance == nullptr) {
         std::cout << "skipped: LOCKSTEP_CONFORMANCE_DIR is not set\n";

@@ -1,5 +1,5 @@
-// The faults of kernel events, each seen to bite: dropped, repeated, late and merged ones, renames whose halves come apart or
-// alone, refused watches and instances, and that a node polls then; and that a new directory is full before its watch is there.
+// Tests that each fault of kernel events takes effect: dropped, repeated, late and merged events, split rename pairs,
+// and refused watches and instances. Also tests the fallback to polling, and directories filled before their watch.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -17,7 +17,7 @@ machine_options with(kernel_event_options events) {
     return o;
 }
 
-/// A machine that watches its root and keeps what it is told.
+/// A machine that watches its root and records the events.
 struct watching {
     explicit watching(kernel_event_options events)
         : w(1), cables(w), network(w, cables), box(w, cables, network, nullptr, node_id(1), with(events)) {
@@ -33,7 +33,7 @@ struct watching {
         REQUIRE(box.start());
         root = box.disk().open_directory(sim_disk::user, "/").value();
     }
-    /// One event each.
+    /// Causes exactly one event.
     void make(const std::string& name) { REQUIRE(box.disk().make_symlink(root, name, "x")); }
     void make_directory(const std::string& name) { REQUIRE(box.disk().make_directory(root, name, 0755)); }
     void move(const std::string& from, const std::string& to) {
@@ -57,7 +57,7 @@ struct watching {
 
 }  // namespace
 
-TEST_CASE("a dropped event is told by nothing, and counted here") {
+TEST_CASE("dropped events are counted, and cause no overflow event") {
     kernel_event_options o;
     o.dropped_one_in = 2;
     o.queue_max = 1000;
@@ -75,7 +75,7 @@ TEST_CASE("a dropped event is told by nothing, and counted here") {
     CHECK(b.seen.size() == 100);
 }
 
-TEST_CASE("events are lost from the next one on until the queue was read, and that is said last and once") {
+TEST_CASE("lose() drops events until the queue is read, and appends one overflow event") {
     watching b(kernel_event_options{});
     b.make("before");
     b.box.system()->kernel_events.lose();
@@ -91,7 +91,7 @@ TEST_CASE("events are lost from the next one on until the queue was read, and th
     CHECK(b.seen.back().name == "after");
 }
 
-TEST_CASE("a loss after one that was told is told again, though the queue was never empty in between") {
+TEST_CASE("a second overflow is reported even if the queue was never empty in between") {
     kernel_event_options o;
     o.queue_max = 4;
     watching b(o);
@@ -109,7 +109,7 @@ TEST_CASE("a loss after one that was told is told again, though the queue was ne
     CHECK(std::count_if(read.begin(), read.end(), [](const auto& e) { return e.kind == event_kind::overflow; }) == 2);
 }
 
-TEST_CASE("a repeated event comes twice, an identical one in sequence is merged") {
+TEST_CASE("a repeated event arrives twice, and identical consecutive events are merged") {
     kernel_event_options o;
     o.repeated_one_in = 2;
     o.queue_max = 1000;
@@ -125,7 +125,7 @@ TEST_CASE("a repeated event comes twice, an identical one in sequence is merged"
     CHECK(b.counts().merged == 9);
 }
 
-TEST_CASE("a late event comes late, and none before it") {
+TEST_CASE("late events arrive in order and within the maximum delay") {
     kernel_event_options o;
     o.late_one_in = 1;
     o.late_max = 500ms;
@@ -144,7 +144,7 @@ TEST_CASE("a late event comes late, and none before it") {
     CHECK(b.counts().late == 20);
 }
 
-TEST_CASE("the halves of a rename come apart, or alone") {
+TEST_CASE("the two events of a rename can be separated, or one can be lost") {
     kernel_event_options o;
     o.apart_one_in = 1;
     watching b(o);
@@ -157,7 +157,7 @@ TEST_CASE("the halves of a rename come apart, or alone") {
     CHECK(b.seen[2].name == "c");
     CHECK(b.seen[3].kind == event_kind::moved_to);
     CHECK(b.seen[1].cookie == b.seen[3].cookie);
-    // The last of all comes too.
+    // The second event arrives even if no other event follows.
     b.move("b", "a");
     b.settle();
     CHECK(b.seen.back().kind == event_kind::moved_to);
@@ -209,7 +209,7 @@ TEST_CASE("watches and instances are refused") {
     CHECK(box.event_counts().unavailable == 1);
 }
 
-TEST_CASE("where the kernel gives no events a node's watcher polls instead, and its polls are counted") {
+TEST_CASE("without kernel events the watcher polls, and its polls are counted") {
     for (const bool none : {false, true}) {
         machine_options o;
         o.kernel_events.fails_to_start = none;
@@ -273,7 +273,7 @@ TEST_CASE("the watcher and the log of a node have the options of their machine")
     CHECK(largest == 65536);
 }
 
-TEST_CASE("what comes into a new directory before it is watched is told by nothing") {
+TEST_CASE("entries created in a directory before it is watched cause no events") {
     watching b({});
     b.make_directory("d");
     auto d = b.box.disk().open_directory(sim_disk::user, "/d").value();

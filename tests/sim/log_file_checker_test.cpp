@@ -1,4 +1,4 @@
-// The checker of files that stay open tells what stood there from what never did.
+// Tests that log_file_checker accepts only contents that the open file had at some time.
 #include <tests/catch.hpp>
 
 #include <sim/checkers/log_file_checker.hpp>
@@ -40,7 +40,7 @@ struct bench {
 
 }  // namespace
 
-TEST_CASE("an earlier state of a log is in order, and so is what is left of it after a loss of power") {
+TEST_CASE("an earlier state of a log file passes, and so does its state after a power failure") {
     bench b;
     const std::string early = b.state();
     REQUIRE(b.writer.writes() > 10);
@@ -55,7 +55,7 @@ TEST_CASE("an earlier state of a log is in order, and so is what is left of it a
     CHECK(b.checker.states() >= 3);
 }
 
-TEST_CASE("half a line, a splice of two states and a byte that nobody wrote are found") {
+TEST_CASE("half a line, a splice of two states and a byte that nobody wrote are detected") {
     for (int what = 0; what < 3; ++what) {
         bench b;
         std::string wrong = b.state();
@@ -79,7 +79,7 @@ TEST_CASE("a log is closed once, with all that was written") {
     CHECK(b.history.find(as_bytes(last)) != nullptr);
 }
 
-TEST_CASE("some keep their log open to the end, and let go of it only where another file took its place") {
+TEST_CASE("some log writers keep their file open until it loses its name") {
     std::uint64_t open = 0;
     for (std::uint64_t seed = 1; seed <= 12; ++seed) {
         bench b(seed);

@@ -1,4 +1,4 @@
-// The shipped log keeps what log_storage promises on the simulated disk as well.
+// Runs the log_storage conformance suite on the write-ahead log over the simulated disk.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -25,7 +25,7 @@ struct log_fixture {
         REQUIRE(box.start());
     }
     storage& log() { return *static_cast<storage*>(box.system()->program.get()); }
-    /// Comes back after a power failure: what was acknowledged is all there is to find.
+    /// Restarts after a power failure, so that only durable writes are sure to remain.
     void reopen() {
         box.crash(crash_kind::power);
         while (!box.start()) w.step();
@@ -43,6 +43,6 @@ struct log_fixture {
 
 }  // namespace
 
-TEST_CASE("the log keeps what log_storage promises on the simulated disk, power failures included") {
+TEST_CASE("the log conforms to log_storage on the simulated disk, including power failures") {
     CHECK(testing::check_log_storage<log_fixture>() == std::vector<std::string>{});
 }

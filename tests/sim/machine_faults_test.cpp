@@ -1,4 +1,4 @@
-// The faults of a machine, each seen to bite: pauses, slowness, stalled jobs, crash loops, wiped disks; and its clocks.
+// Tests that each machine fault takes effect: pauses, slowness, stalled jobs, crash loops, wiped disks and bad clocks.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -34,7 +34,7 @@ time_point at(duration since_start) { return time_point(since_start); }
 
 }  // namespace
 
-TEST_CASE("a clock that drifts shows, and reaches a time, exactly when it must") {
+TEST_CASE("a drifting clock converts exactly between local time and world time") {
     for (const std::int32_t ppm : {0, 1, -1, 50, -200, 100'000, -999'999, 3'000'000}) {
         world w(1);
         node_clock clock(w, {0, ppm});
@@ -55,7 +55,7 @@ TEST_CASE("a clock that drifts shows, and reaches a time, exactly when it must")
     w.run_until(at(100s));
     CHECK(clock.now() == at(100s + 10ms));
     CHECK(clock.wall_ns() == world::epoch_ns + 100'010'005'000);
-    // A clock is early for nobody: one nanosecond before, it shows less.
+    // when() returns the earliest such time: one nanosecond before it, the clock shows less.
     const time_point when = clock.when(at(200s));
     w.run_until(when - 1ns);
     CHECK(clock.now() < at(200s));
@@ -104,7 +104,7 @@ TEST_CASE("timers fire by their node's clock, through changes of its rate and wh
     CHECK(fired == std::vector<time_point>{at(1s), at(11s), at(21s)});
 }
 
-TEST_CASE("the clocks of a machine that begins anew do not stand still") {
+TEST_CASE("a power failure ends a clock stall") {
     bench b;
     REQUIRE(b.box.start());
     b.run_for(1s);
@@ -137,7 +137,7 @@ TEST_CASE("the wall clock stamps files, and setting it does not touch timers") {
     CHECK(fired == at(10s));
 }
 
-TEST_CASE("nothing of a paused node runs; then all that was due comes at once, in order, but what was cancelled") {
+TEST_CASE("a paused node runs nothing, then runs all due events in order, except cancelled ones") {
     bench b;
     std::string order;
     int ran = 0;
@@ -179,7 +179,7 @@ TEST_CASE("a paused node can be killed, and its next incarnation runs at once") 
     CHECK(fired == 1);
 }
 
-TEST_CASE("the kernel of a paused node takes what comes until its buffers are full, and then the sender waits") {
+TEST_CASE("a paused node's kernel receives until its buffers are full, and then the sender blocks") {
     bench b;
     network_options narrow;
     narrow.buffer_max = 1000;
@@ -248,7 +248,7 @@ TEST_CASE("a slow node takes longer for its jobs and its events, and keeps their
     CHECK(run(10) < 15 * run(1));
 }
 
-TEST_CASE("one job in so many stalls, for longer than any other takes, and is counted") {
+TEST_CASE("jobs stall at the configured rate, and stalls are counted") {
     const auto run = [](std::uint64_t stall_one_in) {
         machine_options o;
         o.runtime.stall_one_in = stall_one_in;
@@ -285,7 +285,7 @@ TEST_CASE("one job in so many stalls, for longer than any other takes, and is co
     CHECK(run(10) < 140);
 }
 
-TEST_CASE("a crash loop crashes so many times, soon after each start, and ends with a node that runs") {
+TEST_CASE("a crash loop crashes the given number of times, and leaves the node running") {
     bench b;
     REQUIRE(b.box.start());
     b.box.crash_loop(7, 20ms, crash_kind::process);
@@ -298,7 +298,7 @@ TEST_CASE("a crash loop crashes so many times, soon after each start, and ends w
     CHECK(b.box.starts() == 8);
 }
 
-TEST_CASE("a disk is wiped only while nothing runs, and is empty for good") {
+TEST_CASE("a wipe requires a stopped node, and is durable") {
     bench b;
     b.program = [](node_system& s) {
         auto root = s.file_system.open_directory("/").value();
@@ -324,7 +324,7 @@ TEST_CASE("a disk is wiped only while nothing runs, and is empty for good") {
     CHECK(b.box.counts().wiped == 1);
 }
 
-TEST_CASE("a program that may not use a file or directory is refused by name, as long as that lasts; users are not") {
+TEST_CASE("a denied path fails for programs until it is allowed again, but never for users") {
     bench b;
     auto& disk = b.box.disk();
     auto root = disk.open_directory(sim_disk::user, "/").value();
@@ -352,7 +352,7 @@ TEST_CASE("a program that may not use a file or directory is refused by name, as
     CHECK(fs.open_file(held, "f", open_mode::read, 0).has_value());
 }
 
-TEST_CASE("a log of an older binary is what a newer one finds, whole") {
+TEST_CASE("a log converted to the older format is recovered completely") {
     using log_type = storage::wal<sim_runtime, sim_file_system>;
     bench b;
     auto root = b.box.disk().open_directory(sim_disk::user, "/").value();

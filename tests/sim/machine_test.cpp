@@ -1,4 +1,4 @@
-// Machines and their incarnations: crashes at any call, in jobs and on the loop; and that a run is a pure function of its seed.
+// Tests machines and their incarnations: crashes at any call, in jobs and on the event loop, and determinism.
 #include <tests/catch.hpp>
 
 #include <sim/faults/draw_faults.hpp>
@@ -28,7 +28,7 @@ struct bench {
     machine box;
 };
 
-/// Says when it is destroyed.
+/// Counts its destruction.
 struct witness {
     explicit witness(int& count) : destroyed(count) {}
     ~witness() { ++destroyed; }
@@ -51,11 +51,11 @@ struct runtime_fixture : bench {
 
 }  // namespace
 
-TEST_CASE("the runtime of a simulated node is a runtime") {
+TEST_CASE("the simulated runtime conforms to runtime") {
     for (const auto& failure : testing::check_runtime<runtime_fixture>()) FAIL_CHECK(failure);
 }
 
-TEST_CASE("jobs of one lane run one after the other, their completions too, and lanes do not wait for each other") {
+TEST_CASE("the jobs and completions of each lane run in order") {
     for (std::uint64_t seed = 0; seed < 50; ++seed) {
         bench b(seed);
         std::string log, scan;
@@ -74,8 +74,7 @@ TEST_CASE("jobs of one lane run one after the other, their completions too, and 
     }
 }
 
-TEST_CASE(
-    "a node that crashes at a call gets halted from then on, changes nothing, and is destroyed at the next event") {
+TEST_CASE("after a crash at a call, later calls return halted and the next event destroys the node") {
     bench b;
     int destroyed = 0;
     bool completed = false;
@@ -105,7 +104,7 @@ TEST_CASE(
     CHECK(b.box.disk().open_descriptors() == 0);
 }
 
-TEST_CASE("a crash frees locks and descriptors, and the next incarnation is another one") {
+TEST_CASE("a crash frees locks and descriptors, and a restart creates a new incarnation") {
     bench b;
     std::vector<sim_file_system::lock> held;
     b.start([&](node_system& s) {
@@ -115,7 +114,7 @@ TEST_CASE("a crash frees locks and descriptors, and the next incarnation is anot
         return std::make_shared<int>(0);
     });
     b.box.crash(crash_kind::process);
-    CHECK_FALSE(b.box.start());  // not buried yet
+    CHECK_FALSE(b.box.start());  // the old process is not destroyed yet
     b.run_for(1ms);
     bool again = false;
     b.start([&](node_system& s) {
@@ -128,7 +127,7 @@ TEST_CASE("a crash frees locks and descriptors, and the next incarnation is anot
     held.clear();
 }
 
-TEST_CASE("the call that is told to fails, once, and a failed sync is not durable by a later one") {
+TEST_CASE("fail_at_call fails the chosen call or sync once") {
     bench b;
     b.start([&](node_system& s) {
         auto root = s.file_system.open_directory("/");
@@ -146,7 +145,7 @@ TEST_CASE("the call that is told to fails, once, and a failed sync is not durabl
     });
 }
 
-TEST_CASE("watchers learn of edits in order, of an overflow once, and a dead one of nothing") {
+TEST_CASE("watchers receive events in order, one event per overflow, and none after a crash") {
     bench b;
     int told = 0;
     b.start([&](node_system& s) {
@@ -192,7 +191,7 @@ TEST_CASE("users edit the same on the same seed, and differently on another") {
         CHECK(user.idle());
         CHECK(user.edits() > 100);
         CHECK(b.box.disk().open_descriptors() == 0);
-        // Without any node beside him, what a user closed and did not give up himself is there.
+        // No node runs, so every content that the user closed and did not remove or replace must still exist.
         std::set<std::uint64_t> there;
         const std::function<void(const disk_inode&)> walk = [&](const disk_inode& d) {
             for (const auto& [name, inode] : d.entries) {

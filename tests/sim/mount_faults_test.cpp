@@ -1,4 +1,4 @@
-// Disks that are mounted below a replicated directory come and go: on a machine of its own, and in whole runs of the node.
+// Tests the faults that unmount disks or cover directories below a root.
 #include <tests/catch.hpp>
 
 #include <sim/faults/mount_faults.hpp>
@@ -42,7 +42,7 @@ struct bench {
 
 }  // namespace
 
-TEST_CASE("a disk is taken away with what is mounted in it, and both come back") {
+TEST_CASE("an unmounted disk takes its nested mounts along, and all of them return") {
     bench b;
     CHECK(b.has("/data/disk1/disk1b/f"));
     REQUIRE(b.faults.take(b.box, 0, 2s));
@@ -70,7 +70,7 @@ TEST_CASE("an inner disk comes back after the outer one") {
     CHECK(b.has("/data/disk1/disk1b/f"));
 }
 
-TEST_CASE("a full directory is covered for a while") {
+TEST_CASE("a non-empty directory is hidden by a temporary mount") {
     bench b;
     for (std::uint64_t n = 0; n < 3; ++n) {
         const char* const paths[] = {"/data/disk1/f", "/data/disk1/disk1b/f", "/data/full/f"};

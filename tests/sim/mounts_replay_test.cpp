@@ -1,5 +1,5 @@
-// The same mounts and unmounts on a simulated disk and, beside it, on the real kernel: the answers of calls and the events that
-// inotify gives must agree. The real ones are in a name space of their own, and go with it.
+// Runs the same mounts and unmounts on a simulated disk and on the real kernel. Results and inotify events must agree.
+// The real mounts are in a private mount namespace, and disappear with it.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -32,16 +32,16 @@ std::string say(const result<T>& r) {
     return r ? "done" : r.error().message();
 }
 
-/// What both sides have. Paths begin with a slash and are below the directory of the test.
+/// The interface of both kernels. Paths begin with a slash and are relative to the test's directory.
 struct mounter {
     std::function<std::string(const std::string& path)> mount;
     std::function<std::string(const std::string& path, bool lazy)> unmount;
     std::function<void(const std::string& path)> watch;
-    /// Since the last time, a line each: the path that was watched, the kind, and a name.
+    /// The events since the last call, one per line: watched path, kind and name.
     std::function<std::string()> events;
 };
 
-/// One story on one file system, as text.
+/// Runs a fixed sequence of operations, and returns a transcript.
 template <class FileSystem>
 std::string story(FileSystem& fs, const std::string& top, const mounter& m) {
     std::string text;
@@ -175,7 +175,7 @@ std::string on_the_real_kernel(const std::string& top) {
                     if (e.mask & bit) lines.push_back(watched[e.wd] + " " + name_of(kind) + " " + name + "\n");
                 at += static_cast<ssize_t>(sizeof e + e.len);
             }
-        std::ranges::sort(lines);  // directories of an unmounted disk are told in no order
+        std::ranges::sort(lines);  // unmount events have no defined order
         std::string text;
         for (const auto& line : lines) text += line;
         return text;
@@ -226,7 +226,7 @@ std::string on_a_simulated_one() {
 
 }  // namespace
 
-TEST_CASE("mounts answer and are told of as on the real kernel") {
+TEST_CASE("mounts give the same results and events as on the real kernel") {
     std::string real;
     bool possible = false;
     const std::string top =

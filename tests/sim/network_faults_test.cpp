@@ -1,5 +1,5 @@
-// The faults of the network, each seen to bite: delays by their distributions, slow packets, loss, width, bursts, resets in a frame, stalls,
-// corrupted bytes; and the links that a partition of each kind cuts.
+// Tests that each network fault takes effect: delay distributions, slow packets, loss, bandwidth limits, bursts, resets
+// within a frame, stalls and corrupted bytes. Also tests which links each kind of partition cuts.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -29,7 +29,7 @@ std::vector<duration> drawn(delay_shape shape, std::size_t many) {
     return out;
 }
 
-/// Two machines with nothing on them but a shipped transport each, that count what arrives.
+/// Two machines that run only a stream_transport. Counts the frames that arrive.
 struct pair_of_transports {
     using transport_type = stream_transport<sim_runtime, sim_streams>;
 
@@ -54,7 +54,7 @@ struct pair_of_transports {
         REQUIRE(b->start({second, disk_id::from(2, 2), {}}, "node2:1", peers, std::move(at_b)));
         REQUIRE(w.run_until([this] { return a->is_connected(second, channel::control); }, w.now() + 20s));
     }
-    /// Says something and waits for a while; false where there is no connection.
+    /// Sends a frame, then runs for `wait`. Returns false if the transport refused the frame.
     bool say(duration wait) {
         sent_at = w.now();
         const bool accepted = a->send(second, channel::control, shared_bytes::copy_of(text));
@@ -80,7 +80,7 @@ cut_links cut(partition_kind kind, std::size_t count, std::uint64_t target, std:
     return partition(kind, nodes, node_id(target), random);
 }
 
-/// Itself, and those that it hears and that hear it.
+/// The node itself, and all nodes connected to it in both directions.
 std::set<node_id> seen_by(const cut_links& cut, std::size_t count, std::uint64_t node) {
     std::set<node_id> out;
     for (std::uint64_t n = 1; n <= count; ++n)
@@ -90,19 +90,19 @@ std::set<node_id> seen_by(const cut_links& cut, std::size_t count, std::uint64_t
 
 }  // namespace
 
-TEST_CASE("delays are distributed as their shape says, and the same with every compiler") {
+TEST_CASE("delays follow the chosen distribution, identically with every compiler") {
     const auto uniform = drawn(delay_shape::uniform, 10'000);
     CHECK(uniform.front() >= 1ms);
     CHECK(uniform.back() <= 4ms);
     CHECK(std::abs((uniform[5000] - 2500us).count()) < 100'000);
 
-    // Median: the shortest and ln 2 of the mean. One in e^5 is beyond five means.
+    // The median is the minimum plus ln 2 times the mean. One delay in e^5 exceeds the minimum by five means.
     const auto exponential = drawn(delay_shape::exponential, 10'000);
     CHECK(exponential.front() >= 1ms);
     CHECK(std::abs((exponential[5000] - 2040us).count()) < 60'000);
     CHECK(std::abs((exponential[9933] - 8500us).count()) < 1'000'000);
 
-    // Median: the root of two. One in 10,000 beyond a hundred times the shortest, which is as long as the longest.
+    // The median is sqrt(2) times the minimum. One delay in 10,000 exceeds a hundred times the minimum.
     const auto heavy = drawn(delay_shape::heavy_tailed, 10'000);
     CHECK(heavy.front() >= 1ms);
     CHECK(std::abs((heavy[5000] - 1414us).count()) < 30'000);
@@ -115,7 +115,7 @@ TEST_CASE("delays are distributed as their shape says, and the same with every c
     CHECK(minus_log(0x5e2d58d8b3bcdf1b) == 65'536);  // 2^64 / e
 }
 
-TEST_CASE("one packet in so many is slower than any other, and is counted; of the others each counts for its shape") {
+TEST_CASE("slow packets occur at the configured rate, and other packets are counted by distribution") {
     for (const delay_shape shape : {delay_shape::uniform, delay_shape::exponential, delay_shape::heavy_tailed}) {
         for (const std::uint64_t one_in : {0u, 10u}) {
             world w(1);
@@ -164,7 +164,7 @@ TEST_CASE("a burst slows packet after packet of one link, and ends") {
     CHECK(after_slow * 10 > slow * 9);
 }
 
-TEST_CASE("a link with a width queues what is too much, loses what is more than its queue, and others do not notice") {
+TEST_CASE("a link with limited bandwidth queues packets, drops them when full, and affects no other link") {
     world w(1);
     link_options o;
     o.slow_one_in = 0;
@@ -181,7 +181,7 @@ TEST_CASE("a link with a width queues what is too much, loses what is more than 
     CHECK(l.travel(first, second, 5000));
 }
 
-TEST_CASE("a packet that is lost is gone as a message, and late on a connection") {
+TEST_CASE("a lost packet drops a message, but only delays a stream") {
     world w(1);
     link_options o;
     o.slow_one_in = 0;
@@ -200,7 +200,7 @@ TEST_CASE("a packet that is lost is gone as a message, and late on a connection"
     for (int i = 0; i < 100; ++i) CHECK(l.travel(first, second, 100));
 }
 
-TEST_CASE("frames on a connection whose packets get lost arrive late, whole and all") {
+TEST_CASE("packet loss delays the frames of a connection, but all arrive") {
     link_options o;
     o.slow_one_in = 0;
     o.lost_one_in = 10;
@@ -211,7 +211,7 @@ TEST_CASE("frames on a connection whose packets get lost arrive late, whole and 
     CHECK(p.cables.counts().sent_again > 5);
 }
 
-TEST_CASE("a turned bit is never a frame: the connection breaks and is made anew") {
+TEST_CASE("a corrupted frame is never delivered: the connection breaks and is re-established") {
     network_options o;
     o.corrupted_one_in = 20;
     pair_of_transports p({}, o);
@@ -228,7 +228,7 @@ TEST_CASE("a turned bit is never a frame: the connection breaks and is made anew
     CHECK(p.arrived == before + 1);
 }
 
-TEST_CASE("a connection that is cut in a frame gives no part of it, and the next one starts at a frame") {
+TEST_CASE("a reset within a frame delivers no partial frame, and the next connection works") {
     pair_of_transports p;
     for (int round = 0; round < 50; ++round) {
         REQUIRE(p.network.cut_one_in_frame(first));
@@ -240,7 +240,7 @@ TEST_CASE("a connection that is cut in a frame gives no part of it, and the next
     CHECK(p.arrived > 300);
 }
 
-TEST_CASE("a stalled connection gives nothing for its time, and then all") {
+TEST_CASE("a stalled connection delivers its data only after the stall") {
     pair_of_transports p;
     while (p.network.counts().stalls < 8) REQUIRE(p.network.stall_one(first, 800ms));
     REQUIRE(p.say(700ms));
@@ -250,7 +250,7 @@ TEST_CASE("a stalled connection gives nothing for its time, and then all") {
     CHECK(p.longest >= 790ms);
 }
 
-TEST_CASE("a partition of each kind cuts the links that its name says") {
+TEST_CASE("each kind of partition cuts the expected links") {
     CHECK(cut(partition_kind::total, 3, 1).size() == 6);
     CHECK(cut(partition_kind::one, 3, 2) ==
           cut_links{
@@ -282,7 +282,7 @@ TEST_CASE("a partition of each kind cuts the links that its name says") {
     }
 }
 
-TEST_CASE("of what shape a partition is can be told from what is cut") {
+TEST_CASE("shape_of derives the kind of a partition from its cut links") {
     for (const std::uint64_t count : {5u, 6u, 7u, 9u}) {
         std::vector<node_id> nodes;
         for (std::uint64_t n = 1; n <= count; ++n) nodes.emplace_back(n);
@@ -298,5 +298,5 @@ TEST_CASE("of what shape a partition is can be told from what is cut") {
     CHECK(shape_of(cut(partition_kind::bridge, 3, 2), three) == partition_kind::bridge);
     const std::vector<node_id> four{node_id(1), node_id(2), node_id(3), node_id(4)};
     CHECK_FALSE(
-        shape_of(apart(std::span(four).first(2), std::span(four).subspan(2)), four));  // halves: none is a minority
+        shape_of(apart(std::span(four).first(2), std::span(four).subspan(2)), four));  // neither half is a minority
 }

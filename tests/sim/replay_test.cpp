@@ -1,5 +1,5 @@
-// Random operations on the simulated file system and, beside it, on the real kernel: they must agree in errors, statuses,
-// trees, times of modification and change, and the events that inotify gives, or the simulator proves nothing.
+// Runs the same random operations on the simulated file system and on the real kernel. Errors, statuses, trees, mtimes,
+// ctimes and inotify events must agree, or the simulator proves nothing.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -23,7 +23,7 @@ namespace {
 
 constexpr std::int64_t untouched_ns = 1'000'000'000;
 
-/// What users do and no node: another name for a file.
+/// Only users create hard links, so the file_system concept has no such call.
 result<> make_hard_link(sim_disk&, os::posix_file_system::directory& from, const std::string& name,
                         os::posix_file_system::directory& to, const std::string& new_name) {
     if (::linkat(from.native_handle(), name.c_str(), to.native_handle(), new_name.c_str(), 0) == 0) return {};
@@ -38,11 +38,11 @@ result<> make_hard_link(sim_disk& disk, sim_file_system::directory& from, const 
 template <class FileSystem>
 class replayer {
 public:
-    /// `disk`: of the simulated one.
+    /// `disk` is used only with the simulated file system.
     replayer(FileSystem& fs, sim_disk& disk, const std::string& root)
         : fs_(fs), disk_(disk), root_(fs.open_directory(root).value()) {}
 
-    /// What one operation answers. `draw` gives the same numbers to both sides.
+    /// Runs one random operation and returns its result. `draw` gives the same numbers to both file systems.
     std::string operate(random_generator draw) {
         const auto what = draw.below(27);
         const std::string path = some_path(draw), to = some_path(draw);
@@ -120,14 +120,14 @@ public:
             REQUIRE(fs_.set_symlink_mtime(at, item.name, untouched_ns));
         }
     }
-    /// When each inode was changed last.
+    /// The ctime of each inode.
     using change_times = std::map<std::uint64_t, std::int64_t>;
     change_times when_changed() {
         change_times times{{fs_.status(root_)->inode, fs_.status(root_)->ctime_ns}};
         for_each(root_, "", [&](const std::string&, const file_status& s) { times[s.inode] = s.ctime_ns; });
         return times;
     }
-    /// The paths of what was changed since then, or is new.
+    /// The paths that are new or have a later ctime than in `before`.
     std::string changed_since(const change_times& before) {
         std::string text;
         const auto look = [&](const std::string& path, const file_status& s) {
@@ -234,7 +234,7 @@ struct temporary_directory {
     std::string path;
 };
 
-/// Until the kernel's stamps, which are coarse, are later than these.
+/// Waits until the kernel's coarse clock is later than all `times`.
 void let_stamps_pass(const std::map<std::uint64_t, std::int64_t>& times) {
     std::int64_t latest = 0;
     for (const auto& [inode, at] : times) latest = std::max(latest, at);
@@ -262,7 +262,7 @@ struct simulated {
     machine box;
 };
 
-/// What inotify says of directories, with the watches in the order in which they were added.
+/// Watches directories with the real inotify.
 class real_events {
 public:
     real_events() : fd_(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) { REQUIRE(fd_ >= 0); }
@@ -308,7 +308,7 @@ private:
     int fd_;
 };
 
-/// Events as text; cookies and watches by their order, and "is a directory" only where a name has it.
+/// Formats events. Numbers cookies and watches in order, and shows the directory flag only for events with a name.
 template <class Numbers>
 std::string say(const std::vector<kernel_event>& events, Numbers& numbers) {
     std::string text;
@@ -339,7 +339,7 @@ struct sim_events {
     watch_id add(const sim_file_system::directory& dir) { return events.add(dir).value(); }
 };
 
-/// Sequences, and operations of each; the thorough test has so many times more of both.
+/// Scales a count of sequences or operations by LOCKSTEP_REPLAY_TIMES, which the thorough test sets.
 std::uint64_t times_more(std::uint64_t usual) {
     const char* const times = std::getenv("LOCKSTEP_REPLAY_TIMES");
     return usual * (times ? std::strtoull(times, nullptr, 10) : 1);
@@ -407,8 +407,7 @@ TEST_CASE("operations touch the same change times as on the real kernel") {
     }
 }
 
-TEST_CASE(
-    "random operations give the same events as inotify, read after each or after several, of which it merges some") {
+TEST_CASE("random operations give the same events as inotify, including merged events") {
     for (std::uint64_t seed = 200; seed < 200 + times_more(40); ++seed) {
         const std::uint64_t together = seed % 4 == 0 ? 1 : 20;
         temporary_directory where;
@@ -435,7 +434,7 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("what does not fit into the queue is lost behind one overflow, as with inotify") {
+TEST_CASE("events that exceed the queue are replaced by one overflow event, as with inotify") {
     std::size_t most = 0;
     std::ifstream("/proc/sys/fs/inotify/max_queued_events") >> most;
     REQUIRE(most != 0);

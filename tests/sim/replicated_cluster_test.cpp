@@ -1,4 +1,4 @@
-// Simulated clusters of state machines of anyone's: runs are pure functions, and each thing that is checked bites.
+// Tests simulated clusters of custom state machines: runs are deterministic, and the checkers detect planted bugs.
 #include <tests/catch.hpp>
 
 #include <examples/simulate_your_storage/one_file_log.hpp>
@@ -14,12 +14,12 @@ namespace {
 
 scenario drawn(std::uint64_t seed) { return draw_scenario(seed, {.workload = workload_kind::consensus, .faulty = 5s}); }
 
-/// What may be wrong with a cluster of our own making.
+/// The bug to plant in the cluster.
 enum class flaw {
     none,
-    hasty_log,         ///< says that an append is durable when it has not even been written
-    wayward_machines,  ///< not the same on all nodes
-    old_reads          ///< answers what the first read of a register told, now and then
+    hasty_log,         ///< acknowledges an append before writing it
+    wayward_machines,  ///< state machines differ between nodes
+    old_reads          ///< sometimes repeats the result of a register's first read
 };
 flaw with = flaw::none;
 
@@ -57,7 +57,7 @@ struct registers_of_ours : registers {
 };
 using cluster_of_ours = replicated_cluster<registers_of_ours, policies_of_ours>;
 
-/// What the first seed that fails ends with.
+/// The outcome of the first failing seed.
 failure first_failure(flaw what, std::uint64_t seeds) {
     with = what;
     failure found;
@@ -109,7 +109,7 @@ TEST_CASE("clients are answered while machines crash and links are cut") {
         CHECK(count_of(sum.faults, kind) > 0);
 }
 
-TEST_CASE("a command that is larger than all that may wait is taken when nothing does") {
+TEST_CASE("a command larger than the proposal limit is accepted if no other command is pending") {
     const parsed_scenario read = parse_scenario(
         "scenario 1\nworkload consensus\nfaulty 4s\nset proposal-bytes 1\nat 1s propose 1 o1\nat 1s propose 1 o2\n");
     REQUIRE(read.wrong == "");
@@ -118,7 +118,7 @@ TEST_CASE("a command that is larger than all that may wait is taken when nothing
     CHECK(r.operations > 0);
 }
 
-TEST_CASE("a run ends as its scenario says: without some of its nodes first, and idle for a while") {
+TEST_CASE("without and idle add their phases to the end of a run") {
     const auto run = [](const std::string& more) {
         const parsed_scenario read = parse_scenario("scenario 1\nworkload consensus\nfaulty 4s\nquiet\n" + more);
         REQUIRE(read.wrong == "");
@@ -133,14 +133,14 @@ TEST_CASE("a run ends as its scenario says: without some of its nodes first, and
     CHECK(without.virtual_time > plain.virtual_time);  // two of them settle, then all three
 }
 
-TEST_CASE("a crash loop ends when nothing goes wrong any more") {
+TEST_CASE("a crash loop stops when the fault period ends") {
     const parsed_scenario read = parse_scenario(
         "scenario 1\nseed 1\nworkload consensus\nfaulty 2s\nidle 10s\nat 1s crash-loop 2 by 100 for 3s\n");
     REQUIRE(read.wrong == "");
     CHECK(simulate_consensus(read.what).outcome.text == "");
 }
 
-TEST_CASE("a checker of one's own sees every event and the end") {
+TEST_CASE("a custom checker is called after every event and at the end") {
     cluster_of_ours nodes(drawn(1));
     counting_checker mine;
     nodes.add_checker(mine);
@@ -150,31 +150,31 @@ TEST_CASE("a checker of one's own sees every event and the end") {
     CHECK(mine.ends == 1);
 }
 
-TEST_CASE("a log_storage and a state machine of one's own take the place of those that are there") {
+TEST_CASE("a cluster runs with a custom log_storage and a custom state machine") {
     CHECK(first_failure(flaw::none, 50).text == "");
 }
 
-TEST_CASE("a log_storage that acknowledges before it has written is found out") {
+TEST_CASE("a log_storage that acknowledges before it has written is detected") {
     const failure found = first_failure(flaw::hasty_log, 50);
     CHECK(found.what == exit_class::correctness);
     INFO(found.text);
     CHECK(says(found, "acknowledged"));
 }
 
-TEST_CASE("a state machine that differs from node to node is found out") {
+TEST_CASE("a state machine that differs from node to node is detected") {
     const failure found = first_failure(flaw::wayward_machines, 20);
     CHECK(found.what == exit_class::correctness);
     CHECK(says(found, "came to another state"));
 }
 
-TEST_CASE("reads that are stale are found out by what clients heard") {
+TEST_CASE("stale reads are detected in the clients' history") {
     const failure found = first_failure(flaw::old_reads, 100);
     CHECK(found.what == exit_class::correctness);
     CHECK(says(found, "not linearizable"));
     CHECK(says(found, "get register"));
 }
 
-TEST_CASE("a scenario that does not get where it says that it gets fails") {
+TEST_CASE("a scenario with an unmet expectation fails") {
     const std::string head =
         "scenario 1\nworkload consensus\nfaulty 6s\nquiet\nset election-min 1.5s\nset election-max 4s\n"
         "at 1s campaign 2\nat 2s propose 1 o7\n";

@@ -1,4 +1,4 @@
-// A run can be written down, read back and be the same run; a failing one can be made small.
+// Tests writing, parsing and shrinking scenarios.
 #include <tests/catch.hpp>
 
 #include <sim/shrink.hpp>
@@ -13,7 +13,7 @@ using namespace lockstep;
 using namespace lockstep::sim;
 using namespace std::chrono_literals;
 
-TEST_CASE("times are read as they are written") {
+TEST_CASE("durations survive a round trip through text, and invalid ones are refused") {
     for (const duration d :
          {duration(0), duration(1), duration(1'500'000'000), duration(20'000'000'001), duration(7'000)}) {
         duration read{};
@@ -29,7 +29,7 @@ TEST_CASE("times are read as they are written") {
     }
 }
 
-TEST_CASE("a drawn scenario comes back from its text, and gives the same run") {
+TEST_CASE("a random scenario survives a round trip through text, and gives the same run") {
     for (std::uint64_t seed = 0; seed < 8; ++seed) {
         drawing how;
         how.faulty = 5s;
@@ -45,7 +45,7 @@ TEST_CASE("a drawn scenario comes back from its text, and gives the same run") {
     }
 }
 
-TEST_CASE("what one kind of fault draws shifts no other kind") {
+TEST_CASE("disabling one kind of fault does not change the faults of other kinds") {
     const world w(3);
     fault_rates rates;
     const auto all = fault_drawer(w, 3, 60s, rates).draw();
@@ -56,7 +56,7 @@ TEST_CASE("what one kind of fault draws shifts no other kind") {
     CHECK(fault_drawer(w, 3, 60s, rates).draw() == others);
 }
 
-TEST_CASE("a scenario that makes no sense is refused by its line") {
+TEST_CASE("an invalid scenario is refused with the line number") {
     const std::pair<const char*, const char*> cases[] = {
         {"", "line 1: \"scenario 1\" expected"},
         {"seed 1", "line 1: \"scenario 1\" expected"},
@@ -103,7 +103,7 @@ TEST_CASE("a scenario that makes no sense is refused by its line") {
     }
 }
 
-TEST_CASE("what is by default may be said") {
+TEST_CASE("every tunable can be set to its default value") {
     const auto text = [](const auto& value) {
         using type = std::remove_cvref_t<decltype(value)>;
         if constexpr (std::is_same_v<type, duration>) return sim::to_text(value);
@@ -119,7 +119,7 @@ TEST_CASE("what is by default may be said") {
     });
 }
 
-TEST_CASE("everything that may be varied is, up to what ships") {
+TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
     std::map<std::string, std::string> usual;
     std::set<std::string> varied;
     const auto text = [](const auto& value) {
@@ -153,16 +153,16 @@ TEST_CASE("everything that may be varied is, up to what ships") {
         CHECK(usual.contains(name));
 }
 
-TEST_CASE("nothing is taken that would come when all is mended already") {
+TEST_CASE("faults, edits and operations after the fault period are refused") {
     const std::string late = ": that is when all is mended already: \"faulty\" says for how long things happen";
     CHECK(parse_scenario("scenario 1\nat 20s pause 1 for 1s\n").wrong == "line 2" + late);
     CHECK(parse_scenario("scenario 1\nat 19.9s pause 1 for 1s\n").wrong == "");
     CHECK(parse_scenario("scenario 1\nat 9s reset\nat 10s edit 1 n7\nfaulty 10s\n").wrong == "line 3" + late);
     CHECK(parse_scenario("scenario 1\nworkload consensus\nat 20s read 1 o7\n").wrong == "line 3" + late);
-    CHECK(parse_scenario("scenario 1\nat 25s expect 1 leads\n").wrong == "");  // it is looked at when the faults end
+    CHECK(parse_scenario("scenario 1\nat 25s expect 1 leads\n").wrong == "");  // expectations may come later
 }
 
-TEST_CASE("what would do nothing, or what nothing could do, is refused as a number of its fault") {
+TEST_CASE("a fault with an ineffective or impossible parameter is refused") {
     const std::pair<const char*, const char*> cases[] = {
         {"slow 1 by 0 for 1s", "slow: want a number from 2 to 1000"},
         {"slow 1 by 1000000000 for 1s", "slow: want a number from 2 to 1000"},
@@ -188,7 +188,7 @@ TEST_CASE("what would do nothing, or what nothing could do, is refused as a numb
         "");
 }
 
-TEST_CASE("what befalls folders befalls nothing where there are none") {
+TEST_CASE("folder faults and edits are refused in the consensus workload") {
     for (const char* text : {"rot 1 by 1", "wipe 1 for 1s", "older 1 for 1s", "root-gone 1 by 0 for 1s",
                              "deny 1 by 0 for 1s", "lose-events 1"})
         CHECK(parse_scenario("scenario 1\nworkload consensus\nat 1s " + std::string(text)).wrong ==
@@ -197,7 +197,7 @@ TEST_CASE("what befalls folders befalls nothing where there are none") {
           "line 3: nobody edits anything where there are no folders");
 }
 
-TEST_CASE("a scenario by hand does what it says, comments and all") {
+TEST_CASE("a scenario with comments runs its edits and faults") {
     const auto read = parse_scenario("# a leader goes\nscenario 1\nseed 7\nfaulty 4s\n"
                                      "at 1s edit 1 n1   # somebody edits\nat 2s crash leader process down 500ms\n"
                                      "at 3s cut 1 | others for 200ms\n");
@@ -242,7 +242,7 @@ TEST_CASE("shrinking keeps what a failure needs, and nothing else") {
     CHECK(runs == 10);
 }
 
-TEST_CASE("shrinking takes away nodes that are not the last, and what names others goes on naming them") {
+TEST_CASE("shrinking can remove any node, and renumbers references to the others") {
     const auto read = parse_scenario(
         "scenario 1\nworkload consensus\nnodes 5\nwithout 1 4 down\nidle 10s\nat 1s pause 2 for 1s\nat 2s cut 1 4 | 3 "
         "5 for 1s\nat 3s pause 4 for 1s\n"
@@ -263,7 +263,7 @@ TEST_CASE("shrinking takes away nodes that are not the last, and what names othe
           "at 5s ask 3 o2\nat 6s expect 3 follows\nat 6s expect 2 follows\nat 7s expect o2 answered\n");
 }
 
-TEST_CASE("shrinking keeps what a run ends with where it fails there") {
+TEST_CASE("shrinking keeps the final phase that a failure needs") {
     const auto read = parse_scenario("scenario 1\nnodes 5\nwithout 2 5 down\nidle 10s\n");
     REQUIRE(read.wrong == "");
     const scenario small = shrinker(
@@ -275,7 +275,7 @@ TEST_CASE("shrinking keeps what a run ends with where it fails there") {
     CHECK(parse_scenario(to_text(small)).wrong == "");
 }
 
-TEST_CASE("a run fails like another whose numbers are others, and not like one in which something else is stuck") {
+TEST_CASE("failures match if they differ only in numbers, but not if their causes differ") {
     const failure first{exit_class::correctness, "node 1 applies 12 twice", "apply_order"};
     CHECK(is_alike({exit_class::correctness, "node 3 applies 7 twice", "apply_order"}, first));
     CHECK(!is_alike({exit_class::correctness, "node 1 applies 12 too early", "apply_order"}, first));

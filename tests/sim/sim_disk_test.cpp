@@ -1,4 +1,4 @@
-// What a power failure takes from a simulated disk, and what it must leave.
+// Tests which data of a simulated disk a power failure may lose, and which it must keep.
 #include <tests/catch.hpp>
 
 #include <sim/disk/sim_disk.hpp>
@@ -37,7 +37,7 @@ struct fixture {
 
 }  // namespace
 
-TEST_CASE("what was synced, with its directory, survives every power failure") {
+TEST_CASE("a synced file in a synced directory survives every power failure") {
     for (std::uint64_t seed = 0; seed < 200; ++seed) {
         fixture f(seed);
         const auto file = f.make("a", "first");
@@ -108,7 +108,7 @@ TEST_CASE("a failed sync is final: a later one that succeeds does not bring its 
     CHECK(lost);
 }
 
-TEST_CASE("an exchange is whole or absent, and never loses either file") {
+TEST_CASE("an exchange is atomic across a power failure, and never loses either file") {
     std::set<std::string> seen;
     for (std::uint64_t seed = 0; seed < 200; ++seed) {
         fixture f(seed);
@@ -127,7 +127,7 @@ TEST_CASE("an exchange is whole or absent, and never loses either file") {
     CHECK(seen == std::set<std::string>{"AB", "BA"});
 }
 
-TEST_CASE("a file moved between directories stands in one of them after a power failure") {
+TEST_CASE("a file moved between directories is in exactly one of them after a power failure") {
     std::set<std::string> seen;
     for (std::uint64_t seed = 0; seed < 300; ++seed) {
         fixture f(seed);
@@ -164,7 +164,7 @@ TEST_CASE("syncing a directory does not sync the name of the directory itself") 
     CHECK(vanished);
 }
 
-TEST_CASE("a directory that the power takes takes its names along, and they count for no file any more") {
+TEST_CASE("link counts exclude names in directories that a power failure lost") {
     std::set<std::uint64_t> seen;
     for (std::uint64_t seed = 0; seed < 300; ++seed) {
         fixture f(seed);
@@ -188,7 +188,7 @@ TEST_CASE("a directory that the power takes takes its names along, and they coun
     CHECK(seen == std::set<std::uint64_t>{1, 2, 3});
 }
 
-TEST_CASE("a removed directory is not lost before it was emptied") {
+TEST_CASE("a directory's removal is never durable before the moves that emptied it") {
     for (std::uint64_t seed = 0; seed < 300; ++seed) {
         fixture f(seed);
         REQUIRE(f.disk.make_directory(f.root, "d", 0755));
@@ -209,7 +209,7 @@ TEST_CASE("a removed directory is not lost before it was emptied") {
     }
 }
 
-TEST_CASE("an unlinked file lives while it is open, and its number comes back afterwards") {
+TEST_CASE("an unlinked file exists while it is open, and its inode number is reused afterwards") {
     fixture f(1);
     const auto file = f.make("a", "A");
     const auto number = f.disk.status(file)->inode;
@@ -233,7 +233,7 @@ TEST_CASE("a full disk refuses to grow a file and keeps what it has") {
     CHECK(f.disk.available_bytes() == 10);
 }
 
-TEST_CASE("a loss of power in the midst of a sync leaves the first changes, a torn one, and none behind it") {
+TEST_CASE("a power failure during a sync tears the write") {
     const std::string old(2048, 'o'), fresh(2048, 'n');
     std::set<std::string> seen;
     for (std::uint64_t seed = 0; seed < 50; ++seed) {
@@ -250,7 +250,7 @@ TEST_CASE("a loss of power in the midst of a sync leaves the first changes, a to
     CHECK(seen.size() > 10);
 }
 
-TEST_CASE("modes close things to programs that are not root's, and to no user") {
+TEST_CASE("enforced modes restrict programs, but not simulated users") {
     fixture f(1);
     REQUIRE(f.disk.make_directory(f.root, "d", 0755));
     const auto d = f.disk.open_directory_at(sim_disk::user, f.root, "d").value();

@@ -1,4 +1,4 @@
-// The simulated disk, as a node sees it, keeps what file_system promises.
+// Runs the file_system conformance suite on the simulated disk.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -31,6 +31,6 @@ struct disk_fixture {
 
 }  // namespace
 
-TEST_CASE("the simulated disk does what every file_system must") {
+TEST_CASE("the simulated disk conforms to file_system") {
     CHECK(testing::check_file_system<disk_fixture>() == std::vector<std::string>{});
 }

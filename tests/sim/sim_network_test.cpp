@@ -1,4 +1,4 @@
-// The simulated network: what every byte_streams promises, and what only a simulated one can be made to do.
+// Tests the simulated network: conformance to byte_streams, and injected faults.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -60,7 +60,7 @@ struct connected : two_nodes {
 
 }  // namespace
 
-TEST_CASE("simulated streams keep what byte_streams promises") {
+TEST_CASE("simulated streams conform to byte_streams") {
     for (const std::uint64_t seed : {1u, 2u, 3u})
         CHECK(testing::check_byte_streams<two_nodes>(seed) == std::vector<std::string>{});
 }
@@ -87,8 +87,7 @@ TEST_CASE("a connect through a cut link hangs, then fails") {
     CHECK(*outcome == errc::timed_out);
 }
 
-TEST_CASE(
-    "a process that dies is noticed by the other end at once, a machine without power only by who speaks to it again") {
+TEST_CASE("a peer notices a process crash at once, but a power failure only by sending to the rebooted node") {
     {
         connected c;
         c.read(c.here);
@@ -108,7 +107,7 @@ TEST_CASE(
     CHECK(c.outcome->error() == errc::connection_lost);
 }
 
-TEST_CASE("a reset breaks both ends and loses what was under way") {
+TEST_CASE("a reset breaks both ends of a connection") {
     connected c;
     c.read(c.there);
     REQUIRE(c.network.reset_one(node_id(1)));
@@ -120,7 +119,7 @@ TEST_CASE("a reset breaks both ends and loses what was under way") {
     CHECK(*c.written == errc::connection_lost);
 }
 
-TEST_CASE("the shipped transport brings frames in order over simulated streams, through resets too") {
+TEST_CASE("stream_transport delivers frames in order over simulated streams, even with resets") {
     two_nodes c(5);
     using transport_type = stream_transport<sim_runtime, sim_streams>;
     std::vector<peer_address> peers{{node_id(1), "node1:1"}, {node_id(2), "node2:1"}};
@@ -182,7 +181,7 @@ TEST_CASE("the message-level transport loses, repeats and reorders, connects aga
     CHECK(other.counters().rejected > 0);
 }
 
-TEST_CASE("the message-level transport tells that a way broke before it tells of the next one, however late it tells") {
+TEST_CASE("the message-level transport reports a disconnect before the next connect, despite delays") {
     two_nodes c(6);
     c.cables.options().delay_max = 60ms;
     c.cables.options().shape = delay_shape::heavy_tailed;
@@ -215,8 +214,8 @@ TEST_CASE("the message-level transport tells that a way broke before it tells of
     CHECK(disconnects == 200);
 }
 
-// Seed 1006143: a leader counted what a disk acknowledged before it was told that it is another disk.
-TEST_CASE("the message-level transport brings no frame of a disk before it told that the peer is on it") {
+// Otherwise a leader could count an acknowledgement before it learns that the peer has a new disk.
+TEST_CASE("the message-level transport reports a peer's disk id before delivering its frames") {
     two_nodes c(6);
     c.cables.options().delay_max = 60ms;
     c.cables.options().shape = delay_shape::heavy_tailed;
@@ -248,7 +247,7 @@ TEST_CASE("the message-level transport brings no frame of a disk before it told 
     CHECK(frames > 500);
 }
 
-TEST_CASE("message-level bulk loses, repeats, breaks and queues on its own, and control notices nothing of it") {
+TEST_CASE("faults and queueing on the message-level bulk channel do not affect the control channel") {
     two_nodes c(5);
     message_options odds;
     odds.lost_one_in = odds.repeated_one_in = odds.broken_one_in = 0;

@@ -1,4 +1,4 @@
-// The model of frames keeps what transport promises, where nothing is lost by chance and no frame overtakes another one.
+// Runs the transport conformance suite on sim_transport, without random loss or reordering.
 #include <tests/sim/three_machines.hpp>
 
 #include <lockstep/testing/transport_conformance.hpp>
@@ -24,7 +24,7 @@ struct machines : test::three_machines {
 
 }  // namespace
 
-TEST_CASE("sim_transport does what every transport must") {
+TEST_CASE("sim_transport conforms to transport") {
     for (const std::uint64_t seed : {1u, 2u, 3u})
         CHECK(testing::check_transport<machines>(seed) == std::vector<std::string>{});
 }

@@ -1,4 +1,4 @@
-// The shipped transport keeps what transport promises over simulated connections as well, with delays of many lengths.
+// Tests stream_transport over simulated connections with varied delays, including its conformance to `transport`.
 #include <tests/sim/three_machines.hpp>
 
 #include <lockstep/base/endian.hpp>
@@ -22,7 +22,7 @@ struct machines : test::three_machines {
     }
 };
 
-/// Nodes 1 and 2: number 1 sends bulk without end, in numbered frames of 32 KiB, whenever it may.
+/// Node 1 sends node 2 numbered bulk frames of 32 KiB as fast as the transport accepts them.
 struct busy_pair : machines {
     /// A connection moves 4 KiB at a time, about 4 MB in a second.
     busy_pair() : machines(9, {.slow_one_in = 0}, {.buffer_max = 4096}) {
@@ -57,7 +57,7 @@ struct busy_pair : machines {
 
 }  // namespace
 
-TEST_CASE("stream_transport over simulated connections does what every transport must") {
+TEST_CASE("stream_transport over simulated connections conforms to transport") {
     for (const std::uint64_t seed : {1u, 2u, 3u})
         CHECK(testing::check_transport<machines>(seed) == std::vector<std::string>{});
 }
@@ -76,12 +76,12 @@ TEST_CASE("control takes a few milliseconds over slow connections while megabyte
     }
     CHECK(longest < 10ms);
     CHECK(p.most_queued <= stream_transport_options{}.bulk_queue_bytes_max);
-    // What stands before a new frame of bulk takes longer than that by far.
+    // The bulk queue takes far longer than that to drain.
     CHECK(p.bulk.size() > 300);
     CHECK(p.lost == 0);
 }
 
-TEST_CASE("bulk keeps its order through resets, and its producer goes on by what drained tells") {
+TEST_CASE("bulk frames stay in order across resets, and drained resumes their producer") {
     busy_pair p;
     for (int round = 0; round < 40; ++round) {
         p.w.run_until(p.w.now() + 250ms);

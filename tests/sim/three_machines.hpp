@@ -1,4 +1,4 @@
-// Three machines whose programs do nothing, for the checks of transports: what they need beside a transport of each.
+// Three machines with empty programs: the base of the fixtures for transport conformance.
 #pragma once
 
 #include <tests/catch.hpp>

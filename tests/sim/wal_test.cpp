@@ -1,5 +1,5 @@
-// The write-ahead log over the simulated disk: whatever call it crashes at, and whatever the power takes, what it
-// acknowledged and not dropped is there again, and what is there is what some prefix of its appends made.
+// Tests the write-ahead log on the simulated disk, with crashes at any call and power failures. Recovery must yield the
+// result of a prefix of the appends, including every acknowledged entry that was not dropped.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -18,8 +18,8 @@ using log_type = storage::wal<sim_runtime, sim_file_system>;
 struct log_image {
     lockstep::term term;
     node_id voted_for;
-    log_position base;                ///< what was dropped at most; the log may begin before
-    std::vector<log_record> records;  ///< behind the base
+    log_position base;                ///< the last entry that may be dropped; the log may begin earlier
+    std::vector<log_record> records;  ///< the entries after `base`
     friend bool operator==(const log_image&, const log_image&) = default;
 
     log_index last() const { return base.index + records.size(); }
@@ -37,7 +37,7 @@ struct log_image {
         base = at;
         records.clear();
     }
-    /// Returns whether `to` is in it, or before it.
+    /// Drops the entries up to `to`. Returns false if `to` is beyond the log or has a different term.
     bool drop(const log_position& to) {
         if (to.index <= base.index) return to.index < base.index || to.term == base.term;
         if (to.index > last()) return false;
@@ -48,10 +48,10 @@ struct log_image {
     }
 };
 
-/// Survives the crashes: what may come back.
+/// The states that recovery may yield. Survives crashes.
 struct expectation {
     std::vector<log_image> images{log_image{}};  ///< after each append since the last recovery
-    std::size_t acknowledged = 0;                ///< at least this one
+    std::size_t acknowledged = 0;                ///< index of the last acknowledged image
     std::size_t recoveries = 0;
     std::size_t appends = 0;
     std::size_t drops = 0;
@@ -67,7 +67,7 @@ public:
         : s_(s), e_(e), random_(s.runtime.random()), log_(s.runtime, s.file_system, "/state", {65536, 30'000}) {
         log_.open([this](recovered_log found, storage_error error) {
             if (error.code == errc::halted) return;
-            if (error.code == errc::io_error) return;  // this one failed in a sync: it ends
+            if (error.code == errc::io_error) return;  // a sync failed, so this process stops
             if (error.code) return fail("recovery refused: " + error.code.message() + " " + error.detail);
             image_.term = found.term;
             image_.voted_for = found.voted_for;
@@ -96,7 +96,7 @@ private:
     void compare() {
         std::size_t fits = e_.images.size();
         for (std::size_t i = e_.acknowledged; i < e_.images.size() && fits == e_.images.size(); ++i) {
-            // As much as both have: what was dropped may be there still, and the drop of a moment ago may be done.
+            // Compare from the later base: dropped entries may still exist, and a later drop may have taken effect.
             log_image had = e_.images[i], found = image_;
             if (found.drop(had.base) && had.drop(found.base) && had == found) fits = i;
         }
@@ -114,14 +114,14 @@ private:
         append();
     }
 
-    /// The furthest that anything was dropped since the last recovery.
+    /// The highest index dropped since the last recovery.
     log_index dropped_before() const {
         log_index most;
         for (const auto& image : e_.images) most = std::max(most, image.base.index);
         return most;
     }
 
-    /// Something that was answered.
+    /// Drops a random prefix of the acknowledged entries.
     void drop() {
         const log_image& sure = e_.images[e_.acknowledged];
         if (e_.acknowledged + 1 != e_.images.size() || sure.records.empty()) return;
@@ -194,11 +194,11 @@ std::string run(std::uint64_t seed, expectation& e, bool failing_syncs = false) 
         const bool short_life = draw.one_in(2);
         const std::uint64_t call = draw.between(1, short_life ? 30 : 400);
         box.crash_at_call(call, draw.one_in(3) ? crash_kind::process : crash_kind::power);
-        // A process that ends over a failed sync leaves a page cache that shows more than there is.
+        // After a failed sync and a process crash, the page cache may hold data that the disk lacks.
         const bool failing = failing_syncs && draw.one_in(3);
         box.fail_at_call(failing ? draw.between(1, 30) : 0, errc::io_error,
                          [](fs_call c) { return c == fs_call::sync_file; });
-        // Idle logs make no calls: the crash then comes by the clock.
+        // An idle log makes no calls, so crash after a timeout.
         if (!w.run_until([&] { return !box.running() || !e.wrong.empty(); }, w.now() + 200ms))
             box.crash(failing ? crash_kind::process : crash_kind::power);
     }
@@ -227,7 +227,7 @@ TEST_CASE("an acknowledged append survives crashes at any call of a log that is 
     CHECK(appends > 5000);
 }
 
-TEST_CASE("an acknowledged append survives processes that end over a failed sync") {
+TEST_CASE("an acknowledged append survives a process that stops after a failed sync") {
     std::size_t recoveries = 0;
     for (std::uint64_t seed = 1000; seed < 1150; ++seed) {
         expectation e;

@@ -1,4 +1,4 @@
-// The shipped watchers keep what watcher promises on simulated kernel events, also where most of them are lost.
+// Runs the watcher conformance suite on simulated kernel events, also with most events lost.
 #include <tests/catch.hpp>
 
 #include <sim/machine/machine.hpp>
@@ -62,16 +62,16 @@ private:
 
 }  // namespace
 
-TEST_CASE("the watcher over simulated kernel events does what every watcher must") {
+TEST_CASE("the watcher over simulated kernel events conforms to watcher") {
     CHECK(testing::check_watcher<watched_machine>(watcher_choice::inotify, 1u, 256u) == std::vector<std::string>{});
     CHECK(testing::check_watcher<watched_machine>(watcher_choice::inotify, 2u, 256u) == std::vector<std::string>{});
 }
 
-TEST_CASE("a watcher that loses most of its events does what every watcher must") {
+TEST_CASE("a watcher that loses most of its events conforms to watcher") {
     CHECK(testing::check_watcher<watched_machine>(watcher_choice::inotify, 1u, 1u) == std::vector<std::string>{});
     CHECK(testing::check_watcher<watched_machine>(watcher_choice::inotify, 2u, 2u) == std::vector<std::string>{});
 }
 
-TEST_CASE("a watcher that polls does what every watcher must") {
+TEST_CASE("a watcher that polls conforms to watcher") {
     CHECK(testing::check_watcher<watched_machine>(watcher_choice::polling, 1u, 256u) == std::vector<std::string>{});
 }

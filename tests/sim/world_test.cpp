@@ -7,7 +7,7 @@
 using namespace lockstep;
 using namespace lockstep::sim;
 
-TEST_CASE("events that go round without time passing end a run as a failure of liveness") {
+TEST_CASE("endless events at one instant fail the run as a livelock") {
     world w(1);
     const std::function<void()> again = [&] { w.schedule(w.now(), trace_kind::world, nullptr, 0, [&] { again(); }); };
     again();
@@ -18,7 +18,7 @@ TEST_CASE("events that go round without time passing end a run as a failure of l
     CHECK(w.now() == time_point{});
 }
 
-TEST_CASE("so do more events in each second than any work takes, and what they are is told") {
+TEST_CASE("an excessive event rate fails the run, and the most frequent event is named") {
     world w(1);
     const auto node = std::make_shared<incarnation>(incarnation{node_id(2)});
     std::function<void()> again = [&] {

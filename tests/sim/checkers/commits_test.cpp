@@ -1,4 +1,4 @@
-// The checkers of commits, application and reads, each with a story that it lets pass and one that it does not.
+// Tests the checkers of commits, applied entries and reads, each with valid and invalid sequences of events.
 #include <tests/sim/checkers/consensus_bench.hpp>
 
 #include <sim/checkers/apply_order.hpp>
@@ -22,7 +22,7 @@ void apply(Bench& b, node_id node, const raft::entry& e, std::uint64_t state = 0
 
 }  // namespace
 
-TEST_CASE("what a majority holds may be called committed and applied, whether the leader's disk has it or not") {
+TEST_CASE("entries on a majority may be committed and applied, even if the leader's disk lacks them") {
     consensus_bench<commit_on_majority> b;
     b.elect(n1, 1);
     b.replicate({n2, n3}, 1, 2, 1);
@@ -31,7 +31,7 @@ TEST_CASE("what a majority holds may be called committed and applied, whether th
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a commit that one disk of three holds is seen when it is said") {
+TEST_CASE("announcing a commit that only one of three disks holds is detected") {
     consensus_bench<commit_on_majority> b;
     b.elect(n1, 1);
     b.replicate({n1}, 1, 2, 1);
@@ -41,7 +41,7 @@ TEST_CASE("a commit that one disk of three holds is seen when it is said") {
           "node 1 says that index 2 is committed, and a majority holds durably what is committed up to 1 only");
 }
 
-TEST_CASE("an entry of an older term that a majority holds is not committed by that") {
+TEST_CASE("an entry of an older term is not committed merely because a majority holds it") {
     consensus_bench<commit_on_majority> b;  // figure 8 of the paper
     b.elect(n1, 2);
     b.replicate({n1}, 1, 1, 2);
@@ -54,7 +54,7 @@ TEST_CASE("an entry of an older term that a majority holds is not committed by t
           "node 1 says that index 1 is committed, and a majority holds durably what is committed up to 0 only");
 }
 
-TEST_CASE("an entry of an older term is committed with one of the own term behind it") {
+TEST_CASE("an entry of an older term is committed together with a later entry of the leader's term") {
     consensus_bench<commit_on_majority> b;
     b.elect(n1, 2);
     b.replicate({n1}, 1, 1, 2);
@@ -64,9 +64,8 @@ TEST_CASE("an entry of an older term is committed with one of the own term behin
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE(
-    "the leader may be the last whose disk has an entry, even when those that had it have gone on to the next term") {
-    consensus_bench<commit_on_majority> b;  // its disk stalled; an acknowledgement that was on its way commits it
+TEST_CASE("the leader's late write can commit an entry after its follower has moved to the next term") {
+    consensus_bench<commit_on_majority> b;  // the leader's disk stalls while an acknowledgement is in flight
     b.elect(n1, 1);
     b.replicate({n1, n3}, 1, 1, 1);
     b.replicate({n3}, 2, 2, 1);
@@ -77,7 +76,7 @@ TEST_CASE(
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("what was cut off meanwhile counts no more for the term that it came in") {
+TEST_CASE("a truncated entry no longer counts towards a majority") {
     consensus_bench<commit_on_majority> b;
     b.elect(n1, 1);
     b.replicate({n2}, 1, 2, 1);
@@ -88,7 +87,7 @@ TEST_CASE("what was cut off meanwhile counts no more for the term that it came i
     CHECK(b.verdict() == "node 1 applied what no majority holds durably at index 2");
 }
 
-TEST_CASE("another entry than the committed one is seen when it is applied") {
+TEST_CASE("applying an entry that differs from the committed one is detected") {
     consensus_bench<commit_on_majority> b;
     b.elect(n1, 1);
     b.replicate({n1, n2}, 1, 1, 1);
@@ -96,14 +95,14 @@ TEST_CASE("another entry than the committed one is seen when it is applied") {
     CHECK(b.verdict() == "node 3 applied another entry than the one that was committed at index 1");
 }
 
-TEST_CASE("an applied entry that no majority holds is seen") {
+TEST_CASE("an applied entry that no majority holds is detected") {
     consensus_bench<commit_on_majority> b;
     b.replicate({n1}, 1, 1, 1);
     apply(b, n1, entry_at(1, 1));
     CHECK(b.verdict() == "node 1 applied what no majority holds durably at index 1");
 }
 
-TEST_CASE("a follower applies what it was told and has") {
+TEST_CASE("a follower may apply entries only up to the commit index that it received") {
     consensus_bench<follower_commit> b;
     b.seen.started(n2, {});
     b.elect(n1, 1);
@@ -126,8 +125,7 @@ TEST_CASE("an append commits no further than this term's appends reached") {
     CHECK(b.verdict() == "node 2 applied more than it was told to be committed, which is 1, at index 2");
 }
 
-TEST_CASE(
-    "what was acknowledged to a former leader, and comes late, takes nothing back of what the present one knows") {
+TEST_CASE("a late acknowledgement of an earlier term does not lower the match index") {
     consensus_bench<follower_commit> b;
     b.hear(n2, n1, 2, raft::append_reply{false, log_index(3), {}, {}});
     b.hear(n2, n1, 1, raft::append_reply{false, log_index(1), {}, {}});
@@ -135,7 +133,7 @@ TEST_CASE(
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("what a former leader says late takes nothing back of what the present one said") {
+TEST_CASE("a late heartbeat of a former leader does not undo the current leader's appends") {
     consensus_bench<follower_commit> b;
     b.seen.started(n2, {});
     b.replicate({n2}, 1, 3, 2);
@@ -146,14 +144,14 @@ TEST_CASE("what a former leader says late takes nothing back of what the present
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("what is not on its own disk is not applied by a node") {
+TEST_CASE("applying an entry that is not on the node's own disk is detected") {
     consensus_bench<follower_commit> b;
     b.hear(n1, n2, 1, raft::heartbeat{log_index(2), 1});
     apply(b, n2, entry_at(1, 1));
     CHECK(b.verdict() == "node 2 applied what is not on its own disk at index 1");
 }
 
-TEST_CASE("a heartbeat names no more than what was acknowledged in its term") {
+TEST_CASE("a heartbeat's commit index must not exceed the index acknowledged in its term") {
     consensus_bench<follower_commit> b;
     b.hear(n2, n1, 1, accepted(3));
     b.say(n1, n2, 1, raft::heartbeat{log_index(3), 1});
@@ -162,7 +160,7 @@ TEST_CASE("a heartbeat names no more than what was acknowledged in its term") {
     CHECK(b.verdict() == "node 1 tells node 2 that index 3 is committed, which acknowledged 0 in term 2");
 }
 
-TEST_CASE("a process applies from its snapshot on, and goes on behind one that it installs") {
+TEST_CASE("a process applies each entry once, starting after its initial or installed snapshot") {
     consensus_bench<apply_order> b;
     b.seen.snapshot_kept(n1, {log_index(4), term(1)});
     b.seen.started(n1, {log_index(4), term(1)});
@@ -175,14 +173,14 @@ TEST_CASE("a process applies from its snapshot on, and goes on behind one that i
     CHECK(b.verdict() == "node 1 applied behind index 10 what stands at index 10");
 }
 
-TEST_CASE("a state that is installed is on the disk first") {
+TEST_CASE("a snapshot must be durable before it is installed") {
     consensus_bench<apply_order> b;
     b.seen.started(n1, {});
     b.seen.installed(n1, {log_index(9), term(1)}, 0);
     CHECK(b.verdict() == "node 1 installed a state that is not on its disk at index 9");
 }
 
-TEST_CASE("a log that begins behind the snapshot is seen when it is cut, and when a process starts with it") {
+TEST_CASE("a gap between snapshot and log is detected at compaction and at a start") {
     const durable_write drop{term(1), n1, {}, {}, log_position{log_index(3), term(1)}, false};
     consensus_bench<apply_order> b;
     b.replicate({n1}, 1, 4, 1);
@@ -198,7 +196,7 @@ TEST_CASE("a log that begins behind the snapshot is seen when it is cut, and whe
     CHECK(c.verdict() == "node 1 starts from a state of index 2, and its log begins at index 3");
 }
 
-TEST_CASE("nodes that come to another entry or to another state are seen") {
+TEST_CASE("nodes that apply different entries or reach different states are detected") {
     consensus_bench<state_machine_safety> b;
     apply(b, n1, entry_at(1, 1), 7);
     apply(b, n2, entry_at(1, 1), 7);
@@ -212,7 +210,7 @@ TEST_CASE("nodes that come to another entry or to another state are seen") {
     CHECK(c.verdict() == "node 2 applied another entry than others at index 1");
 }
 
-TEST_CASE("a read that was forwarded is answered with what was applied when it was asked for, or later") {
+TEST_CASE("a forwarded read must reflect every entry applied before it was requested") {
     consensus_bench<read_freshness> b;
     apply(b, n3, entry_at(7, 1));
     b.say(n2, n1, 0, raft::read_request{42});
@@ -226,28 +224,28 @@ TEST_CASE("a read that was forwarded is answered with what was applied when it w
           "node 1 answers a read that was asked for when index 8 had been applied, with the state at index 7");
 }
 
-TEST_CASE("a commit grows, and begins again where a new process finds its state") {
+TEST_CASE("the commit index may grow, and may fall back to the snapshot after a restart") {
     consensus_bench<commit_order> b;
     b.say(n1, n2, 1, raft::append_request{{}, {}, log_index(4), {}});
     apply(b, n1, entry_at(5, 1));
     b.say(n1, n3, 1, raft::append_request{{}, {}, log_index(5), {}});
-    b.say(n1, n2, 1, raft::heartbeat{log_index(3), 1});  // that one has no more yet
+    b.say(n1, n2, 1, raft::heartbeat{log_index(3), 1});  // node 2 has no later entries yet
     b.say(n1, n3, 1, raft::heartbeat{log_index(5), 2});
-    b.say(n1, n3, 3, raft::heartbeat{log_index(2), 1});  // a term later it knows nothing of its peers
+    b.say(n1, n3, 3, raft::heartbeat{log_index(2), 1});  // a new term resets the match indexes
     b.seen.started(n1, {log_index(2), term(1)});
     b.say(n1, n2, 3, raft::append_request{{}, {}, log_index(2), {}});
     b.say(n1, n3, 3, raft::heartbeat{log_index(0), 1});
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a commit that falls is seen when it is said") {
+TEST_CASE("a decreasing commit index is detected when it is sent") {
     consensus_bench<commit_order> b;
     b.say(n1, n2, 1, raft::append_request{{}, {}, log_index(4), {}});
     b.say(n1, n3, 2, raft::append_request{{}, {}, log_index(3), {}});
     CHECK(b.verdict() == "node 1 calls index 3 committed, after 4");
 }
 
-TEST_CASE("a commit below what was applied, or below the state of the start, is seen") {
+TEST_CASE("a commit index below the applied index or the initial snapshot is detected") {
     for (const bool start : {true, false}) {
         consensus_bench<commit_order> b;
         if (start) b.seen.started(n1, {log_index(7), term(1)});
@@ -257,7 +255,7 @@ TEST_CASE("a commit below what was applied, or below the state of the start, is 
     }
 }
 
-TEST_CASE("a peer that is told less than before in the same term is seen, unless its disk is another") {
+TEST_CASE("sending a peer a lower commit index in the same term is detected, unless the peer was wiped") {
     for (const bool wiped : {true, false}) {
         consensus_bench<commit_order> b;
         b.say(n1, n2, 1, raft::heartbeat{log_index(3), 1});

@@ -1,4 +1,4 @@
-// A cluster of three that exists only as what is seen of it: for feeding one checker of the consensus with a story, by hand.
+// A fixture that feeds one consensus checker with scripted observations of three nodes. No real node runs.
 #pragma once
 
 #include <tests/catch.hpp>
@@ -25,7 +25,7 @@ struct consensus_bench {
         seen.add(checker);
     }
 
-    /// Says what is wrong; empty: nothing is.
+    /// The failure message, or an empty string if the checker passed.
     std::string verdict() const { return w.failed() ? w.failed()->text : std::string(); }
 
     void say(node_id from, node_id to, std::uint64_t t, raft::message_body body) {
@@ -49,12 +49,12 @@ struct consensus_bench {
         for (const auto& e : entries) what.entries.push_back(mark_of(e));
         seen.persisted(node, what);
     }
-    /// Two disks hold a vote for it.
+    /// Makes a vote for `node` durable on two disks.
     void elect(node_id node, std::uint64_t t) {
         write(node, t, node);
         write(node == n2 ? n3 : n2, t, node);
     }
-    /// Entries `from` to `to` of a term, on these disks, voted for as they are.
+    /// Writes entries `from` to `to` of term `t` to the disks of `nodes`. Their votes stay unchanged.
     void replicate(const std::vector<node_id>& nodes, std::uint64_t from, std::uint64_t to, std::uint64_t t) {
         std::vector<raft::entry> entries;
         for (std::uint64_t i = from; i <= to; ++i) entries.push_back(entry_at(i, t));

@@ -1,4 +1,4 @@
-// The checkers of elections, terms and votes, each with a story that it lets pass and one that it does not.
+// Tests the checkers of elections, terms and votes, each with valid and invalid sequences of events.
 #include <tests/sim/checkers/consensus_bench.hpp>
 
 #include <sim/checkers/election_safety.hpp>
@@ -13,21 +13,21 @@ using namespace lockstep;
 using namespace lockstep::sim;
 using namespace std::chrono_literals;
 
-TEST_CASE("a leader whom a majority voted for durably may speak as one") {
+TEST_CASE("a node with a majority of durable votes may act as leader") {
     consensus_bench<election_safety> b;
     b.elect(n1, 2);
     b.say(n1, n2, 2, raft::heartbeat{});
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a leader with one durable vote of three is none") {
+TEST_CASE("acting as leader with one durable vote of three is detected") {
     consensus_bench<election_safety> b;
     b.write(n1, 2, n1);
     b.say(n1, n2, 2, raft::heartbeat{});
     CHECK(b.verdict() == "node 1 speaks as leader, and no majority voted durably in term 2");
 }
 
-TEST_CASE("a term may be won after a later one was, by a vote that was long on its way to the disk") {
+TEST_CASE("a vote that becomes durable late may win a term after a later term was won") {
     consensus_bench<election_safety> b;
     b.write(n2, 3, n1);
     b.elect(n3, 4);
@@ -36,7 +36,7 @@ TEST_CASE("a term may be won after a later one was, by a vote that was long on i
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a second leader of a term is named, and so is the first") {
+TEST_CASE("a second leader in a term is detected, and both leaders are named") {
     consensus_bench<election_safety> b;
     b.elect(n1, 2);
     b.say(n1, n2, 2, raft::append_request{});
@@ -44,13 +44,13 @@ TEST_CASE("a second leader of a term is named, and so is the first") {
     CHECK(b.verdict() == "node 3 speaks as leader, and node 1 was elected in term 2");
 }
 
-TEST_CASE("nobody is called by the empty id") {
+TEST_CASE("a message to the empty node id is detected") {
     consensus_bench<election_safety> b;
     b.say(n1, no_node, 2, raft::vote_request{});
     CHECK(b.verdict() == "node 1 sends a message from or to the empty id");
 }
 
-TEST_CASE("votes that are on the disk may be said, again too") {
+TEST_CASE("a durable vote may be sent, also repeatedly") {
     consensus_bench<vote_durability> b;
     b.write(n2, 3, n1);
     b.say(n2, n1, 3, raft::vote_reply{false, true});
@@ -62,21 +62,21 @@ TEST_CASE("votes that are on the disk may be said, again too") {
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a vote that is said before it is on the disk is seen") {
+TEST_CASE("a vote that is sent before it is durable is detected") {
     consensus_bench<vote_durability> b;
     b.write(n2, 3, no_node);
     b.say(n2, n1, 3, raft::vote_reply{false, true});
     CHECK(b.verdict() == "node 2 votes for node 1 in term 3, and its disk holds term 3 with a vote for node 0");
 }
 
-TEST_CASE("who asks for votes has voted for itself, durably") {
+TEST_CASE("a candidate's own vote must be durable before it requests votes") {
     consensus_bench<vote_durability> b;
     b.write(n2, 3, n1);
     b.say(n2, n1, 4, raft::vote_request{});
     CHECK(b.verdict() == "node 2 votes for node 2 in term 4, and its disk holds term 3 with a vote for node 1");
 }
 
-TEST_CASE("a vote that changes within a term is seen, and so is one that is forgotten") {
+TEST_CASE("a vote that changes within a term is detected, and so is one that is forgotten") {
     for (const node_id later : {n3, no_node}) {
         consensus_bench<vote_durability> b;
         b.write(n2, 3, n1);
@@ -86,7 +86,7 @@ TEST_CASE("a vote that changes within a term is seen, and so is one that is forg
     }
 }
 
-TEST_CASE("a disk that took the place of a wiped one takes no part in elections") {
+TEST_CASE("a node whose disk was wiped must not take part in elections") {
     consensus_bench<vote_durability> b;
     b.write(n2, 3, n1);
     b.seen.wiped(n2);
@@ -96,30 +96,30 @@ TEST_CASE("a disk that took the place of a wiped one takes no part in elections"
     CHECK(b.verdict() == "node 2 takes part in an election in term 4, with a disk in place of one that was wiped");
 }
 
-TEST_CASE("terms that rise pass, and entries of terms up to the durable one") {
+TEST_CASE("rising terms are valid, and so are entries with terms up to the durable term") {
     consensus_bench<term_order> b;
     b.write(n1, 2, no_node, {entry_at(1, 1)});
     b.write(n1, 3, no_node, {entry_at(2, 3)});
     b.say(n1, n2, 3, raft::append_reply{});
-    b.say(n1, n2, 2, raft::vote_reply{true, true});  // asked for by one who is behind
+    b.say(n1, n2, 2, raft::vote_reply{true, true});  // answers a node that is in an older term
     b.say(n1, n2, 0, raft::read_request{});
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a term that falls on a disk is seen") {
+TEST_CASE("a decreasing durable term is detected") {
     consensus_bench<term_order> b;
     b.write(n1, 3, no_node);
     b.write(n1, 2, no_node);
     CHECK(b.verdict() == "node 1 went back from the durable term 3 to 2");
 }
 
-TEST_CASE("an entry that is ahead of its disk's term is seen") {
+TEST_CASE("an entry with a term above the durable term is detected") {
     consensus_bench<term_order> b;
     b.write(n1, 2, no_node, {entry_at(1, 3)});
     CHECK(b.verdict() == "node 1 holds an entry of term 3, above its durable term 2 at index 1");
 }
 
-TEST_CASE("a message of a term that its sender has left behind is seen") {
+TEST_CASE("a message with a term below its sender's durable term is detected") {
     consensus_bench<term_order> b;
     b.write(n1, 5, no_node);
     b.say(n1, n2, 4, raft::heartbeat_reply{});
@@ -137,7 +137,7 @@ TEST_CASE("a term may be taken from a message, a rejected pre-vote, or a pre-vot
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a pre-vote that was asked for is no reason for a higher term") {
+TEST_CASE("a received pre-vote request must not raise the term") {
     consensus_bench<pre_vote> b;
     b.hear(n2, n1, 3, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
     b.write(n1, 3, no_node);
@@ -154,14 +154,14 @@ TEST_CASE("a candidate that times out needs another pre-vote for its next term")
           "node 1 went from term 1 to 2, of which nobody told it and for which no majority would have voted");
 }
 
-TEST_CASE("a node that was told of a term does not stand in it without a pre-vote") {
+TEST_CASE("a node that learned a term from a message still needs a pre-vote to campaign in it") {
     consensus_bench<pre_vote> b;
     b.hear(n3, n1, 4, raft::heartbeat{});
     b.write(n1, 4, n1);
     CHECK(b.verdict() == "node 1 stands in term 4, and no majority would have voted for it");
 }
 
-TEST_CASE("a term that comes with a backup is none that the node went to; the next one is") {
+TEST_CASE("a term restored from a backup needs no justification, but the next term does") {
     consensus_bench<pre_vote> b;
     b.hear(n2, n1, 5, raft::heartbeat{});
     b.write(n1, 5, no_node);
@@ -185,7 +185,7 @@ TEST_CASE("a pre-vote is granted for the term asked for and no other") {
     CHECK(b.verdict() == "node 1 grants node 2 a pre-vote that it was not asked for, in term 4");
 }
 
-TEST_CASE("a leader has what was committed before its term") {
+TEST_CASE("a leader that holds all entries committed before its term passes") {
     consensus_bench<leader_completeness> b;
     b.elect(n1, 1);
     b.replicate({n1, n2}, 1, 3, 1);
@@ -196,7 +196,7 @@ TEST_CASE("a leader has what was committed before its term") {
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a candidate that is elected with less than what is committed is seen at once") {
+TEST_CASE("the election of a candidate that lacks committed entries is detected at once") {
     consensus_bench<leader_completeness> b;
     b.elect(n1, 1);
     b.replicate({n1, n2}, 1, 3, 1);
@@ -208,7 +208,7 @@ TEST_CASE("a candidate that is elected with less than what is committed is seen 
         "node 3 was elected in term 2 with a log that ends at index 2 of term 1, before what is committed at index 3");
 }
 
-TEST_CASE("a leader that claimed more than it has is seen when it begins to write") {
+TEST_CASE("a leader that overstated its log is detected at its first write") {
     consensus_bench<leader_completeness> b;
     b.elect(n1, 1);
     b.replicate({n1, n2}, 1, 3, 1);
@@ -219,10 +219,10 @@ TEST_CASE("a leader that claimed more than it has is seen when it begins to writ
     CHECK(b.verdict() == "node 3 leads term 2 without a committed entry at index 3");
 }
 
-TEST_CASE("a node that hears its leader does not stand before an election time-out is over") {
+TEST_CASE("a node must not campaign within an election timeout of hearing from its leader") {
     for (const auto& [after, wrong] : {std::pair(600ms, false), std::pair(300ms, true)}) {
         time_point now{};
-        const raft::options o;  // 500 ms at least
+        const raft::options o;  // the minimum election timeout is 500 ms
         consensus_bench<election_timer> b(o, [&](node_id) { return now; });
         b.elect(n1, 1);
         b.hear(n1, n2, 1, raft::heartbeat{{}, 1});
@@ -233,7 +233,7 @@ TEST_CASE("a node that hears its leader does not stand before an election time-o
     }
 }
 
-TEST_CASE("what a node decided before it heard of its leader may leave afterwards") {
+TEST_CASE("a vote request created before the node heard from its leader may be sent afterwards") {
     const raft::options o;
     consensus_bench<election_timer> b(o, [](node_id) { return time_point{}; });
     b.elect(n1, 1);
@@ -245,15 +245,15 @@ TEST_CASE("what a node decided before it heard of its leader may leave afterward
 
 namespace {
 
-/// What is told of n2 when it heard the leader n1, answered, and stands so long after it heard it.
+/// The verdict if n2 receives `said` from leader n1, sends `reply`, and campaigns once `after` has passed since `said`.
 std::string verdict_of(duration after, const raft::message_body& said, const raft::append_reply& reply) {
     time_point now{};
-    const raft::options o;  // 500 ms at least
+    const raft::options o;  // the minimum election timeout is 500 ms
     consensus_bench<election_timer> b(o, [&](node_id) { return now; });
     b.elect(n1, 2);
     b.write(n2, 2, n1, {entry_at(1, 1), entry_at(2, 1)});
     b.hear(n1, n2, 2, said);
-    now += 100ms;  // its disk takes its time
+    now += 100ms;  // the time of the disk write
     b.say(n2, n1, 2, reply);
     now += after - 100ms;
     b.say(n2, n3, 3, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
@@ -262,8 +262,7 @@ std::string verdict_of(duration after, const raft::message_body& said, const raf
 
 }  // namespace
 
-TEST_CASE("an append that a node acknowledges or refuses puts off its standing as a heartbeat does, and an offer that "
-          "it has") {
+TEST_CASE("acknowledged or rejected appends and redundant snapshot offers reset the election timer") {
     const raft::append_request next{log_index(2), term(1), {}, {entry_at(3, 2)}}, far{log_index(9), term(2), {}, {}};
     const raft::append_reply acknowledged{false, log_index(3), {}, {}},
         refused{true, log_index(2), log_index(9), term(1)};
@@ -275,10 +274,10 @@ TEST_CASE("an append that a node acknowledges or refuses puts off its standing a
         CHECK(verdict_of(600ms, said, reply).empty());
 }
 
-TEST_CASE("an answer that would have been given without an append tells nothing of it") {
+TEST_CASE("a reply that does not prove receipt of the append does not count as leader contact") {
     const raft::append_request next{log_index(2), term(1), {}, {entry_at(3, 2)}};
     CHECK(verdict_of(300ms, next, {true, {}, log_index(2), {}}).empty());                 // to a former leader
-    CHECK(verdict_of(300ms, next, {true, log_index(1), log_index(1), term(1)}).empty());  // of another append
+    CHECK(verdict_of(300ms, next, {true, log_index(1), log_index(1), term(1)}).empty());  // to another append
     CHECK(verdict_of(300ms, next, {false, log_index(4), {}, {}}).empty());
     time_point now{};
     const raft::options o;
@@ -288,13 +287,13 @@ TEST_CASE("an answer that would have been given without an append tells nothing 
     b.say(n2, n1, 2, raft::append_reply{false, log_index(1), {}, {}});
     now += 400ms;
     b.hear(n1, n2, 2, raft::append_request{{}, {}, {}, {entry_at(1, 2)}});
-    b.say(n2, n1, 2, raft::append_reply{false, log_index(1), {}, {}});  // the same again
+    b.say(n2, n1, 2, raft::append_reply{false, log_index(1), {}, {}});  // a repeated reply
     now += 200ms;
     b.say(n2, n3, 3, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a leader that hears no majority falls silent") {
+TEST_CASE("a leader that hears from no majority must step down") {
     time_point now{};
     const raft::options o;
     consensus_bench<quorum_contact> b(o, [&](node_id) { return now; });

@@ -1,4 +1,4 @@
-// The checkers of what users see on the disks, each with a story that it lets pass and one that it does not.
+// Tests the checkers of user-visible files, each with valid and invalid sequences of events.
 #include <tests/catch.hpp>
 
 #include <sim/checkers/barrier_promise.hpp>
@@ -16,7 +16,7 @@ using namespace lockstep::sim;
 
 namespace {
 
-/// A disk with /data/.lockstep on it, and calls on it by a user or by a node.
+/// A disk that contains /data/.lockstep, with helpers to change it as a user or as a node.
 struct disk_bench {
     explicit disk_bench(std::uint64_t number = 1) : disk(w, number) {
         make("/", "data");
@@ -82,7 +82,7 @@ struct visible_bench : disk_bench {
     void close(std::string_view text) { history.closed(node_id(2), "f", as_bytes(text), {}, false); }
 };
 
-/// What the cluster has, and what a node knows to stand on its disk: d, and f in it.
+/// A committed tree and a local tree that both contain d/f.
 struct two_trees {
     static entry_id id(std::uint64_t n) { return {{node_id(1), 1}, n}; }
     void put(entry_id what, folder::placement where, folder::entry_type type, std::uint64_t since) {
@@ -114,7 +114,7 @@ struct two_trees {
 
 }  // namespace
 
-TEST_CASE("a node changes what it likes in its directory, and nothing outside of it") {
+TEST_CASE("a node may change anything in its root, and nothing outside it") {
     disk_bench b;
     confinement checker(b.w, b.disk, node_id(1), "/data");
     b.write("/elsewhere", "mine", "of a user");
@@ -127,7 +127,7 @@ TEST_CASE("a node changes what it likes in its directory, and nothing outside of
     CHECK(b.verdict() == "node 1 changed /elsewhere/mine, outside of its directory /data");
 }
 
-TEST_CASE("a directory that was moved away under a node is still its own") {
+TEST_CASE("a node may still change its root after the root was moved") {
     disk_bench b;
     confinement checker(b.w, b.disk, node_id(1), "/data");
     b.rename("/", "data", "/elsewhere", "data");
@@ -139,12 +139,12 @@ TEST_CASE("a directory that was moved away under a node is still its own") {
     CHECK(b.verdict() == "node 1 changed /elsewhere/f, outside of its directory /data");
 }
 
-TEST_CASE("a version that was closed or committed may be shown") {
+TEST_CASE("a closed or committed version may be visible to users") {
     visible_bench b;
     b.close("closed");
     b.committed.insert(edit_history::key(as_bytes("committed")));
     b.as_node([&] {
-        b.write("/data/.lockstep", "1", "clos");  // nobody sees it
+        b.write("/data/.lockstep", "1", "clos");  // not visible to users
         b.write("/data/.lockstep", "1", "ed", true);
         b.rename("/data/.lockstep", "1", "/data", "f");
         b.write("/data/.lockstep", "2", "committed");
@@ -154,7 +154,7 @@ TEST_CASE("a version that was closed or committed may be shown") {
     CHECK(b.checker.looks() == 2);
 }
 
-TEST_CASE("a part of a version is seen when it is shown") {
+TEST_CASE("a partial version that becomes visible is detected") {
     visible_bench b;
     b.close("all of it");
     b.as_node([&] {
@@ -164,7 +164,7 @@ TEST_CASE("a part of a version is seen when it is shown") {
     CHECK(b.verdict() == "node 1 shows /data/f with 6 bytes that nobody closed and nobody committed");
 }
 
-TEST_CASE("a file that is written in place, where users see it, is seen") {
+TEST_CASE("a node's in-place write to a visible file is detected") {
     visible_bench b;
     b.close("old");
     b.close("old and new");
@@ -177,14 +177,14 @@ TEST_CASE("a file that is written in place, where users see it, is seen") {
     CHECK(b.verdict() == "node 1 shows /data/f with 7 bytes that nobody closed and nobody committed");
 }
 
-TEST_CASE("what a user is still writing may be moved about") {
+TEST_CASE("a node may rename a file that a user is still writing") {
     visible_bench b;
     b.write("/data", "f", "half of it");
     b.as_node([&] { b.rename("/data", "f", "/data", "g"); });
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a file that the cluster has where it stands is exchanged, not taken away") {
+TEST_CASE("a file at its committed path may be exchanged, but must not disappear") {
     visible_bench b;
     b.close("old");
     b.close("new");
@@ -200,34 +200,34 @@ TEST_CASE("a file that the cluster has where it stands is exchanged, not taken a
           "node 1 took away /data/f, which the cluster has there since index 4, with nothing in its place");
 }
 
-TEST_CASE("what the cluster removed or put something else in the place of may be taken away") {
+TEST_CASE("a node may take away a file that the cluster removed or replaced") {
     visible_bench b;
     b.close("old");
     b.write("/data", "f", "old");
     b.as_node([&] { b.remove("/data", "f"); });
     CHECK(b.verdict().empty());
     b.write("/data", "g", "old");
-    b.placed["g"] = log_index(9);  // decided since: another file
+    b.placed["g"] = log_index(9);  // a later command put another file at this path
     b.as_node([&] { b.rename("/data", "g", "/data", "h"); });
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a file stands where the cluster has it since it, or a directory above it, came there") {
+TEST_CASE("a file is required at its path since the last move of the file or of an ancestor") {
     two_trees t;
     CHECK(t.since("d/f") == log_index(7));
     CHECK(t.since("d") == log_index());
     CHECK(t.since("d/g") == log_index());
 }
 
-TEST_CASE("a file has to stand nowhere as long as another thing has to go before it can come") {
+TEST_CASE("a file is not required at its path while another entry still occupies that path") {
     two_trees t;
     const entry_id other = two_trees::id(3);
     SECTION("an older file at its path") {
         t.stands(t.f, {t.d, "before"});
         t.stands(other, {t.d, "f"});
     }
-    // Seed 3606709: the node's own directory d became one with the cluster's, which it still has under an older name.
-    SECTION("an own directory that became one with the cluster's") {
+    // The node's own directory d was merged with the cluster's, which the node still has under an older name.
+    SECTION("a local directory that was merged with the cluster's") {
         t.stands(t.d, {root_entry, "before"});
         t.stands(other, {root_entry, "d"});
         t.stands(t.f, {other, "f"});
@@ -235,7 +235,7 @@ TEST_CASE("a file has to stand nowhere as long as another thing has to go before
     CHECK(t.since("d/f") == log_index());
 }
 
-TEST_CASE("a file goes with the directory that it is in, and what comes to its old path is another") {
+TEST_CASE("a file is tracked across a rename of its directory, and a new file at its old path is distinct") {
     visible_bench b;
     b.close("old");
     b.make("/data", "d");
@@ -254,8 +254,7 @@ TEST_CASE("a file goes with the directory that it is in, and what comes to its o
           "node 1 took away /data/e/f, which the cluster has there since index 4, with nothing in its place");
 }
 
-// Seed 908850.
-TEST_CASE("what a node puts where the power took its file away may be a user's") {
+TEST_CASE("after a power failure, a user's file at the path of a lost file may be moved away") {
     for (const bool power : {true, false}) {
         visible_bench b;
         b.close("old");
@@ -279,7 +278,7 @@ TEST_CASE("what a node puts where the power took its file away may be a user's")
     }
 }
 
-TEST_CASE("disks that differ are named, with what each has") {
+TEST_CASE("a difference between two disks is reported with the entry of each") {
     disk_bench a(1), b(2);
     trees_equal checker({{node_id(1), &a.disk}, {node_id(2), &b.disk}}, "/data");
     a.write("/data/.lockstep", "own", "x");
@@ -304,7 +303,7 @@ TEST_CASE("a disk may have a file under another name that its node reports, but 
     CHECK(checker.difference().empty());
 }
 
-TEST_CASE("a closed content that is nowhere is lost, unless somebody did away with it") {
+TEST_CASE("a missing closed content counts as lost, unless a user removed or replaced it") {
     for (const bool given_up : {true, false}) {
         disk_bench b;
         edit_history history;
@@ -318,7 +317,7 @@ TEST_CASE("a closed content that is nowhere is lost, unless somebody did away wi
     }
 }
 
-TEST_CASE("a barrier that passes has what was closed there before") {
+TEST_CASE("a passed barrier requires contents closed earlier on its node to be committed") {
     disk_bench b;
     world& w = b.w;
     edit_history history;
@@ -343,7 +342,7 @@ TEST_CASE("a barrier that passes has what was closed there before") {
     CHECK(w.failed()->text == "a barrier passed on node 1 without what was closed there as later before (5 bytes)");
 }
 
-TEST_CASE("a barrier that passes has what was closed there before on all disks that can be reached") {
+TEST_CASE("a passed barrier requires contents closed earlier on its node to be on all reachable disks") {
     disk_bench here(1), there(2);
     edit_history history;
     barrier_promise promise(here.w, "/data", history, [](std::uint64_t) { return 1; });
@@ -354,13 +353,13 @@ TEST_CASE("a barrier that passes has what was closed there before on all disks t
     promise.passed(node_id(1), asked, here.disk, {&here.disk, &there.disk});
     CHECK(here.verdict().empty());
     there.remove("/data/.lockstep", "parked");
-    promise.passed(node_id(1), asked, here.disk);  // the other is out of reach
+    promise.passed(node_id(1), asked, here.disk);  // the other node is unreachable
     CHECK(here.verdict().empty());
     promise.passed(node_id(1), asked, here.disk, {&here.disk, &there.disk});
     CHECK(here.verdict() == "a barrier passed on node 1 without what was closed there as f before (4 bytes)");
 }
 
-TEST_CASE("a barrier that passes has what was closed there before under every name of its file") {
+TEST_CASE("a passed barrier requires a content under every hard link of its file") {
     disk_bench here(1), there(2);
     edit_history history;
     std::size_t entries = 2;
@@ -376,9 +375,9 @@ TEST_CASE("a barrier that passes has what was closed there before under every na
         return !here.w.failed();
     };
     CHECK(passes());
-    SECTION("the log has it under one") { entries = 1; }
-    SECTION("another disk has it under one") { there.remove("/data", "g"); }
-    SECTION("or the other name is gone here by now") {
+    SECTION("only one name is committed") { entries = 1; }
+    SECTION("another disk has only one name") { there.remove("/data", "g"); }
+    SECTION("a name that was removed meanwhile is not required") {
         entries = 1;
         here.remove("/data", "g");
         CHECK(passes());
@@ -389,7 +388,7 @@ TEST_CASE("a barrier that passes has what was closed there before under every na
           "a barrier passed on node 1 without what was closed there as f before (4 bytes), under 2 names");
 }
 
-TEST_CASE("what a cluster takes stood in a file, or was left in one by a loss of power") {
+TEST_CASE("a committed content must have existed in a file, possibly as the result of a power failure") {
     disk_bench b;
     edit_history history;
     bool damaged = false;
@@ -454,7 +453,7 @@ raft::entry entry_of(std::uint64_t index, const folder::command& c) {
     return e;
 }
 
-/// A cluster of three that has opened a session and made a file; what each node has of that can be changed.
+/// Three nodes that have applied a session start and a file creation. `views` sets which data each node holds.
 struct content_bench {
     explicit content_bench(folder::command file) {
         folder::command open;
@@ -477,7 +476,7 @@ struct content_bench {
 
 }  // namespace
 
-TEST_CASE("a content in chunks is on a majority while one node lacks one of them, and not when two do") {
+TEST_CASE("a chunked content is on a majority if one of three nodes lacks a chunk, but not if two do") {
     for (const content_hash& missing : {hash_of("a"), hash_of("b"), sha256(chunked_create().content.view())}) {
         content_bench b(chunked_create());
         const auto lacks = [missing](const content_hash& h) { return h != missing; };
@@ -488,21 +487,21 @@ TEST_CASE("a content in chunks is on a majority while one node lacks one of them
     }
 }
 
-TEST_CASE("a content that stands in the log is there as long as the log is, or once it is stored") {
+TEST_CASE("a node holds an inline content while it is in the log or in the chunk store") {
     folder::command c = chunked_create();
     c.chunked = false;
     c.content = shared_bytes::copy_of("ab");
     content_bench b(c);
     for (content_view& v : b.views) v.stored = [](const content_hash&) { return false; };
     CHECK(b.verdict().empty());
-    b.views[0].base = b.views[1].base = log_index(2);  // cut off
+    b.views[0].base = b.views[1].base = log_index(2);  // the log is compacted
     b.views[0].stored = [](const content_hash& h) { return h == hash_of("ab"); };
     CHECK(b.verdict().empty());
     b.views[0].stored = b.views[1].stored;
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 3 nodes");
 }
 
-TEST_CASE("of a node that is down counts what its log had; a damaged one is taken for one of the majority") {
+TEST_CASE("a node that is down is judged by its durable log, and a damaged node counts as a holder") {
     content_bench b(chunked_create());
     for (content_view& v : b.views) v.stored = [](const content_hash&) { return false; };
     b.views[0].known = false;
@@ -512,7 +511,7 @@ TEST_CASE("of a node that is down counts what its log had; a damaged one is take
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 3 nodes");
 }
 
-TEST_CASE("a command that names chunks is applied where all of them are") {
+TEST_CASE("an undamaged node may apply a chunked command only if it has all chunks") {
     const folder::command c = chunked_create();
     const raft::entry e = entry_of(3, c);
     const content_hash manifest = sha256(c.content.view());

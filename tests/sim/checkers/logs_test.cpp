@@ -1,4 +1,4 @@
-// The checkers of logs and of what is said of them, each with a story that it lets pass and one that it does not.
+// Tests the checkers of logs, appends and acknowledgements, each with valid and invalid sequences of events.
 #include <tests/sim/checkers/consensus_bench.hpp>
 
 #include <sim/checkers/ack_durability.hpp>
@@ -26,7 +26,7 @@ raft::append_reply rejected(std::uint64_t prev, std::uint64_t hint, std::uint64_
 
 }  // namespace
 
-TEST_CASE("a durable log keeps marks by index and term, and says what a write cut") {
+TEST_CASE("durable_log keeps marks by index and term, and returns those that a write truncated") {
     durable_log log;
     CHECK(log.last() == log_index(0));
     const entry_mark a{term(1), 11}, b{term(1), 12}, c{term(2), 13}, d{term(3), 14};
@@ -48,13 +48,13 @@ TEST_CASE("a durable log keeps marks by index and term, and says what a write cu
     CHECK(log.last() == log_index(2));
 
     const auto anew = log.apply({term(4), n2, {}, {}, log_position{log_index(9), term(4)}, true});
-    CHECK(anew.marks.empty());  // what stood behind the base would have been cut
+    CHECK(anew.marks.empty());  // only entries after the new base would count as truncated
     CHECK(log.last() == log_index(9));
     CHECK(log.last_term() == term(4));
     CHECK(log.holds({log_index(5), term(7)}));
 }
 
-TEST_CASE("the record finds the winner of a term, and what is committed in it") {
+TEST_CASE("raft_record finds the winner of a term and its committed entries") {
     raft_record record({n1, n2, n3});
     const auto write = [&](node_id n, std::uint64_t t, node_id vote, std::uint64_t first, std::size_t count) {
         (void)record.persisted(
@@ -72,7 +72,7 @@ TEST_CASE("the record finds the winner of a term, and what is committed in it") 
     CHECK(record.committed_at(log_index(3)) == nullptr);
 }
 
-TEST_CASE("entries of an older term are committed by one of the newer term, not by their number") {
+TEST_CASE("entries of an older term are committed by an entry of the newer term, not by counting replicas") {
     raft_record record({n1, n2, n3});
     const entry_mark old{term(1), 1}, other{term(2), 2}, mine{term(3), 3};
     (void)record.persisted(n1, {term(1), n1, log_index(1), {old}, std::nullopt, false});
@@ -84,7 +84,7 @@ TEST_CASE("entries of an older term are committed by one of the newer term, not 
     CHECK(*record.committed_at(log_index(1)) == old);
 }
 
-TEST_CASE("a disk that was wiped holds nothing that counts") {
+TEST_CASE("entries written to a disk after a wipe do not count towards a majority") {
     raft_record record({n1, n2, n3});
     const entry_mark mark{term(1), 1};
     (void)record.persisted(n2, {term(1), n1, {}, {}, std::nullopt, false});
@@ -96,7 +96,7 @@ TEST_CASE("a disk that was wiped holds nothing that counts") {
     CHECK(record.committed() == log_position{log_index(1), term(1)});
 }
 
-TEST_CASE("what a disk took before it was wiped counts for who had its acknowledgement") {
+TEST_CASE("entries written to a disk before a wipe still count towards a majority") {
     raft_record record({n1, n2, n3});
     const entry_mark mark{term(1), 1};
     (void)record.persisted(n2, {term(1), n1, log_index(1), {mark}, std::nullopt, false});
@@ -106,7 +106,7 @@ TEST_CASE("what a disk took before it was wiped counts for who had its acknowled
     CHECK(record.committed() == log_position{log_index(1), term(1)});  // and not the second
 }
 
-TEST_CASE("logs that agree at one place agree before it") {
+TEST_CASE("logs that satisfy log matching pass") {
     consensus_bench<log_matching> b;
     b.say(n1, n2, 2, append(0, 0, {entry_at(1, 1, "a"), entry_at(2, 2, "b")}));
     b.write(n2, 2, no_node, {entry_at(1, 1, "a"), entry_at(2, 2, "b")});
@@ -114,14 +114,14 @@ TEST_CASE("logs that agree at one place agree before it") {
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("two entries of one index and term are seen") {
+TEST_CASE("two different entries with the same index and term are detected") {
     consensus_bench<log_matching> b;
     b.write(n1, 2, no_node, {entry_at(1, 1, "a")});
     b.say(n3, n2, 2, append(0, 0, {entry_at(1, 1, "b")}));
     CHECK(b.verdict() == "node 3 sends another entry of term 1 than others at index 1");
 }
 
-TEST_CASE("an entry that stands behind another one elsewhere is seen") {
+TEST_CASE("an entry with different predecessors on two nodes is detected") {
     consensus_bench<log_matching> b;
     b.write(n1, 3, no_node, {entry_at(1, 1), entry_at(2, 3)});
     b.write(n2, 3, no_node, {entry_at(1, 2), entry_at(2, 3)});
@@ -130,7 +130,7 @@ TEST_CASE("an entry that stands behind another one elsewhere is seen") {
         "node 2 holds an entry of term 3 behind one of term 2, which stands behind one of term 1 elsewhere at index 2");
 }
 
-TEST_CASE("entries are first seen at who won their term, then everywhere") {
+TEST_CASE("entries may appear on any node after they appeared on the leader of their term") {
     consensus_bench<entry_provenance> b;
     b.elect(n1, 1);
     b.say(n1, n2, 1, append(0, 0, {entry_at(1, 1)}));
@@ -139,7 +139,7 @@ TEST_CASE("entries are first seen at who won their term, then everywhere") {
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("an entry that comes up at a node that did not win its term is seen") {
+TEST_CASE("an entry that first appears on a node that did not win its term is detected") {
     consensus_bench<entry_provenance> b;
     b.elect(n1, 1);
     b.say(n1, n2, 1, append(0, 0, {entry_at(1, 1)}));
@@ -147,7 +147,7 @@ TEST_CASE("an entry that comes up at a node that did not win its term is seen") 
     CHECK(b.verdict() == "node 2 holds the first entry ever seen of term 1, which it did not win, at index 2");
 }
 
-TEST_CASE("an append with a gap, with terms that fall or with terms to come is seen") {
+TEST_CASE("an append with a gap, decreasing terms or future terms is detected") {
     const auto verdict_on = [](raft::append_request a) {
         consensus_bench<append_shape> b;
         b.say(n1, n2, 3, std::move(a));
@@ -165,7 +165,7 @@ TEST_CASE("an append with a gap, with terms that fall or with terms to come is s
           "node 1 sends an append behind an entry of a later term than its own at index 4");
 }
 
-TEST_CASE("an append that says another term than its sender's disk has is seen") {
+TEST_CASE("an append whose previous term contradicts its sender's disk is detected") {
     consensus_bench<append_shape> b;
     b.elect(n1, 2);
     b.replicate({n1, n2}, 1, 2, 2);
@@ -176,34 +176,34 @@ TEST_CASE("an append that says another term than its sender's disk has is seen")
           "node 1 says that its entry before an append is of term 1, and its disk holds one of term 2 at index 2");
 }
 
-TEST_CASE("a leader may have as much under way as its options say, and begin anew where that was lost") {
+TEST_CASE("the number of appends in flight is bounded, and the count restarts after a loss") {
     raft::options few;
     few.inflight_messages_max = 2;
     consensus_bench<append_window> b(few);
     b.say(n1, n2, 1, append(0, 0, {entry_at(1, 1)}));
     b.say(n1, n3, 1, append(0, 0, {entry_at(1, 1)}));
     b.say(n1, n2, 1, append(1, 1, {entry_at(2, 1)}));
-    b.say(n1, n2, 1, append(2, 1, {}));  // only asks
+    b.say(n1, n2, 1, append(2, 1, {}));  // an empty append does not count
     b.hear(n2, n1, 1, accepted(1));
     b.say(n1, n2, 1, append(2, 1, {entry_at(3, 1)}));
-    b.say(n1, n2, 1, append(1, 1, {entry_at(2, 1)}));  // what was under way is lost
+    b.say(n1, n2, 1, append(1, 1, {entry_at(2, 1)}));  // the appends in flight are considered lost
     b.say(n1, n2, 1, append(2, 1, {entry_at(3, 1)}));
-    b.say(n1, n2, 2, append(3, 1, {entry_at(4, 2)}));  // elected anew
+    b.say(n1, n2, 2, append(3, 1, {entry_at(4, 2)}));  // re-elected
     b.say(n1, n2, 2, append(4, 2, {entry_at(5, 2)}));
-    b.hear(n2, n1, 2, rejected(6, 4, 2));  // which has the first of them
+    b.hear(n2, n1, 2, rejected(6, 4, 2));  // node 2 has the first of the two
     b.say(n1, n2, 2, append(5, 2, {entry_at(6, 2)}));
-    b.refuse(n1, n2, 2, append(4, 2, {entry_at(5, 2), entry_at(6, 2)}));  // it begins anew, and nobody takes that
+    b.refuse(n1, n2, 2, append(4, 2, {entry_at(5, 2), entry_at(6, 2)}));  // the transport refuses this resend
     b.say(n1, n2, 2, append(6, 2, {entry_at(7, 2)}));
     b.say(n1, n2, 2, append(7, 2, {entry_at(8, 2)}));
     CHECK(b.verdict().empty());
-    b.hear(n2, n1, 1, accepted(8));  // to the leader of the term before
+    b.hear(n2, n1, 1, accepted(8));  // a reply from the previous term
     b.hear(n2, n1, 2, rejected(4, 3, 1));
     b.say(n1, n2, 2, append(8, 2, {entry_at(9, 2)}));
     CHECK(b.verdict() ==
           "node 1 sends more to node 2 than 2 appends of 130 bytes that are not acknowledged, at index 9");
 }
 
-TEST_CASE("appends that are not acknowledged are bounded by their bytes too, and so is each of them") {
+TEST_CASE("the bytes in flight and the size of each append are bounded") {
     const auto verdict_on = [](auto change, const std::vector<raft::append_request>& appends) {
         raft::options o;
         change(o);
@@ -217,7 +217,7 @@ TEST_CASE("appends that are not acknowledged are bounded by their bytes too, and
     CHECK(verdict_on(bytes, {two[0], two[1], append(2, 1, {entry_at(3, 1)})}) ==
           "node 1 sends more to node 2 than 2 appends of 130 bytes that are not acknowledged, at index 3");
     const auto small = [](raft::options& o) { o.append_bytes_max = 1; };
-    CHECK(verdict_on(small, two).empty());  // one entry goes, however large
+    CHECK(verdict_on(small, two).empty());  // a single entry may exceed the limit
     CHECK(verdict_on(small, {append(0, 0, {entry_at(1, 1), entry_at(2, 1)})}) ==
           "node 1 sends 130 bytes in one append, of 1, at index 1");
     const auto one = [](raft::options& o) { o.append_entries_max = 1; };
@@ -225,7 +225,7 @@ TEST_CASE("appends that are not acknowledged are bounded by their bytes too, and
           "node 1 sends 2 entries in one append, of 1, at index 1");
 }
 
-TEST_CASE("an acknowledgement of what is on the disk passes") {
+TEST_CASE("an acknowledgement of durable entries passes") {
     consensus_bench<ack_durability> b;
     b.elect(n1, 2);
     b.say(n1, n2, 2, append(0, 0, {entry_at(1, 2), entry_at(2, 2)}));
@@ -234,7 +234,7 @@ TEST_CASE("an acknowledgement of what is on the disk passes") {
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("an acknowledgement that is ahead of its disk is seen") {
+TEST_CASE("an acknowledgement of entries that are not durable is detected") {
     consensus_bench<ack_durability> b;
     b.elect(n1, 2);
     b.write(n2, 2, n1, {entry_at(1, 2)});
@@ -242,14 +242,14 @@ TEST_CASE("an acknowledgement that is ahead of its disk is seen") {
     CHECK(b.verdict() == "node 2 acknowledges index 2 in term 2, and its disk holds entries up to 1 only");
 }
 
-TEST_CASE("an acknowledgement in a term that is not durable is seen") {
+TEST_CASE("an acknowledgement in a term that is not durable is detected") {
     consensus_bench<ack_durability> b;
     b.write(n2, 1, n1, {entry_at(1, 1)});
     b.say(n2, n1, 2, accepted(1));
     CHECK(b.verdict() == "node 2 acknowledges index 1 in term 2, and its durable term is 1");
 }
 
-TEST_CASE("an acknowledgement of a tail that another leader wrote is seen") {
+TEST_CASE("an acknowledgement of a tail that another leader wrote is detected") {
     consensus_bench<ack_durability> b;
     b.elect(n1, 3);
     b.say(n1, n2, 3, append(0, 0, {entry_at(1, 3)}));
@@ -259,7 +259,7 @@ TEST_CASE("an acknowledgement of a tail that another leader wrote is seen") {
           "node 2 acknowledges index 1 in term 3 to node 1, where an entry of term 3 stands, and holds one of term 2");
 }
 
-TEST_CASE("what is acknowledged is not truncated in the same term") {
+TEST_CASE("acknowledged entries must not be truncated in the same term") {
     consensus_bench<ack_durability> b;
     b.elect(n1, 2);
     b.write(n2, 2, n1, {entry_at(1, 2), entry_at(2, 2)});
@@ -268,7 +268,7 @@ TEST_CASE("what is acknowledged is not truncated in the same term") {
     CHECK(b.verdict() == "node 2 truncated what it acknowledged to the leader of the same term 2 at index 2");
 }
 
-TEST_CASE("a truncation for a later leader is no broken promise") {
+TEST_CASE("acknowledged entries may be truncated for a later leader") {
     consensus_bench<ack_durability> b;
     b.elect(n1, 2);
     b.write(n2, 2, n1, {entry_at(1, 2), entry_at(2, 2)});
@@ -277,24 +277,24 @@ TEST_CASE("a truncation for a later leader is no broken promise") {
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("what is committed stays on each disk that has it") {
+TEST_CASE("a committed entry must stay on each disk that holds it") {
     consensus_bench<committed_stays> b;
     b.elect(n1, 1);
     b.replicate({n1, n2}, 1, 2, 1);
     b.replicate({n1}, 3, 3, 1);
-    b.write(n1, 2, n2, {entry_at(3, 2)});  // one disk of three had it
+    b.write(n1, 2, n2, {entry_at(3, 2)});  // truncates an entry that only this disk held
     CHECK(b.verdict().empty());
     b.write(n1, 2, n2, {entry_at(2, 2)});
     CHECK(b.verdict() == "node 1 truncated a committed entry at index 2");
 }
 
-// Swarm seed 1909714: the disk of a node was stalled for four seconds, in which another term began and committed.
-TEST_CASE("a disk that has not come to the term that committed an entry may let go of it, and no other") {
+// A node's disk can stall while a later term begins and commits entries.
+TEST_CASE("a disk may drop a committed entry only if it has not reached the term that committed it") {
     for (const bool came : {false, true}) {
         consensus_bench<committed_stays> b;
         b.elect(n1, 1);
         b.replicate({n1, n2, n3}, 1, 1, 1);
-        b.write(n3, 1, n1, {entry_at(2, 1)});  // nobody else had it then
+        b.write(n3, 1, n1, {entry_at(2, 1)});  // no other node holds this entry yet
         b.elect(n1, 3);
         for (const node_id n : {n1, n2}) b.write(n, 3, n1, {entry_at(2, 1), entry_at(3, 3)});
         CHECK(b.verdict().empty());
@@ -304,7 +304,7 @@ TEST_CASE("a disk that has not come to the term that committed an entry may let 
     }
 }
 
-TEST_CASE("a leader does not go back behind what was acknowledged to it") {
+TEST_CASE("a leader must not resend entries that the follower has acknowledged") {
     consensus_bench<match_progress> b;
     b.elect(n1, 2);
     b.hear(n2, n1, 2, accepted(5));
@@ -315,7 +315,7 @@ TEST_CASE("a leader does not go back behind what was acknowledged to it") {
     CHECK(b.verdict() == "node 1 goes back to index 4 with node 2, which acknowledged 5 in term 2");
 }
 
-TEST_CASE("a search that passes a term at a time passes, one that goes entry by entry does not") {
+TEST_CASE("probing a diverged log term by term passes, and entry by entry fails") {
     for (const std::uint64_t step : {10u, 1u}) {
         consensus_bench<probe_economy> b;
         for (std::uint64_t t = 1; t <= 4; ++t) b.replicate({n2}, 10 * t - 9, 10 * t, t);

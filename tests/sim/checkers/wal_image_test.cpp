@@ -1,5 +1,5 @@
-// That what is read from a simulated disk is what is durable on it: no more while a write is under way or its segment has no
-// durable name, and no less than the log itself comes back with, whatever befell the machine.
+// Tests that wal_image reports exactly the durable part of a log on a simulated disk. It must exclude unsynced writes
+// and segments without a durable name, and include everything that the log recovers after a crash.
 #include <tests/catch.hpp>
 
 #include <sim/checkers/wal_image.hpp>
@@ -85,7 +85,7 @@ TEST_CASE("a batch is in the image when it is acknowledged, with each of its ent
           mark_of({log_index(2), term(1), raft::entry_kind::command, shared_bytes(byte_buffer(10, std::byte(1)))}));
 }
 
-TEST_CASE("the image is never behind an acknowledgement, and after any crash it is what the log comes back with") {
+TEST_CASE("the image includes every acknowledged write, and equals the recovered log after any crash") {
     for (std::uint64_t seed = 0; seed < 60; ++seed) {
         log_bench b(seed);
         random_generator random = b.w.fork("story");
@@ -108,13 +108,13 @@ TEST_CASE("the image is never behind an acknowledgement, and after any crash it 
             b.start();
             b.run_for(1s);
             agree(b.durable, *b.recovered);
-            b.asked = b.acknowledged = b.writes;  // what was under way may have come to the disk
+            b.asked = b.acknowledged = b.writes;  // pending writes may have reached the disk
         }
         CHECK(b.writes > 0);
     }
 }
 
-TEST_CASE("the log goes on behind a segment that was made ahead by a version without bases") {
+TEST_CASE("the log continues after a segment preallocated in the older format without bases") {
     log_bench b(5);
     b.start();
     std::size_t written = 0;
@@ -136,7 +136,7 @@ TEST_CASE("the log goes on behind a segment that was made ahead by a version wit
     agree(b.durable, *b.recovered);
 }
 
-TEST_CASE("what was written and not synced is in no image") {
+TEST_CASE("the image excludes unsynced writes") {
     world w(3);
     sim_disk disk(w, 1);
     std::size_t writes = 0;

@@ -1,4 +1,4 @@
-// The checkers of sessions, of bounds and questions, of idleness and of logs that are a user's own.
+// Tests the checkers of sessions, bounds, chunk queries, idle clusters and custom log storage.
 #include <tests/sim/checkers/consensus_bench.hpp>
 
 #include <sim/checkers/bounds.hpp>
@@ -20,11 +20,11 @@ const session_id first_run{node_id(1), 1}, second_run{node_id(1), 2};
 
 }  // namespace
 
-TEST_CASE("commands of a session count once and in order, and a later session fences it") {
+TEST_CASE("commands of a session take effect once and in order, and a later session fences it") {
     consensus_bench<exactly_once> b;
     b.checker.applied(n2, {log_index(1), first_run, 0, true}, {1, 0}, 10, 11);
     b.checker.applied(n2, {log_index(2), first_run, 1, false}, {1, 1}, 11, 12);
-    b.checker.applied(n2, {log_index(3), first_run, 1, false}, {1, 1}, 12, 12);  // said again
+    b.checker.applied(n2, {log_index(3), first_run, 1, false}, {1, 1}, 12, 12);  // a duplicate
     b.checker.applied(n2, {log_index(4), first_run, 3, false}, {1, 1}, 12, 12);  // a gap
     b.checker.applied(n2, {log_index(5), second_run, 0, true}, {2, 0}, 12, 13);
     b.checker.applied(n2, {log_index(6), first_run, 2, false}, {2, 0}, 13, 13);  // fenced
@@ -32,7 +32,7 @@ TEST_CASE("commands of a session count once and in order, and a later session fe
     CHECK(b.verdict().empty());
 }
 
-TEST_CASE("a command that counts twice is seen by what it changes") {
+TEST_CASE("a command that takes effect twice is detected by the change of state") {
     consensus_bench<exactly_once> b;
     b.checker.applied(n2, {log_index(1), first_run, 0, true}, {1, 0}, 10, 11);
     b.checker.applied(n2, {log_index(2), first_run, 1, false}, {1, 1}, 11, 12);
@@ -41,7 +41,7 @@ TEST_CASE("a command that counts twice is seen by what it changes") {
           "node 2 changed its state by command 1 of session 1 of node 1, which counted before or never, at index 3");
 }
 
-TEST_CASE("sessions that a node keeps otherwise than they were decided are seen") {
+TEST_CASE("a session table that contradicts the log is detected") {
     consensus_bench<exactly_once> b;
     b.checker.applied(n2, {log_index(1), first_run, 0, true}, {1, 0}, 10, 11);
     b.checker.applied(n2, {log_index(2), first_run, 2, false}, {1, 2}, 11, 11);
@@ -49,7 +49,7 @@ TEST_CASE("sessions that a node keeps otherwise than they were decided are seen"
           "node 2 has 2 as the last command of session 1 of node 1, and it is 0 of session 1, at index 2");
 }
 
-TEST_CASE("a session that is used before its number is durable is seen") {
+TEST_CASE("a session that is used before its number is durable is detected") {
     consensus_bench<exactly_once> b;
     b.checker.opened(n1, 3, 3);
     CHECK(b.verdict().empty());
@@ -73,7 +73,7 @@ TEST_CASE("a queue that outgrows its bound is named") {
     CHECK(w.failed()->text == "node 2 keeps 9 in proposals_max, whose bound is 8");
 }
 
-TEST_CASE("a node may ask for more chunks once it has an answer, a new connection, or waited for long") {
+TEST_CASE("a node may request more chunks after an answer, a reconnection or a timeout") {
     world w(1);
     std::uint64_t connects = 1;
     content::pull_options options;
@@ -86,7 +86,7 @@ TEST_CASE("a node may ask for more chunks once it has an answer, a new connectio
     std::uint64_t last = 0;
     const auto ask = [&](std::size_t chunks) { checker.asked(n1, n2, {++last, std::vector(chunks, chunk)}); };
     const auto verdict = [&] { return w.failed() ? w.failed()->text : std::string(); };
-    SECTION("it goes on") {
+    SECTION("open queries are bounded") {
         ask(1);
         ask(1);
         checker.asked(n1, n3, {++last, {chunk}});
@@ -104,11 +104,11 @@ TEST_CASE("a node may ask for more chunks once it has an answer, a new connectio
         ask(1);
         CHECK(verdict() == "node 1 has 3 questions asked of node 2, whose bound is 2");
     }
-    SECTION("of too much at a time") {
+    SECTION("a query for too many bytes fails") {
         ask(2);
         CHECK(verdict() == "node 1 has 12 bytes asked of node 2, whose bound is 10");
     }
-    SECTION("of too many at a time") {
+    SECTION("a query for too many chunks fails") {
         options.query_bytes_max = 100;
         pull_window roomy(
             w, [&](node_id) { return connects; }, options);
@@ -119,7 +119,7 @@ TEST_CASE("a node may ask for more chunks once it has an answer, a new connectio
     }
 }
 
-TEST_CASE("heartbeats are all that an idle cluster says") {
+TEST_CASE("an idle cluster may only send heartbeats") {
     const auto verdict_on = [](auto deed) {
         consensus_bench<idle_cluster> b(raft::options{}, 1s);
         b.say(n1, n2, 1, raft::append_request{{}, {}, {}, {entry_at(1, 1)}});  // not idle yet
@@ -146,7 +146,7 @@ TEST_CASE("heartbeats are all that an idle cluster says") {
           }).starts_with("idle, and 100 events in 0.001000 s"));
 }
 
-TEST_CASE("a log of a user's own tells what it acknowledged, and what it comes back with is compared with that") {
+TEST_CASE("the recovered state of a custom log is compared with its acknowledged writes") {
     std::vector<durable_write> told;
     std::string wrong;
     log_ledger ledger([&](durable_write w) { told.push_back(std::move(w)); },
@@ -158,17 +158,17 @@ TEST_CASE("a log of a user's own tells what it acknowledged, and what it comes b
     ledger.acknowledged();
     CHECK(told.size() == 1);
 
-    SECTION("with what was acknowledged") {
+    SECTION("exactly the acknowledged writes pass") {
         ledger.found({term(1), n1, {}, {{log_index(1), term(1)}}, log_index(2)});
         CHECK(wrong.empty());
         CHECK(told.size() == 1);
     }
-    SECTION("with more that was under way") {
+    SECTION("additional pending writes pass") {
         ledger.found({term(2), n1, {}, {{log_index(1), term(1)}, {log_index(3), term(2)}}, log_index(3)});
         CHECK(wrong.empty());
         CHECK(told.size() == 3);
     }
-    SECTION("with less") {
+    SECTION("a missing acknowledged entry fails") {
         ledger.found({term(1), n1, {}, {{log_index(1), term(1)}}, log_index(1)});
         CHECK(wrong == "comes back with a log of term 1 that ends at index 1, which no prefix of its appends made that "
                        "goes as far as what it acknowledged");

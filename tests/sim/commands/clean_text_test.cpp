@@ -1,4 +1,4 @@
-// Scenarios, histories and traces as editors and shells save them say the same as clean ones.
+// Tests that scenarios, histories and traces parse the same with different encodings, line endings and whitespace.
 #include <tests/catch.hpp>
 
 #include <sim/commands/clean_text.hpp>
@@ -28,7 +28,7 @@ std::string utf16(const std::string& ascii, bool little, bool mark) {
     return out;
 }
 
-/// The same text as others save it.
+/// Variants of `text` with other encodings, line endings and whitespace.
 std::vector<std::string> saved_otherwise(const std::string& text) {
     return {"\xef\xbb\xbf" + text,         text + " \t",
             utf16(text, true, true),       utf16(text, false, true),
@@ -45,7 +45,7 @@ std::string clean(std::string text) {
 
 }  // namespace
 
-TEST_CASE("a scenario says the same however it was saved") {
+TEST_CASE("a scenario parses the same regardless of encoding and whitespace") {
     const std::string text =
         "scenario 1\nseed 7\nnodes 3   # three\nset barrier-pause 500ms\nat 2s crash 1 process down 500ms\n";
     const std::string expected = to_text(parse_scenario(text).what);
@@ -59,7 +59,7 @@ TEST_CASE("a scenario says the same however it was saved") {
     }
 }
 
-TEST_CASE("a history is judged alike however it was saved") {
+TEST_CASE("a history has the same verdict regardless of encoding and whitespace") {
     const std::string log = "INFO  jepsen.util - 0\t:invoke\t:write\t3\nINFO  jepsen.util - 0\t:ok\t:write\t3\n"
                             "INFO  jepsen.util - 1\t:invoke\t:cas\t[3 4]\nINFO  jepsen.util - 1\t:ok\t:cas\t[3 4]\n"
                             "INFO  jepsen.util - 0\t:invoke\t:read\tnil\nINFO  jepsen.util - 0\t:ok\t:read\t3\n";
@@ -82,7 +82,7 @@ TEST_CASE("a history is judged alike however it was saved") {
     }
 }
 
-TEST_CASE("a trace is read alike however it was saved") {
+TEST_CASE("a trace parses the same regardless of encoding and whitespace") {
     const std::string text = "{\"lockstep-trace\":1,\"events\":1}\n{\"id\":1,\"t\":5,\"lane\":\"node1\",\"kind\":"
                              "\"start\",\"text\":\"a  b\",\"parents\":[]}\n";
     for (const std::string& other : saved_otherwise(text)) {
@@ -93,7 +93,7 @@ TEST_CASE("a trace is read alike however it was saved") {
     }
 }
 
-TEST_CASE("letters beyond ASCII stay what they are, and what is no UTF-16 is refused") {
+TEST_CASE("non-ASCII characters are preserved, and invalid UTF-16 is refused") {
     CHECK(clean(std::string("\xff\xfe#\0 \0\xe4\0=\xd8\0\xde\n\0", 14)) == "# \xc3\xa4\xf0\x9f\x98\x80\n");
     std::string cut = utf16("scenario 1\n", true, true);
     cut.pop_back();
@@ -102,11 +102,11 @@ TEST_CASE("letters beyond ASCII stay what they are, and what is no UTF-16 is ref
     CHECK(clean_text(alone) == "begins as UTF-16, but is not valid UTF-16");
 }
 
-TEST_CASE("a file without a word is empty") {
+TEST_CASE("a file with only whitespace or a byte order mark counts as empty") {
     for (std::string text : {"", "\n \n", "\xef\xbb\xbf"}) CHECK(clean_text(text) == "is empty");
 }
 
-TEST_CASE("a file that may be cut off is told as such") {
+TEST_CASE("an error in an unterminated last line says that the file may be truncated") {
     const std::string text = "scenario 1\nnodes 3\nat 2s cra";
     CHECK(with_missing_end(parse_scenario(text).wrong, text)
               .ends_with(" (the line has no end: the file may be cut off)"));

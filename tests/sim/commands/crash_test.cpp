@@ -1,11 +1,11 @@
-// Which crashes are alike.
+// Tests which crashes the shrinker treats as the same failure.
 #include <tests/catch.hpp>
 
 #include <sim/commands/isolated_run.hpp>
 
 using namespace lockstep::sim;
 
-TEST_CASE("assertions are alike that are the same one") {
+TEST_CASE("two failed assertions match only if condition and location are equal") {
     const auto crash = [](const char* text) { return commands::crash_of(text); };
     const failure first =
         crash("assertion failed: last == request.entries.back().index (include/lockstep/raft/core.ipp:12)");

@@ -1,4 +1,4 @@
-// What follows from what: numbers, parents and vector clocks.
+// Tests causality in traces: event ids, parents and vector clocks.
 #include <tests/catch.hpp>
 
 #include <sim/trace/messages.hpp>
@@ -34,7 +34,7 @@ using ids = std::vector<std::uint64_t>;
 
 }  // namespace
 
-TEST_CASE("what happens on one node follows from what happened there before") {
+TEST_CASE("an event's parent is the previous event of its node") {
     recorded_world r;
     r.later([&] { r.node(1); });
     r.later([&] { r.node(2); });
@@ -49,7 +49,7 @@ TEST_CASE("what happens on one node follows from what happened there before") {
     CHECK(r.at(3).clock == vector_clock{2});
 }
 
-TEST_CASE("what arrives follows from what was sent") {
+TEST_CASE("a receive event has its send event as a parent") {
     recorded_world r;
     std::uint64_t sent = 0;
     r.later([&] { sent = r.node(1, traced::send); });
@@ -60,7 +60,7 @@ TEST_CASE("what arrives follows from what was sent") {
     CHECK(r.at(3).clock == vector_clock{1, 2});
 }
 
-TEST_CASE("what an event of the world had scheduled follows from the last thing that it did") {
+TEST_CASE("a scheduled event is caused by the last trace event recorded before it was scheduled") {
     recorded_world r;
     r.later([&] {
         r.recorder.record(trace_lane::user_at(node_id(1)), traced::call, "writes");
@@ -72,7 +72,7 @@ TEST_CASE("what an event of the world had scheduled follows from the last thing 
     CHECK(r.at(2).at.time_since_epoch() == std::chrono::milliseconds(3));
 }
 
-TEST_CASE("a cause that is known already is no parent again") {
+TEST_CASE("a cause that is already in the causal past is not added as a parent") {
     recorded_world r;
     std::uint64_t sent = 0;
     r.later([&] { sent = r.node(1, traced::send); });
@@ -83,7 +83,7 @@ TEST_CASE("a cause that is known already is no parent again") {
     CHECK(r.at(3).clock == vector_clock{1, 2});
 }
 
-TEST_CASE("things of the world have no order: a crash follows from its fault and not from other faults") {
+TEST_CASE("world events are unordered: a crash is caused by its own fault only") {
     recorded_world r;
     r.later([&] { r.recorder.record({}, traced::fault, "a cut"); });
     r.later([&] {
@@ -98,7 +98,7 @@ TEST_CASE("things of the world have no order: a crash follows from its fault and
     CHECK(r.at(4).clock == vector_clock{2});
 }
 
-TEST_CASE("a user who acts in the midst of a node's event does not follow from the node") {
+TEST_CASE("a user's action during a node's event is not caused by that node") {
     recorded_world r;
     r.later([&] {
         r.node(1);
@@ -113,7 +113,7 @@ TEST_CASE("a user who acts in the midst of a node's event does not follow from t
     CHECK(r.at(3).parents == ids{1});
 }
 
-TEST_CASE("kinds that are not wanted have no number and are nobody's cause") {
+TEST_CASE("events of disabled kinds get no id and are never parents") {
     traced_kinds kinds = traced_kinds::all();
     kinds.set(traced::send, false);
     recorded_world r(kinds);
@@ -124,7 +124,7 @@ TEST_CASE("kinds that are not wanted have no number and are nobody's cause") {
     CHECK(r.at(1).parents.empty());
 }
 
-TEST_CASE("what changed in a node is told before what it does then") {
+TEST_CASE("a node's state change is recorded before its next action") {
     recorded_world r;
     int looks = 0;
     r.recorder.set_look([&](node_id node) {
@@ -138,7 +138,7 @@ TEST_CASE("what changed in a node is told before what it does then") {
     CHECK(looks == 1);
 }
 
-TEST_CASE("a violation follows from what the world was doing, or, of something missing, from all nodes") {
+TEST_CASE("a safety violation follows the current event, and a liveness violation follows all nodes") {
     recorded_world r;
     r.later([&] { r.node(1); });
     r.later([&] { r.node(2); });
@@ -149,7 +149,7 @@ TEST_CASE("a violation follows from what the world was doing, or, of something m
     CHECK(r.at(4).parents == ids{1, 2, 3});
 }
 
-TEST_CASE("frames on a connection are found again by what they hold, in their order") {
+TEST_CASE("received frames are matched to sent frames by checksum, in order") {
     frame_matcher m;
     const frame_matcher::way way{node_id(1), node_id(2), 0};
     m.sent(way, 1, 100);
@@ -175,7 +175,7 @@ TEST_CASE("a world without a recorder records nothing") {
     CHECK(w.cause() == 0);
 }
 
-TEST_CASE("messages have words") {
+TEST_CASE("words_of describes each message") {
     const auto text = [](raft::message_body body) {
         return words_of(raft::message{node_id(1), node_id(2), term(4), std::move(body)}).text;
     };

@@ -1,4 +1,4 @@
-// Traces as text, and back.
+// Tests writing, parsing and exporting trace files.
 #include <tests/catch.hpp>
 
 #include <sim/trace/exports.hpp>
@@ -89,7 +89,7 @@ TEST_CASE("a trace is read back as it was written") {
     CHECK(t.events[4].line.find("clock") == std::string::npos);
 }
 
-TEST_CASE("what is no trace is refused with the line that is wrong") {
+TEST_CASE("an invalid trace is refused with the line number") {
     const std::string good = small_trace();
     const auto wrong = [](const std::string& text) { return parse_trace(text).wrong; };
     CHECK(wrong("") == "line 1: no trace of lockstep-sim");
@@ -101,7 +101,7 @@ TEST_CASE("what is no trace is refused with the line that is wrong") {
     CHECK(wrong(lines[0] + "\n" + lines[1] + "\n" + lines[3] + "\n") == "line 3: events are missing before this one");
     CHECK(wrong(lines[0] + "\n" + lines[1] + "}\n") == "line 2: no event");
     CHECK(wrong(lines[0] + "\n" + lines[1] + "\n") == "cut short: it has 1 of 10 events");
-    // Whatever is cut off or changed: an answer, never a crash.
+    // Truncated or corrupted input must never crash the parser.
     for (std::size_t at = 0; at < good.size(); at += 3) {
         parse_trace(good.substr(0, at));
         std::string changed = good;
@@ -111,7 +111,7 @@ TEST_CASE("what is no trace is refused with the line that is wrong") {
     CHECK(wrong(lines[0] + "\n" + std::string(100, '[') + "\n") == "line 2: no event");
 }
 
-TEST_CASE("a trace in which the order is broken is refused") {
+TEST_CASE("a trace with invalid times, parents, ids or lanes is refused") {
     const std::string good = small_trace();
     REQUIRE(parse_trace(good).wrong == "");
     const auto with = [&](const std::string& what, const std::string& instead) {
@@ -135,7 +135,7 @@ TEST_CASE("a trace in which the order is broken is refused") {
         CHECK(with("\"lane\":\"node1\"", "\"lane\":\"" + lane + "\"") == "");
 }
 
-TEST_CASE("of a long run the last events are kept, and how the nodes stood before them") {
+TEST_CASE("a long trace keeps its last events and the nodes' states before them") {
     trace_log log(2);
     const auto add = [&](std::uint64_t id, traced what, trace_values state) {
         trace_event e = event(id, node1, what, "x");
@@ -159,7 +159,7 @@ TEST_CASE("of a long run the last events are kept, and how the nodes stood befor
 
 TEST_CASE("the log for ShiViz has events of two lines and clocks without gaps") {
     const std::string log = to_shiviz(parse_trace(small_trace()));
-    // What ShiViz does with it: the expression over all of the text, named groups being ECMAScript's there.
+    // Match the whole log as ShiViz does. std::regex has no named groups, so these are unnamed.
     const std::regex expression(R"((.*)\n(\S*) (\{.*\}))");
     std::map<std::string, std::uint64_t> own;
     std::size_t events = 0, matched = 0;

@@ -1,4 +1,4 @@
-// The trace of a whole run: complete, causal, and without effect on what it records.
+// Tests that the trace of a whole run is complete and causal, and that recording does not affect the run.
 #include <tests/catch.hpp>
 
 #include <sim/simulation.hpp>
@@ -46,7 +46,7 @@ scenario short_run(std::uint64_t seed, bool messages) {
 
 }  // namespace
 
-TEST_CASE("recording a run changes nothing of it") {
+TEST_CASE("recording a trace does not change the run") {
     for (const bool messages : {false, true}) {
         const scenario s = short_run(11, messages);
         const recorded_run recorded(s);
@@ -82,7 +82,7 @@ TEST_CASE("every event of a run follows from earlier ones, and its clock counts 
     }
 }
 
-TEST_CASE("what nodes receive was sent to them, and is told to follow from that") {
+TEST_CASE("every received message has a matching send event in its causal past") {
     for (const bool messages : {false, true}) {
         const recorded_run run(short_run(13, messages));
         std::uint64_t received = 0, unknown = 0;
@@ -106,8 +106,7 @@ TEST_CASE("what nodes receive was sent to them, and is told to follow from that"
     }
 }
 
-TEST_CASE(
-    "a run's trace has faults with what they do, edits with their ends, and applied entries that follow from edits") {
+TEST_CASE("a run's trace links crashes to faults and applied entries to edits") {
     scenario s = short_run(14, true);
     fault crash;
     crash.at = std::chrono::seconds(2);
