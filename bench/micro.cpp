@@ -147,7 +147,7 @@ void codec_decode_append(benchmark::State& state) {
         lockstep::encode_envelope(lockstep::group_id(1), append_of(static_cast<std::size_t>(state.range(0))));
     for (auto _ : state) {
         auto envelope = lockstep::decode_envelope(bytes);
-        if (!envelope) return state.SkipWithError("does not decode");
+        if (!envelope) return state.SkipWithError("decoding failed");
         benchmark::DoNotOptimize(envelope);
     }
     state.SetItemsProcessed(state.iterations() * state.range(0));
@@ -175,7 +175,7 @@ void codec_decode_command(benchmark::State& state) {
     const auto bytes = lockstep::encode_command(write_command(static_cast<std::size_t>(state.range(0))));
     for (auto _ : state) {
         auto command = lockstep::decode_command(bytes);
-        if (!command) return state.SkipWithError("does not decode");
+        if (!command) return state.SkipWithError("decoding failed");
         benchmark::DoNotOptimize(command);
     }
     state.SetBytesProcessed(state.iterations() * state.range(0));

@@ -153,7 +153,8 @@ protected:
     std::string out_of_reach(node_id from) const {
         std::string text;
         for (const auto& m : machines_)
-            if (m->id() != from && !links_.open(from, m->id())) text += " no way to " + std::to_string(m->id().value);
+            if (m->id() != from && !links_.open(from, m->id()))
+                text += " cannot reach " + std::to_string(m->id().value);
         return text;
     }
     /// Records that a node changed a path visible to users.
@@ -237,7 +238,7 @@ private:
         std::string who;
         for (const node_id id : left_out_) who += (who.empty() ? "node " : ", node ") + std::to_string(id.value);
         ask_once_more();
-        settle("after the faults, without " + who + ", as a majority has to");
+        settle("after the faults, without " + who + ", although the rest are a majority");
         left_out_.clear();
         faults_->bring_back();
     }

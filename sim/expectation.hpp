@@ -77,8 +77,8 @@ inline bool holds(const expectation& e, const raft::core* core, std::uint64_t sy
 
 /// Describes a node's actual state, for the report of a failed expectation.
 inline std::string standing_in_words(const raft::core* core, std::uint64_t synced = 0) {
-    if (core == nullptr) return "nothing runs there";
-    static constexpr std::array roles{"follows", "asks whether to stand", "stands", "leads"};
+    if (core == nullptr) return "the node is not running";
+    static constexpr std::array roles{"follower", "pre-candidate", "candidate", "leader"};
     return std::string(roles.at(static_cast<std::size_t>(core->state_role()))) + ", term " +
            std::to_string(core->current_term().value) + ", last " + std::to_string(core->last_index().value) +
            " of term " + std::to_string(core->term_at(core->last_index()).value_or(lockstep::term{}).value) +

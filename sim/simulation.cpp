@@ -355,9 +355,9 @@ private:
             if (node->sync() && s.synced != s.commit) text += " (" + node->sync()->explain() + ")";
             const std::size_t i = static_cast<std::size_t>(m->id().value - 1);
             if (!users_[i]->user.idle()) text += ", its user is not done";
-            if (!users_[i]->racer.idle()) text += ", who races with it is not done";
+            if (!users_[i]->racer.idle()) text += ", its racing user is not done";
             if (!users_[i]->asker.idle()) text += ", no barrier passed";
-            if (const auto wanted = state_wanted(m->id()); s.state != wanted) text += ", and is to be " + wanted;
+            if (const auto wanted = state_wanted(m->id()); s.state != wanted) text += ", expected state " + wanted;
             text += "; ";
         }
         return text + difference();
@@ -365,7 +365,7 @@ private:
 
     /// Returns an empty string once every edit has been detected, decided and written on all nodes.
     std::string stuck() override {
-        if (leader() == no_node) return "nobody leads";
+        if (leader() == no_node) return "no leader";
         std::vector<node_status> all;
         std::string state;
         for (auto& m : machines()) {
@@ -378,28 +378,28 @@ private:
         }
         if (!state.empty()) return "a node is " + state;
         const auto some = [&](auto is) { return std::ranges::any_of(all, is); };
-        if (some([&](const node_status& s) { return s.commit != all.front().commit; }))
-            return "not all know what is committed";
-        if (some([](const node_status& s) { return s.applied != s.commit; })) return "not all is applied";
+        if (some([&](const node_status& s) { return s.commit != all.front().commit; })) return "commit indexes differ";
+        if (some([](const node_status& s) { return s.applied != s.commit; }))
+            return "committed entries are not applied";
         if (some([](const node_status& s) { return s.synced != s.commit && !s.unwritable.first.empty(); }))
-            return "not all is shown: something cannot be written";
-        if (some([](const node_status& s) { return s.synced != s.commit; })) return "not all is shown";
-        if (some([](const node_status& s) { return s.to_write != 0; })) return "something is to be written";
-        if (some([](const node_status& s) { return s.displaced != 0; })) return "something is displaced";
+            return "a directory is out of date: a path cannot be written";
+        if (some([](const node_status& s) { return s.synced != s.commit; })) return "a directory is out of date";
+        if (some([](const node_status& s) { return s.to_write != 0; })) return "writes are pending";
+        if (some([](const node_status& s) { return s.displaced != 0; })) return "displaced files remain";
         // A node notices a recent write to a kept file only at its next check of that file.
         if (some([](const node_status& s) { return s.kept_files != 0; }) && w_.now() - workload_ended_ < kept_look_max)
-            return "kept files are looked at";
+            return "kept files await their next check";
         if (some([](const node_status& s) { return s.proposals != 0; })) return "proposals are not decided";
         if (some([](const node_status& s) { return std::ranges::any_of(s.transfers, is_sent); }))
-            return "something is being sent";
+            return "a transfer is in progress";
         for (std::size_t i = 0; i < machines().size(); ++i) {
             const node_id id = machines()[i]->id();
             if (is_left_out(id)) continue;
             if (!users_[i]->user.idle()) return "a user is not done";
-            if (!users_[i]->racer.idle()) return "who races with a node is not done";
+            if (!users_[i]->racer.idle()) return "a racing user is not done";
             if (!users_[i]->asker.idle() && !faults_->atlas().is_wiped(id)) return "no barrier passes";
         }
-        if (some([&](const node_status& s) { return looks_on(s); })) return "looks have no end";
+        if (some([&](const node_status& s) { return looks_on(s); })) return "a node is still scanning";
         if (!difference().empty()) return "trees differ";
         return {};
     }

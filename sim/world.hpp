@@ -193,7 +193,7 @@ private:
             of_second_ = {};
         }
         ++of_second_[static_cast<std::size_t>(kind)][node.value % nodes_told_apart];
-        if (++in_excess_ > events_at_once_max) fail(exit_class::liveness, "something goes round: " + most_of_second());
+        if (++in_excess_ > events_at_once_max) fail(exit_class::liveness, "livelock: " + most_of_second());
     }
 
     /// Describes the most frequent combination of event kind and node in the current virtual second.
@@ -206,8 +206,8 @@ private:
                 if (of_second_[k][n] > of_second_[kind][node]) kind = k, node = n;
             }
         return std::to_string(of_second_[kind][node]) + " of " + std::to_string(all) +
-               " events of one second are of the kind " + std::string(to_string(static_cast<trace_kind>(kind))) +
-               (node == 0 ? "" : ", of node " + std::to_string(node));
+               " events in one second are of kind " + std::string(to_string(static_cast<trace_kind>(kind))) +
+               (node == 0 ? "" : ", on node " + std::to_string(node));
     }
 
     struct event {

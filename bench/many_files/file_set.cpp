@@ -71,11 +71,12 @@ std::string difference(const fs::path& a, const fs::path& b) {
     for (const auto& [name, path] : left) {
         const auto other = right.find(name);
         if (other == right.end()) return name + " is missing";
-        if (fs::is_directory(path) != fs::is_directory(other->second)) return name + " is of another type";
-        if (!fs::is_directory(path) && bytes_of(path) != bytes_of(other->second)) return name + " is not the same";
+        if (fs::is_directory(path) != fs::is_directory(other->second)) return name + " has a different type";
+        if (!fs::is_directory(path) && bytes_of(path) != bytes_of(other->second))
+            return name + " has different content";
     }
     for (const auto& [name, path] : right)
-        if (!left.contains(name)) return name + " is too many";
+        if (!left.contains(name)) return name + " should not exist";
     return {};
 }
 

@@ -77,7 +77,7 @@ void print_row(const many_files_result& r) {
     std::printf(" %5.1f ms %7.1f ms | %4.0f M %4.0f M %4.0f M\n", r.edit.p50_us / 1e3, r.edit.max_us / 1e3,
                 mib(r.log_bytes), mib(r.chunk_bytes), mib(r.tree_bytes));
     if (r.restart_read != 0)
-        std::printf("%8s   at the restart a node read %llu files that it knew\n", "",
+        std::printf("%8s   at the restart, a node reread %llu unchanged files\n", "",
                     static_cast<unsigned long long>(r.restart_read));
     std::fflush(stdout);
 }
@@ -139,12 +139,12 @@ int main(int argc, char** argv) {
     if (argc > 2 && std::string(argv[1]) == "--node" && std::string(argv[2]) == "file")
         return run_file_node({argv + 3, argv + argc});
     arguments given;
-    CLI::App app{"What many small files cost three nodes: first scan, created live, restart, one edit.", program_name};
-    app.add_option("--files", given.files, "how many, as 1000,10000: all is measured at each number")->delimiter(',');
-    app.add_option("--edits", given.edits, "of one file each, at the end");
-    app.add_flag("--json", given.json, "for machines: docs/performance.md says what is in it");
-    app.add_option("--directory", given.directory,
-                   "where the nodes keep their files: on the disk that is to be measured");
+    CLI::App app{"Measures many small files on three nodes: first scan, live creation, restart, one edit.",
+                 program_name};
+    app.add_option("--files", given.files, "file counts to measure, such as 1000,10000")->delimiter(',');
+    app.add_option("--edits", given.edits, "number of single-file edits to measure at the end");
+    app.add_flag("--json", given.json, "print JSON, as described in docs/performance.md");
+    app.add_option("--directory", given.directory, "directory for the nodes' files, on the disk to be measured");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {

@@ -37,7 +37,7 @@ void node_set::start() {
         nodes_.push_back(std::make_unique<child>(arguments));
     }
     for (auto& node : nodes_)
-        if (const auto said = node->line(120s); said != "ready") throw failure("a node: " + said);
+        if (const auto said = node->line(120s); said != "ready") throw failure("a node did not start: " + said);
 }
 
 boost::json::object node_set::status(std::size_t node) {
@@ -59,7 +59,7 @@ void node_set::await(std::uint64_t files, clock::duration limit) {
     const auto until = clock::now() + limit;
     for (std::size_t node = 0; node < count;) {
         if (settled(node, files)) ++node;
-        else if (clock::now() > until) throw failure("node " + std::to_string(node + 1) + " is not in step");
+        else if (clock::now() > until) throw failure("node " + std::to_string(node + 1) + " did not catch up in time");
     }
 }
 

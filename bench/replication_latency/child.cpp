@@ -80,7 +80,8 @@ child::~child() {
 
 void child::tell(const std::string& line) {
     const std::string text = line + "\n";
-    if (::write(to_, text.data(), text.size()) != static_cast<ssize_t>(text.size())) fail("cannot tell the " + who_);
+    if (::write(to_, text.data(), text.size()) != static_cast<ssize_t>(text.size()))
+        fail("cannot write to the " + who_);
 }
 
 std::string child::line(clock::duration limit) {

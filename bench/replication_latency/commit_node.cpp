@@ -93,7 +93,7 @@ private:
     void heard(const raft::event& e) {
         if (const auto* changed = std::get_if<raft::role_changed>(&e); changed != nullptr) {
             if (changed->role == raft::role::leader) say("leader");
-            else abandon("it leads no more");
+            else abandon("the node lost leadership");
         }
         if (std::holds_alternative<raft::proposal_dropped>(e)) abandon("a proposal was dropped");
     }

@@ -33,7 +33,7 @@ public:
         const auto order = "run " + std::to_string(in_flight) + " " +
                            std::to_string(std::chrono::ceil<std::chrono::milliseconds>(time).count());
         const auto until = clock::now() + 60s + 5 * time;
-        std::string last = "nobody leads";
+        std::string last = "no leader";
         while (clock::now() < until) {
             for (auto& node : nodes_) {
                 node->tell(order);

@@ -89,7 +89,8 @@ floor_probe::floor_probe(std::filesystem::path directory)
           return std::vector<std::string>{"echo", std::to_string(port)};
       }()) {
     std::filesystem::create_directories(directory_);
-    if (!wait_readable(listener_, std::chrono::seconds(10))) throw failure("no round trips: nobody connects");
+    if (!wait_readable(listener_, std::chrono::seconds(10)))
+        throw failure("cannot measure round trips: the peer process did not connect");
     socket_ = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC);
     if (socket_ < 0) fail("cannot accept");
     no_delay(socket_);

@@ -60,7 +60,7 @@ std::string file_system_name(const std::string& directory) {
         case 0xef53: return "ext4";
         case 0x58465342: return "xfs";
         case 0x9123683e: return "btrfs";
-        case 0x01021994: return "tmpfs: nothing is durable there, these are no figures of a disk";
+        case 0x01021994: return "tmpfs: not durable, so these figures do not represent a disk";
         case 0x794c7630: return "overlayfs";
         default: break;
     }
@@ -156,20 +156,19 @@ int run_node(std::vector<std::string> given) {
     if (role == "echo" && given.size() == 1) return run_echo(std::stoi(given.front()));
     if (role == "commit" && given.size() >= 3) return run_commit_node(given);
     if (role == "file" && given.size() >= 3) return run_file_node(given);
-    return complain("--node is for the program itself", 2);
+    return complain("--node is for internal use", 2);
 }
 
 int main(int argc, char** argv) {
     if (argc > 1 && std::string(argv[1]) == "--node") return run_node({argv + 2, argv + argc});
     arguments given;
-    CLI::App app{"How long a commit and a file take on three nodes, beside what the bare operations take.",
+    CLI::App app{"Measures commit and file latency on three nodes, compared with raw disk and network operations.",
                  "replication_latency"};
-    app.add_flag("--json", given.json, "for machines: docs/performance.md says what is in it");
-    app.add_option("--svg", given.svg, "FILE: a plot beside the table");
-    app.add_flag("--quick", given.quick, "few and smaller samples: shows that it works, not how fast");
-    app.add_option("--only", given.only, "one of " + names_of_cases(false));
-    app.add_option("--directory", given.directory,
-                   "where the nodes keep their files: on the disk that is to be measured");
+    app.add_flag("--json", given.json, "print JSON, as described in docs/performance.md");
+    app.add_option("--svg", given.svg, "also write an SVG plot to this file");
+    app.add_flag("--quick", given.quick, "take fewer and smaller samples: a smoke test, not a measurement");
+    app.add_option("--only", given.only, "run only one of " + names_of_cases(false));
+    app.add_option("--directory", given.directory, "directory for the nodes' files, on the disk to be measured");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {

@@ -54,7 +54,7 @@ measured queue_of_events(std::uint64_t count) {
     for (std::uint64_t chain = 0; chain < chains; ++chain) act(chain);
     while (w.events_executed() < count) w.step();
     measured m;
-    m.what = "the queue alone, with a timer set and taken back at each event";
+    m.what = "the queue alone, with a timer set and cancelled at each event";
     m.seconds = cpu_seconds() - begin;
     m.events = static_cast<double>(w.events_executed());
     m.allocations = static_cast<double>(commands::allocations_made - allocations);
@@ -85,8 +85,8 @@ measured runs_of(std::string what, const drawing& how, std::uint64_t seeds, std:
 /// Times checking the histories in `files`. Sets `failed` if one cannot be read, parsed or decided.
 measured histories(const std::vector<std::string>& files) {
     measured m;
-    m.what = "judging " + std::to_string(files.size()) + " histories; events are operations";
-    m.goal = "all of Porcupine's in 1 s";
+    m.what = "checking " + std::to_string(files.size()) + " histories; events are operations";
+    m.goal = "all of Porcupine's histories in 1 s";
     std::vector<parsed_history> all;
     for (const std::string& path : files) {
         std::ifstream file(path, std::ios::binary);
@@ -138,16 +138,18 @@ void print_json(const std::vector<measured>& all) {
 }  // namespace
 
 int main(int argc, char** argv) {
-    CLI::App app{"Measures the simulator, of one core's time.", "simulator"};
+    CLI::App app{"Measures the speed of the simulator per second of CPU time.", "simulator"};
     std::uint64_t seeds = 100, events = 20'000'000;
     bool json = false;
     std::vector<std::string> files;
-    app.add_option("--seeds", seeds, "runs of each kind")->check(CLI::Range(1, 1'000'000))->capture_default_str();
-    app.add_option("--events", events, "events of the queue alone")
+    app.add_option("--seeds", seeds, "number of runs of each kind")
+        ->check(CLI::Range(1, 1'000'000))
+        ->capture_default_str();
+    app.add_option("--events", events, "number of events for the event queue benchmark")
         ->check(CLI::Range(1'000, 2'000'000'000))
         ->capture_default_str();
-    app.add_option("--histories", files, "files with histories, as of check-history");
-    app.add_flag("--json", json, "a JSON object a line");
+    app.add_option("--histories", files, "history files, as for lockstep-sim check-history");
+    app.add_flag("--json", json, "print one JSON object per line");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {
@@ -159,13 +161,13 @@ int main(int argc, char** argv) {
     std::vector<measured> all;
     all.push_back(queue_of_events(events));
     drawing how;
-    all.push_back(runs_of("folder, seeds as they are (20 s of faults)", how, seeds, "1,000 x"));
+    all.push_back(runs_of("folder, default seeds (20 s of faults)", how, seeds, "1,000 x"));
     how.faulty = std::chrono::seconds(5);
     all.push_back(runs_of("folder, short seeds (5 s of faults)", how, seeds, "20 runs/s"));
     how.workload = workload_kind::consensus;
     all.push_back(runs_of("consensus, short seeds", how, seeds, "20 runs/s"));
     how.faulty = std::chrono::seconds(20);
-    all.push_back(runs_of("consensus, seeds as they are", how, seeds, "1,000,000 events/s, 10,000 x"));
+    all.push_back(runs_of("consensus, default seeds", how, seeds, "1,000,000 events/s, 10,000 x"));
     if (!files.empty()) all.push_back(histories(files));
     if (json) print_json(all);
     else print_table(all);

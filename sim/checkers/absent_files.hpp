@@ -30,9 +30,9 @@ public:
             if (c->moved_at != time_point{}) return;
             ++looks_;
             if (kept.contains(edit_history::key(file.content))) return;
-            world_.fail(exit_class::correctness, "removed: what node " + std::to_string(c->node.value) + " closed as " +
-                                                     c->path + ", while node " + std::to_string(node.value) +
-                                                     " could not see it");
+            world_.fail(exit_class::correctness,
+                        "the content that node " + std::to_string(c->node.value) + " closed as " + c->path +
+                            " was removed while it was hidden from node " + std::to_string(node.value));
         });
     }
     std::uint64_t looks() const noexcept { return looks_; }

@@ -32,10 +32,9 @@ public:
             const entry_mark* now = w.log.at(at);
             const bool stays = at <= kept || (now && *now == gone);
             if (at <= p.index && !stays)
-                return wrong(w.node,
-                             "truncated what it acknowledged to the leader of the same term " +
-                                 std::to_string(p.term.value),
-                             at);
+                return wrong(
+                    w.node,
+                    "truncated an entry that it had acknowledged in the same term " + std::to_string(p.term.value), at);
             ++at;
         }
     }
@@ -63,19 +62,19 @@ private:
         const durable_log& disk = record_.log(m.from);
         const std::string says = "acknowledges index " + std::to_string(index.value) + in_term(m.term);
         if (disk.term() != m.term)
-            return wrong(m.from, says + ", and its durable term is " + std::to_string(disk.term().value));
+            return wrong(m.from, says + ", but its durable term is " + std::to_string(disk.term().value));
         promise& p = promises_[m.from];
         if (p.term != m.term) p = {m.term, {}};
         p.index = std::max(p.index, index);
         if (index <= disk.base().index || index <= record_.snapshot(m.from).index) return;
         if (index > disk.last())
             return wrong(m.from,
-                         says + ", and its disk holds entries up to " + std::to_string(disk.last().value) + " only");
+                         says + ", but its disk holds entries up to " + std::to_string(disk.last().value) + " only");
         const lockstep::term wanted = leaders_term(m, index);
         const lockstep::term held = *disk.term_at(index);
         if (wanted.value != 0 && held != wanted)
-            wrong(m.from, says + " to node " + std::to_string(m.to.value) + ", where an entry of term " +
-                              std::to_string(wanted.value) + " stands, and holds one of term " +
+            wrong(m.from, says + " to node " + std::to_string(m.to.value) + ", whose entry has term " +
+                              std::to_string(wanted.value) + ", but its own entry has term " +
                               std::to_string(held.value));
     }
     /// The term of the leader's entry at `index`, or 0 if unknown.

@@ -18,14 +18,14 @@ public:
         const node_id node = m.what.from;
         log_position before{append->prev_index, append->prev_term};
         if (before.term > m.what.term)
-            return wrong(node, "sends an append behind an entry of a later term than its own", before.index);
+            return wrong(node, "sends an append that follows an entry of a future term", before.index);
         for (const raft::entry& e : append->entries) {
             if (e.index != before.index + 1)
-                return wrong(node, "sends an append with index " + std::to_string(e.index.value) + " behind index " +
-                                       std::to_string(before.index.value));
+                return wrong(node, "sends an append with index " + std::to_string(e.index.value) +
+                                       " directly after index " + std::to_string(before.index.value));
             if (e.term < before.term || e.term > m.what.term)
                 return wrong(node,
-                             "sends an entry of term " + std::to_string(e.term.value) + " behind one of term " +
+                             "sends an entry of term " + std::to_string(e.term.value) + " after one of term " +
                                  std::to_string(before.term.value) + in_term(m.what.term),
                              e.index);
             before = {e.index, e.term};
@@ -34,8 +34,8 @@ public:
         const auto held = record_.log(node).term_at(append->prev_index);
         if (held && *held != append->prev_term && append->prev_index <= record_.committed().index)
             wrong(node,
-                  "says that its entry before an append is of term " + std::to_string(append->prev_term.value) +
-                      ", and its disk holds one of term " + std::to_string(held->value),
+                  "sends previous term " + std::to_string(append->prev_term.value) +
+                      " in an append, but its disk holds term " + std::to_string(held->value),
                   append->prev_index);
     }
 

@@ -33,21 +33,22 @@ public:
         const node_id node = m.what.from;
         if (append->entries.size() > options_.append_entries_max)
             return wrong(node,
-                         "sends " + std::to_string(append->entries.size()) + " entries in one append, of " +
+                         "sends " + std::to_string(append->entries.size()) +
+                             " entries in one append, above the limit of " +
                              std::to_string(options_.append_entries_max) + ",",
                          append->entries.front().index);
         if (append->entries.size() > 1 && bytes > options_.append_bytes_max)
             return wrong(node,
-                         "sends " + std::to_string(bytes) + " bytes in one append, of " +
+                         "sends " + std::to_string(bytes) + " bytes in one append, above the limit of " +
                              std::to_string(options_.append_bytes_max) + ",",
                          append->entries.front().index);
         way& w = ways_[{node, m.what.to}];
         if (w.term != m.what.term || w.last != append->prev_index) w = {m.what.term, {}, {}, 0};
         if (w.under_way.size() >= options_.inflight_messages_max || w.bytes >= options_.inflight_bytes_max)
             return wrong(node,
-                         "sends more to node " + std::to_string(m.what.to.value) + " than " +
+                         "overruns its window to node " + std::to_string(m.what.to.value) + ", with " +
                              std::to_string(w.under_way.size()) + " appends of " + std::to_string(w.bytes) +
-                             " bytes that are not acknowledged,",
+                             " bytes already unacknowledged,",
                          append->entries.front().index);
         w.last = append->entries.back().index;
         w.under_way.emplace_back(w.last, bytes);

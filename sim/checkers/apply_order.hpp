@@ -19,29 +19,31 @@ public:
         applied_[node] = snapshot.index;
         const log_index base = record_.log(node).base().index;
         if (base > snapshot.index)
-            wrong(node, "starts from a state of index " + std::to_string(snapshot.index.value) + ", and its log begins",
+            wrong(node,
+                  "starts from a snapshot at index " + std::to_string(snapshot.index.value) +
+                      ", but its log has its base",
                   base);
     }
     void applied(const seen_apply& a) override {
         log_index& last = applied_[a.node];
         if (a.entry.index != last + 1)
-            wrong(a.node, "applied behind index " + std::to_string(last.value) + " what stands", a.entry.index);
+            wrong(a.node, "applied out of order: index " + std::to_string(last.value) + " was followed by the entry",
+                  a.entry.index);
         last = a.entry.index;
     }
     void installed(node_id node, log_position at, std::uint64_t) override {
         log_index& last = applied_[node];
         if (at.index <= last)
             wrong(node,
-                  "installed a state that is older than what it applied, up to " + std::to_string(last.value) + ",",
+                  "installed a snapshot that is not newer than its applied index " + std::to_string(last.value) + ",",
                   at.index);
-        if (record_.snapshot(node) != at) wrong(node, "installed a state that is not on its disk", at.index);
+        if (record_.snapshot(node) != at) wrong(node, "installed a snapshot that is not on its disk", at.index);
         last = at.index;
     }
     void persisted(const seen_write& w) override {
         const log_index kept = record_.snapshot(w.node).index;
         if (w.what.base && w.what.base->index > kept)
-            wrong(w.node,
-                  "dropped its log up to what is behind its durable state of index " + std::to_string(kept.value) + ",",
+            wrong(w.node, "compacted its log beyond its durable snapshot of index " + std::to_string(kept.value) + ",",
                   w.what.base->index);
     }
 

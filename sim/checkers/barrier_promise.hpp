@@ -69,7 +69,7 @@ public:
             if (committed_(key) >= wanted && std::ranges::all_of(there, has)) continue;
             return world_.fail(exit_class::correctness,
                                "a barrier passed on node " + std::to_string(node.value) +
-                                   " without what was closed there as " + c.path + " before (" +
+                                   " without the content previously closed there as " + c.path + " (" +
                                    std::to_string(c.bytes) + " bytes)" +
                                    (wanted > 1 ? ", under " + std::to_string(wanted) + " names" : ""));
         }

@@ -47,7 +47,7 @@ private:
         for (const bounded_size& s : sizes_)
             if (s.size > s.bound)
                 w.fail(exit_class::correctness, "node " + std::to_string(s.node.value) + " keeps " +
-                                                    std::to_string(s.size) + " in " + s.name + ", whose bound is " +
+                                                    std::to_string(s.size) + " in " + s.name + ", above the limit of " +
                                                     std::to_string(s.bound));
     }
 

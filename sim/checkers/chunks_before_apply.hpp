@@ -34,7 +34,7 @@ public:
         bool all = holds_(node, sha256(command->content.view()));
         for (const auto& ref : list->refs) all = all && holds_(node, ref.hash);
         if (all) return;
-        world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies " +
+        world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +
                                                  std::to_string(e.index.value) + " without the chunks of " +
                                                  command->path);
     }

@@ -21,17 +21,17 @@ public:
     }
     void applied(const seen_apply& a) override {
         const log_index at = a.entry.index;
-        if (at > record_.committed().index) return wrong(a.node, "applied what no majority holds durably", at);
+        if (at > record_.committed().index)
+            return wrong(a.node, "applied an entry that is not durable on a majority", at);
         const entry_mark* committed = record_.committed_at(at);
-        if (committed && *committed != a.mark)
-            wrong(a.node, "applied another entry than the one that was committed", at);
+        if (committed && *committed != a.mark) wrong(a.node, "applied a different entry from the committed one", at);
     }
 
 private:
     void said(node_id node, log_index commit) {
         if (commit <= record_.committed().index) return;
-        wrong(node, "says that index " + std::to_string(commit.value) +
-                        " is committed, and a majority holds durably what is committed up to " +
+        wrong(node, "announces commit index " + std::to_string(commit.value) +
+                        ", but the durable logs justify a commit up to " +
                         std::to_string(record_.committed().index.value) + " only");
     }
 

@@ -49,8 +49,8 @@ private:
 
     void known_committed(node_id node, log_index index) { committed_[node] = std::max(committed_[node], index); }
     void fell(node_id node, log_index now, log_index before, const std::string& to) {
-        wrong(node, "calls index " + std::to_string(now.value) + " committed" + to + ", after " +
-                        std::to_string(before.value));
+        wrong(node,
+              "sends commit index " + std::to_string(now.value) + to + ", down from " + std::to_string(before.value));
     }
 
     std::map<node_id, log_index> committed_;                   ///< commit index of each running process

@@ -23,10 +23,10 @@ public:
         const node_id elected = record_.winner(m.what.term);
         if (elected == node) known = m.what.term;
         else if (elected == no_node)
-            wrong(node, "speaks as leader, and no majority voted durably" + in_term(m.what.term));
+            wrong(node, "acts as leader without a majority of durable votes" + in_term(m.what.term));
         else
-            wrong(node, "speaks as leader, and node " + std::to_string(elected.value) + " was elected" +
-                            in_term(m.what.term));
+            wrong(node,
+                  "acts as leader, but node " + std::to_string(elected.value) + " was elected" + in_term(m.what.term));
     }
 
 private:

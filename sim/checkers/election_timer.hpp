@@ -66,9 +66,8 @@ public:
         if (!request || !request->pre || !node.answered) return;
         const duration since = clock_(m.what.from) - *node.answered;
         if (since < options_.election_timeout_min)
-            wrong(m.what.from, "stands for term " + std::to_string(m.what.term.value) + ", " +
-                                   std::to_string(since.count() / 1'000'000) +
-                                   " ms after it heard the leader of its own");
+            wrong(m.what.from, "campaigns for term " + std::to_string(m.what.term.value) + " only " +
+                                   std::to_string(since.count() / 1'000'000) + " ms after hearing from its leader");
     }
 
 private:

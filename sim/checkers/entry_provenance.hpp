@@ -34,7 +34,7 @@ private:
         *end_ = at;
         if (record_.won(node, t)) return;
         wrong(node,
-              std::string(does) + " the first entry ever seen of term " + std::to_string(t.value) +
+              std::string(does) + " a previously unseen entry of term " + std::to_string(t.value) +
                   ", which it did not win,",
               at);
     }

@@ -42,13 +42,13 @@ public:
             wrong(node,
                   "has " + std::to_string(kept.last) + " as the last command of session " +
                       std::to_string(kept.number) + " of node " + std::to_string(e.session.node.value) +
-                      ", and it is " + std::to_string(v.after.last) + " of session " + std::to_string(v.after.number) +
-                      ",",
+                      ", but should have " + std::to_string(v.after.last) + " of session " +
+                      std::to_string(v.after.number) + ",",
                   e.index);
         if (!v.counts && before != after)
             wrong(node,
                   "changed its state by command " + std::to_string(e.sequence) + " of " + what +
-                      ", which counted before or never,",
+                      ", which should have been ignored,",
                   e.index);
     }
     using witness::applied;
@@ -56,8 +56,8 @@ public:
     /// Call when a node applies the opening of its own session. `durable` is the session number on its disk.
     void opened(node_id node, std::uint64_t number, std::uint64_t durable) {
         if (durable < number)
-            wrong(node,
-                  "uses session " + std::to_string(number) + ", and its disk knows of " + std::to_string(durable));
+            wrong(node, "uses session " + std::to_string(number) + ", but its durable session number is " +
+                            std::to_string(durable));
     }
 
 private:

@@ -28,7 +28,7 @@ public:
         const log_index match = known.term == m.what.term ? known.index : log_index{};
         if (beat->commit > match)
             wrong(node, "tells node " + std::to_string(m.what.to.value) + " that index " +
-                            std::to_string(beat->commit.value) + " is committed, which acknowledged " +
+                            std::to_string(beat->commit.value) + " is committed, but that node acknowledged only " +
                             std::to_string(match.value) + in_term(m.what.term));
     }
 
@@ -54,11 +54,11 @@ public:
     void applied(const seen_apply& a) override {
         const seen& node = nodes_[a.node];
         const durable_log& disk = record_.log(a.node);
-        if (a.entry.index > disk.last()) return wrong(a.node, "applied what is not on its own disk", a.entry.index);
+        if (a.entry.index > disk.last())
+            return wrong(a.node, "applied an entry that is not on its own disk", a.entry.index);
         const bool leads = node.led || record_.won(a.node, disk.term());
         if (!leads && a.entry.index > node.told)
-            wrong(a.node,
-                  "applied more than it was told to be committed, which is " + std::to_string(node.told.value) + ",",
+            wrong(a.node, "applied beyond its known commit index " + std::to_string(node.told.value) + ",",
                   a.entry.index);
     }
 

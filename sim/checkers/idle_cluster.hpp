@@ -45,8 +45,8 @@ public:
             messages * std::max(events_a_message, whole_message + pieces_) + seconds * events_a_second * nodes;
         if (static_cast<double>(events) > allowed)
             world_.fail(exit_class::liveness,
-                        "idle, and " + std::to_string(events) + " events in " + std::to_string(seconds) + " s, of " +
-                            std::to_string(static_cast<std::uint64_t>(allowed)) + " that keeping in touch may take",
+                        "the idle cluster ran " + std::to_string(events) + " events in " + std::to_string(seconds) +
+                            " s, above the limit of " + std::to_string(static_cast<std::uint64_t>(allowed)),
                         "too many events of an idle cluster");
     }
 

@@ -44,7 +44,7 @@ private:
             wrong(leader,
                   "was elected" + in_term(t) + " with a log that ends at index " +
                       std::to_string(claim->second.index.value) + " of term " +
-                      std::to_string(claim->second.term.value) + ", before what is committed",
+                      std::to_string(claim->second.term.value) + ", older than the committed entry",
                   had_to_have_.index);
         claims_.erase(claims_.begin(), claims_.upper_bound({t, node_id(~std::uint64_t{0})}));
     }

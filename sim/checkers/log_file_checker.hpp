@@ -49,7 +49,7 @@ private:
                 if (!writer.stood(inode->content))
                     w.fail(exit_class::correctness, "node " + std::to_string(node.value) + " shows " +
                                                         std::to_string(now.bytes) + " bytes of " + writer.name() +
-                                                        " that never stood there");
+                                                        " that the original file never contained");
             }
         }
     }

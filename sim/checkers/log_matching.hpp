@@ -43,7 +43,7 @@ private:
     };
 
     void see(node_id node, log_index at, entry_mark mark, std::optional<lockstep::term> before, const char* does) {
-        if (at.value == 0) return wrong(node, std::string(does) + " an entry before the first one");
+        if (at.value == 0) return wrong(node, std::string(does) + " an entry with index 0");
         if (at.value >= first_.size()) first_.resize(at.value + 1);
         known& first = first_[at.value];
         if (first.mark.term.value == 0) first = {mark, before};
@@ -51,14 +51,13 @@ private:
                        ? first
                        : others_.try_emplace({at, mark.term}, known{mark, before}).first->second;
         if (k.mark.digest != mark.digest)
-            wrong(node,
-                  std::string(does) + " another entry of term " + std::to_string(mark.term.value) + " than others", at);
+            wrong(node, std::string(does) + " a conflicting entry of term " + std::to_string(mark.term.value), at);
         if (!k.before) k.before = before;
         if (before && k.before != before)
             wrong(node,
-                  std::string(does) + " an entry of term " + std::to_string(mark.term.value) + " behind one of term " +
-                      std::to_string(before->value) + ", which stands behind one of term " +
-                      std::to_string(k.before->value) + " elsewhere",
+                  std::string(does) + " an entry of term " + std::to_string(mark.term.value) +
+                      " whose predecessor has term " + std::to_string(before->value) + ", but term " +
+                      std::to_string(k.before->value) + " elsewhere,",
                   at);
     }
 

@@ -33,8 +33,8 @@ public:
         if (!append || wiped_.contains(m.what.to)) return;
         const acknowledged& known = acks_[{m.what.from, m.what.to}];
         if (known.term == m.what.term && append->prev_index < known.index)
-            wrong(m.what.from, "goes back to index " + std::to_string(append->prev_index.value) + " with node " +
-                                   std::to_string(m.what.to.value) + ", which acknowledged " +
+            wrong(m.what.from, "sends an append after index " + std::to_string(append->prev_index.value) + " to node " +
+                                   std::to_string(m.what.to.value) + ", which already acknowledged " +
                                    std::to_string(known.index.value) + in_term(m.what.term));
     }
 

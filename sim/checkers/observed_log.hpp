@@ -39,9 +39,9 @@ public:
         std::size_t kept = 0;
         while (!agrees(maybe, now) && kept < pending_.size()) (void)maybe.apply(pending_[kept++]);
         if (!agrees(maybe, now))
-            return broken_("comes back with a log of term " + std::to_string(now.term.value) + " that ends at index " +
+            return broken_("recovered a log of term " + std::to_string(now.term.value) + " that ends at index " +
                            std::to_string(now.last_index.value) +
-                           ", which no prefix of its appends made that goes as far as what it acknowledged");
+                           ", which lacks an acknowledged append or matches no prefix of its appends");
         while (kept-- > 0) acknowledged();
         pending_.clear();
     }

@@ -44,9 +44,8 @@ public:
         const bool stands = w.what.voted_for == w.node;
         if (!told && !may_stand)
             wrong(w.node, "went from term " + std::to_string(before.value) + " to " + std::to_string(t.value) +
-                              ", of which nobody told it and for which no majority would have voted");
-        else if (stands && !may_stand)
-            wrong(w.node, "stands" + in_term(t) + ", and no majority would have voted for it");
+                              " without receiving that term or winning a pre-vote");
+        else if (stands && !may_stand) wrong(w.node, "campaigns" + in_term(t) + " without winning a pre-vote");
         known.heard.erase(known.heard.begin(), known.heard.upper_bound(t));
         known.granted.erase(known.granted.begin(), known.granted.upper_bound(t));
         for (auto& [node, terms] : known.asked) terms.erase(terms.begin(), terms.lower_bound(t));

@@ -28,8 +28,8 @@ public:
         const std::size_t terms = terms_of(m.what.from) + terms_of(m.what.to);
         if (s.steps > terms + free_steps)
             wrong(m.what.from,
-                  "was probed " + std::to_string(s.steps) + " times further back" + in_term(m.what.term) +
-                      ", where the logs have " + std::to_string(terms) + " terms in all,",
+                  "lowered its rejection hint " + std::to_string(s.steps) + " times" + in_term(m.what.term) +
+                      ", although the two logs have only " + std::to_string(terms) + " terms in all,",
                   reply->index);
     }
 

@@ -33,15 +33,15 @@ public:
         std::uint64_t bytes = 0;
         for (const content::chunk_ref& chunk : q.chunks) bytes += chunk.bytes;
         if (q.chunks.size() > options_.query_chunks_max)
-            wrong(by, q.chunks.size(), "chunks", of, options_.query_chunks_max);
+            wrong(by, q.chunks.size(), "chunks of one query", of, options_.query_chunks_max);
         if (q.chunks.size() > 1 && bytes > options_.query_bytes_max)
-            wrong(by, bytes, "bytes", of, options_.query_bytes_max);
+            wrong(by, bytes, "bytes of one query", of, options_.query_bytes_max);
         way& w = ways_[{by, of}];
         if (const std::uint64_t now = connects_(by); std::exchange(w.connects, now) != now) w.open.clear();
         std::erase_if(w.open,
                       [this](const auto& open) { return open.second + options_.answer_within / 2 < world_.now(); });
         w.open[q.id] = world_.now();
-        if (w.open.size() > per_peer()) wrong(by, w.open.size(), "questions", of, per_peer());
+        if (w.open.size() > per_peer()) wrong(by, w.open.size(), "queries", of, per_peer());
     }
     void answered(node_id by, node_id to, const chunk_answer& a) {
         const auto found = ways_.find({to, by});
@@ -58,8 +58,8 @@ private:
     std::size_t per_peer() const { return 2 * options_.queries_per_peer; }
     void wrong(node_id node, std::uint64_t count, const char* what, node_id of, std::uint64_t bound) {
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " has " + std::to_string(count) +
-                                                 " " + what + " asked of node " + std::to_string(of.value) +
-                                                 ", whose bound is " + std::to_string(bound));
+                                                 " " + what + " outstanding at node " + std::to_string(of.value) +
+                                                 ", above the limit of " + std::to_string(bound));
     }
 
     world& world_;

@@ -39,8 +39,9 @@ public:
         if (record_.is_majority(near)) l.alone_since.reset();
         else if (!l.alone_since) l.alone_since = now;  // a paused leader may send before it checks its quorum
         else if (now - *l.alone_since > grace_)
-            wrong(m.what.from, "goes on as leader" + in_term(m.what.term) + ", and heard " + std::to_string(near - 1) +
-                                   " of " + std::to_string(record_.size() - 1) + " others within an election time-out");
+            wrong(m.what.from, "remains leader" + in_term(m.what.term) + ", but heard from only " +
+                                   std::to_string(near - 1) + " of " + std::to_string(record_.size() - 1) +
+                                   " peers within an election timeout");
     }
 
 private:

@@ -36,8 +36,8 @@ private:
     void check(node_id node, log_index at, log_index floor) {
         if (at < floor)
             wrong(node,
-                  "answers a read that was asked for when index " + std::to_string(floor.value) +
-                      " had been applied, with the state",
+                  "serves a stale read: index " + std::to_string(floor.value) +
+                      " was applied before the request, but the read is",
                   at);
     }
 

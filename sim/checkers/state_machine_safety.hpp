@@ -16,7 +16,7 @@ public:
     void applied(const seen_apply& a) override {
         decided& d = at(a.entry.index);
         if (d.mark.term.value == 0) d.mark = a.mark;
-        if (d.mark != a.mark) wrong(a.node, "applied another entry than others", a.entry.index);
+        if (d.mark != a.mark) wrong(a.node, "applied a different entry from other nodes", a.entry.index);
         came_to(a.node, d, a.entry.index, a.state);
     }
     void installed(node_id node, log_position p, std::uint64_t state) override {
@@ -35,7 +35,7 @@ private:
     }
     void came_to(node_id node, decided& d, log_index index, std::uint64_t state) {
         if (!d.known) d.known = true, d.state = state;
-        if (d.state != state) wrong(node, "came to another state than others", index);
+        if (d.state != state) wrong(node, "reached a different state from other nodes", index);
     }
 
     std::vector<decided> decided_;  ///< by index

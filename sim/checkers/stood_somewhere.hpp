@@ -41,9 +41,9 @@ public:
         if (!command || command->content.empty() || damaged_(command->session.node)) return;
         ++looks_;
         if (history_.has_stood(command->hash)) return;
-        world_.fail(exit_class::correctness, "node " + std::to_string(command->session.node.value) + " proposed as " +
-                                                 command->path + ", at index " + std::to_string(e.index.value) +
-                                                 ", what never stood in a file");
+        world_.fail(exit_class::correctness, "node " + std::to_string(command->session.node.value) + " proposed " +
+                                                 command->path + " at index " + std::to_string(e.index.value) +
+                                                 " with a content that no file ever had");
     }
 
     std::uint64_t looks() const noexcept { return looks_; }

@@ -37,7 +37,7 @@ public:
                            "in conflict with itself");
             const auto there = top->entries.find(name);
             if (there == top->entries.end() || as_text(there->second->content) != s->last())
-                w.fail(exit_class::correctness, name + " does not show what was saved last: " + s->last(),
+                w.fail(exit_class::correctness, name + " does not contain the last save: " + s->last(),
                        "an older save has the name");
         }
     }

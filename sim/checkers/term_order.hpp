@@ -35,7 +35,7 @@ public:
         if (reply && reply->pre && reply->granted) return;  // carries the term that was asked for
         const lockstep::term durable = record_.log(m.what.from).term();
         if (m.what.term < durable)
-            wrong(m.what.from, "says something" + in_term(m.what.term) + ", and its durable term is " +
+            wrong(m.what.from, "sends a message" + in_term(m.what.term) + ", but its durable term is " +
                                    std::to_string(durable.value));
     }
 

@@ -82,7 +82,7 @@ public:
     void at_end(world& w) override {
         if (const std::string what = difference(); !what.empty()) w.fail(exit_class::liveness, what, "trees differ");
         if (const std::string path = temporary_name(); !path.empty())
-            w.fail(exit_class::liveness, "a temporary name stays: " + path, "temporary name stays");
+            w.fail(exit_class::liveness, "an entry still has a temporary name: " + path, "temporary name stays");
     }
 
 private:

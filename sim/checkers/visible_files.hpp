@@ -122,7 +122,7 @@ private:
         if (content.empty() || history_.find(content) || decided_.whole(edit_history::key(content))) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " shows " + path + " with " +
                                                  std::to_string(content.size()) +
-                                                 " bytes that nobody closed and nobody committed");
+                                                 " bytes that match no closed or committed version");
     }
     /// Fails if the node placed this file itself, no user touched it, and its committed placement has not changed
     /// since. A user's own file may be renamed to make way for a committed one.
@@ -131,9 +131,10 @@ private:
         const auto seen = seen_.extract(path);
         const log_index placed = decided_.placed(path.substr(root_.size() + 1));
         if (seen.empty() || placed.value == 0 || placed > seen.mapped().applied) return;
-        world_.fail(exit_class::correctness, "node " + std::to_string(node_.value) + " took away " + path +
-                                                 ", which the cluster has there since index " +
-                                                 std::to_string(placed.value) + ", with nothing in its place");
+        world_.fail(exit_class::correctness,
+                    "node " + std::to_string(node_.value) + " took away " + path +
+                        " without a replacement, although it has been committed there since index " +
+                        std::to_string(placed.value));
     }
 
     world& world_;

@@ -31,15 +31,14 @@ public:
         if (reply && reply->granted && !reply->pre) voted(m.what.from, m.what.to, m.what.term);
         const bool takes_part = request || (reply && reply->granted);
         if (takes_part && !record_.counts(m.what.from))
-            wrong(m.what.from,
-                  "takes part in an election" + in_term(m.what.term) + ", with a disk in place of one that was wiped");
+            wrong(m.what.from, "takes part in an election" + in_term(m.what.term) + ", although its disk was wiped");
     }
 
 private:
     void voted(node_id voter, node_id whom, lockstep::term t) {
         const durable_log& disk = record_.log(voter);
         if (disk.term() == t && disk.voted_for() == whom) return;
-        wrong(voter, "votes for node " + std::to_string(whom.value) + in_term(t) + ", and its disk holds term " +
+        wrong(voter, "votes for node " + std::to_string(whom.value) + in_term(t) + ", but its disk holds term " +
                          std::to_string(disk.term().value) + " with a vote for node " +
                          std::to_string(disk.voted_for().value));
     }

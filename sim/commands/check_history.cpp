@@ -31,16 +31,16 @@ int exit_of(testing::verdict v) {
 
 int check_history(int argc, char** argv) {
     CLI::App app{"Checks whether histories of operations are linearizable.", "lockstep-sim check-history"};
-    app.footer(
-        "Exit status: 0 all are; 1 wrong usage, or a file cannot be read; 2 the limits were reached before one was "
-        "decided;\n129 one is not linearizable.");
+    app.footer("Exit status: 0 all histories are linearizable; 1 wrong usage, or a file cannot be read;\n2 a check "
+               "reached --steps or --memory; 129 a history is not linearizable.");
     std::vector<std::string> files;
     testing::check_limits limits;
     std::uint64_t megabytes = limits.bytes_max >> 20;
     bool quiet = false;
     app.add_option("file", files, "Jepsen logs, or lists of operations on keys")->required();
-    app.add_option("--steps", limits.steps_max, "give up on a history after so many steps")->capture_default_str();
-    app.add_option("--memory", megabytes, "give up on a history that needs more MiB")->capture_default_str();
+    app.add_option("--steps", limits.steps_max, "give up on a history after this many steps")->capture_default_str();
+    app.add_option("--memory", megabytes, "give up on a history that needs more than this many MiB")
+        ->capture_default_str();
     app.add_flag("--quiet", quiet, "print errors only");
     try {
         app.parse(argc, argv);
@@ -69,7 +69,7 @@ int check_history(int argc, char** argv) {
         std::printf("%s: %s, %zu operations, %" PRIu64 " steps\n", path.c_str(), verdict_name(found.what),
                     size(history), found.steps);
         if (found.misfit)
-            std::printf("  %zu operations can be ordered, but then this one fits nowhere:\n  %s\n",
+            std::printf("  %zu operations can be ordered, but then this one cannot be linearized:\n  %s\n",
                         found.longest.size(), describe(history, *found.misfit).c_str());
     }
     return worst;

@@ -71,7 +71,7 @@ std::string clean_text(std::string& text) {
 std::string with_missing_end(std::string wrong, const std::string& text) {
     const auto lines = std::count(text.begin(), text.end(), '\n') + 1;
     if (!text.ends_with('\n') && wrong.starts_with("line " + std::to_string(lines) + ":"))
-        wrong += " (the line has no end: the file may be cut off)";
+        wrong += " (no final newline: the file may be truncated)";
     return wrong;
 }
 

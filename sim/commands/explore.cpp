@@ -35,18 +35,16 @@ struct named_bound {
 };
 
 constexpr named_bound named_bounds[] = {
-    {"--terms", &bounds::terms, terms_max, "no node comes to a term above it"},
+    {"--terms", &bounds::terms, terms_max, "highest term that a node may reach"},
     {"--entries", &bounds::entries, entries_max, "commands proposed to leaders"},
-    {"--crashes", &bounds::crashes, each_max,
-     "crashes, each followed by a start; the write under way is durable or lost"},
+    {"--crashes", &bounds::crashes, each_max, "crashes, each followed by a restart; a pending write may be lost"},
     {"--drops", &bounds::drops, each_max, "messages lost"},
     {"--repeats", &bounds::repeats, each_max, "messages delivered twice"},
     {"--overtakes", &bounds::overtakes, each_max, "messages delivered before an older one of the same link"},
     {"--reads", &bounds::reads, reads_max, "read barriers, at any node"},
-    {"--heartbeats", &bounds::heartbeats, each_max, "of leaders, beside those of elections, reads and commits"},
-    {"--lapses", &bounds::lapses, each_max,
-     "followers that stop believing in their leader before their own timer fires"},
-    {"--stalls", &bounds::stalls, each_max, "times that a node does something else while it writes; 100: any number"},
+    {"--heartbeats", &bounds::heartbeats, each_max, "heartbeats beyond those caused by elections, reads and commits"},
+    {"--lapses", &bounds::lapses, each_max, "times that a follower's leader contact expires before its election timer"},
+    {"--stalls", &bounds::stalls, each_max, "steps that nodes take while a write is pending; 100: unlimited"},
 };
 
 double seconds_since(std::chrono::steady_clock::time_point begin) {
@@ -90,7 +88,7 @@ void print_bounds(const bounds& b) {
     std::printf("\nbuilt from %s: %zu nodes", version().c_str(), b.nodes);
     for (const named_bound& one : named_bounds) std::printf(", %s %" PRIu64, one.option + 2, b.*one.number);
     std::printf(", timeouts %" PRIu64 "; timers wait while a link holds %zu; messages %s\n", b.timeouts, b.inflight,
-                b.unordered ? "in any order" : "in the order of their link");
+                b.unordered ? "in any order" : "in order on each link");
 }
 
 void print_totals(const exploration& e) {
@@ -112,7 +110,7 @@ void print_details(const request& r, const exploration& e, double seconds) {
     if (e.twins != 0)
         std::printf("%" PRIu64 " nodes with equal fingerprints were compared: all behave alike\n", e.twins);
     const taken used = taken_so_far();
-    std::printf("%.1f s, of them %.1f s on a core: %.0f transitions a second of it; tables %zu MiB, resident %ld MiB\n",
+    std::printf("%.1f s, %.1f s of CPU time: %.0f transitions per CPU second; tables %zu MiB, resident %ld MiB\n",
                 seconds, used.core_seconds, static_cast<double>(e.transitions) / std::max(used.core_seconds, 1e-6),
                 e.bytes >> 20, used.resident_mb);
 }
@@ -121,7 +119,7 @@ int show(const request& r, const std::vector<action>& steps) {
     const replayed done = replay<>(r.within, steps);
     if (!done.impossible.empty()) {
         std::fputs(done.text.c_str(), stdout);
-        return complain("--replay: " + done.impossible + " is not possible there, within these bounds");
+        return complain("--replay: " + done.impossible + " is not possible at that point within these bounds");
     }
     const exit_class what = done.wrong.empty() ? exit_class::passed
                             : done.assertion   ? exit_class::crash
@@ -180,24 +178,21 @@ int explore(int argc, char** argv) {
     app.footer("Exit status: 0 passed; 1 wrong usage; 2 more states than the limits allow; 127 an assertion failed;\n"
                "129 a property was violated.");
     request r;
-    app.add_option("--nodes", r.within.nodes, "of the cluster, 1 to 5")->capture_default_str();
+    app.add_option("--nodes", r.within.nodes, "number of nodes, 1 to 5")->capture_default_str();
     for (const named_bound& b : named_bounds)
         app.add_option(b.option, r.within.*b.number, b.what)->capture_default_str();
     const auto* timeouts = app.add_option("--timeouts", r.within.timeouts,
-                                          "of elections, and leaders that hear no quorum; else as many as terms");
-    app.add_option("--inflight", r.within.inflight, "no timer fires at a node with a link that holds as many messages")
+                                          "election timeouts and leaders' quorum timeouts (default: same as --terms)");
+    app.add_option("--inflight", r.within.inflight, "suspend a node's timers while a link holds this many messages")
         ->capture_default_str();
-    app.add_flag("--unordered", r.within.unordered,
-                 "messages overtake each other free of charge; equal ones on their way are one");
-    app.add_flag("--no-symmetry", r.all_names, "states that differ in the names of nodes alone are not one");
-    app.add_flag("--keep-dead", r.keep_dead, "messages of which nothing can come stay on their way");
-    app.add_flag("--every-step", r.every_step,
-                 "step the core for each transition, also where the same was done before");
-    app.add_flag("--compare-twins", r.within.compare_twins, "compare what nodes with equal fingerprints do next");
-    app.add_option("--states", r.limits.states, "give up at so many")->capture_default_str();
-    app.add_option("--memory", r.megabytes, "MiB that the tables may take; else 4096");
-    app.add_option("--replay", r.replay_text,
-                   "do these steps instead, with commas between them, and show what happens");
+    app.add_flag("--unordered", r.within.unordered, "allow unlimited reordering, and merge equal messages in flight");
+    app.add_flag("--no-symmetry", r.all_names, "do not merge states that differ only in node ids");
+    app.add_flag("--keep-dead", r.keep_dead, "keep messages that can no longer have an effect");
+    app.add_flag("--every-step", r.every_step, "run the core for every transition, without caching results");
+    app.add_flag("--compare-twins", r.within.compare_twins, "check that nodes with equal fingerprints behave alike");
+    app.add_option("--states", r.limits.states, "give up after this many states")->capture_default_str();
+    app.add_option("--memory", r.megabytes, "memory limit of the tables in MiB (default: 4096)");
+    app.add_option("--replay", r.replay_text, "run only these comma-separated steps, and print their effects");
     app.add_flag("--verbose", r.verbose, "print the bounds, the states at each depth and the costs too");
     bool quiet = false;
     app.add_flag("--quiet", quiet, "no effect: accepted for earlier scripts");
@@ -213,7 +208,7 @@ int explore(int argc, char** argv) {
     if (r.limits.states == 0 || r.limits.states >= std::uint64_t{1} << 32)
         return complain("--states: want at least 1, and less than 2^32");
     if (r.within.unordered && app.count("--overtakes") != 0)
-        return complain("--overtakes: with --unordered they are not counted");
+        return complain("--overtakes cannot be combined with --unordered");
     if (app.count("--replay") != 0 && r.replay_text.empty()) return complain("--replay: is empty");
     const bool bounded = app.count("--memory") != 0;
     if (bounded && (r.megabytes == 0 || r.megabytes > (std::uint64_t{1} << 20)))
@@ -225,7 +220,7 @@ int explore(int argc, char** argv) {
     if (r.replay_text.empty()) return explore_all(r);
     std::string wrong;
     const auto steps = parse_actions(r.replay_text, wrong);
-    if (!steps) return complain("--replay: " + wrong + " is no step");
+    if (!steps) return complain("--replay: " + wrong + " is not a valid step");
     return show(r, *steps);
 }
 

@@ -53,14 +53,14 @@ void crashed(const char* what, const char* file, int line) {
 
 /// Reports an uncaught exception as a crash.
 [[noreturn]] void terminated() {
-    std::string what = "of no known kind";
+    std::string what = "unknown type";
     try {
         if (const auto thrown = std::current_exception()) std::rethrow_exception(thrown);
     } catch (const std::exception& e) {
         what = e.what();
     } catch (...) {
     }
-    end_by_crash("an exception that nobody took: " + what);
+    end_by_crash("ended by an uncaught exception: " + what);
 }
 
 /// The run's event count, trace hash and virtual time. A crashing child sends them to its parent as the second line.
@@ -90,7 +90,7 @@ void look_for_progress(int) {
     const std::uint64_t before = std::exchange(events_at_last_look, events);
     if (events < before || events - before >= events_between_looks_min) return;
     ::alarm(60);
-    end_by_crash("one event takes longer than any should");
+    end_by_crash("the run is stuck: too few events for its CPU time");
 }
 
 /// Calls f for each counter of a result, in the same order for writing and parsing.
@@ -188,7 +188,7 @@ isolated_runs::~isolated_runs() {
 
 void isolated_runs::start(scenario s, bool twice, const run_hooks& hooks) {
     const auto give_up = [] {
-        complain(std::string("no process can be started for a run: ") + std::strerror(errno));
+        complain(std::string("cannot start a process for a run: ") + std::strerror(errno));
         std::exit(static_cast<int>(exit_class::usage));
     };
     // Initialise the cryptographic library before forking, so that the children do not each repeat that work.

@@ -99,10 +99,10 @@ std::string speed_json(const run_result& r) {
 std::string speed_line(const run_result& r) {
     std::string out;
     for_each_rate(r, [&](const char* name, double rate) {
-        if (out.empty()) out = text("a second on a core: %.0f of virtual time", rate);
+        if (out.empty()) out = text("per CPU second: %.0f s of virtual time", rate);
         else out += text(", %.0f %s", rate, name);
     });
-    if (!out.empty()) out += text("; %.1f allocations an event\n", allocations_an_event(r));
+    if (!out.empty()) out += text("; %.1f allocations per event\n", allocations_an_event(r));
     return out;
 }
 
@@ -199,7 +199,7 @@ std::string details_of(const totals& all, double seconds) {
                    static_cast<double>(s.events) / seconds, static_cast<double>(all.runs) / seconds);
     out += speed_line(s);
     if (all.runs > 1)
-        out += text("the slowest, seed %" PRIu64 ", took %.1f s of a core\n", all.slowest.seed,
+        out += text("the slowest, seed %" PRIu64 ", took %.1f s of CPU time\n", all.slowest.seed,
                     seconds_of(all.slowest.time));
     if (s.operations != 0)
         out +=
@@ -209,26 +209,25 @@ std::string details_of(const totals& all, double seconds) {
         add(s.events, "events"), add(s.edits, "edits"), add(s.contents, "contents closed"),
             add(s.committed, "entries committed");
         add(s.conflicts, "conflicts"), add(s.chunked, "contents applied in chunks"), add(s.compactions, "compactions");
-        add(s.installed, "states installed"), add(s.collections, "collections"),
-            add(s.content_looks, "looks for a content on a majority");
+        add(s.installed, "snapshots installed"), add(s.collections, "collections"),
+            add(s.content_looks, "content checks");
         add(s.barriers, "barriers passed"), add(s.barriers_late, "barriers not in time");
     });
     out += "faults: " + counts([&](auto add) {
                for (std::size_t k = 0; k < fault_kind_count; ++k) add(s.faults[k], fault_grammars[k].name);
-               add(s.denials_named, "named what they may not use"),
-                   add(s.roots_missed, "said that their directory is gone");
-               add(s.absent_looks, "looks for files of absent disks");
+               add(s.denials_named, "denied paths reported"), add(s.roots_missed, "missing roots reported");
+               add(s.absent_looks, "checks of files on absent disks");
            });
     out += "by chance: " + counts([&](auto add) {
-               add(s.clocks_off, "clocks off at first"), add(s.races, "edits raced"), add(s.saves, "saves of one file"),
-                   add(s.log_lines, "lines to open logs");
-               add(s.log_states, "states that these were seen in"), add(s.logs_open, "logs never closed");
+               add(s.clocks_off, "clocks skewed from the start"), add(s.races, "edits raced"),
+                   add(s.saves, "saves of one file"), add(s.log_lines, "lines written to open logs");
+               add(s.log_states, "observed states of open logs"), add(s.logs_open, "logs never closed");
                for_each_chance(s.chances, [&](const char* name, std::uint64_t n) { add(n, name); });
            });
-    out += "nodes ended themselves: " + counts([&](auto add) {
-               add(s.stops.stops_for_room, "for want of room"), add(s.stops.stops_for_io, "for a failed write or sync");
-               add(s.stops.stops_for_damage, "over damage"), add(s.wiped, "were wiped");
-               add(s.refused_damage, "times damage was refused that would have left too few good disks");
+    out += "nodes stopped themselves: " + counts([&](auto add) {
+               add(s.stops.stops_for_room, "for a full disk"), add(s.stops.stops_for_io, "for a failed write or sync");
+               add(s.stops.stops_for_damage, "for damaged state"), add(s.wiped, "were wiped");
+               add(s.refused_damage, "faults skipped to keep enough undamaged disks");
            });
     const auto missing = all.not_reached();
     out += text("probes: %zu of %zu reached: ", probe_count - missing.size(), probe_count);
@@ -251,7 +250,7 @@ std::string probes_of(const totals& all) {
         out += text("%12" PRIu64 "  %s", all.sum.probes[i], std::string(probe_names[i]).c_str());
         const auto known = probe_scenarios.find(probe_names[i]);
         if (all.sum.probes[i] == 0 && known != probe_scenarios.end())
-            out += "  (sim/scenarios/" + std::string(known->second) + " gets there)";
+            out += "  (sim/scenarios/" + std::string(known->second) + " reaches it)";
         out += "\n";
     }
     return out;

@@ -267,7 +267,7 @@ std::string read_scenario(const std::string& path, scenario& what) {
     if (!parsed.wrong.empty()) return path + ": " + with_missing_end(parsed.wrong, text);
     // A number that was cut off is another valid number.
     if (text.back() >= '0' && text.back() <= '9')
-        (void)complain(path + ": the last line has no end: the file may be cut off. Running it as it is");
+        (void)complain(path + ": no final newline: the file may be truncated. Running it anyway");
     what = std::move(parsed.what);
     return {};
 }
@@ -339,7 +339,7 @@ std::string check(run_request& r) {
         if (!numbers || r.shard >= r.shards) return "--shard " + r.shard_text + ": want i/n, with i from 0 to n-1";
     }
     if (!r.kinds_text.empty() && !parse_kinds(r.kinds_text, r.trace.kinds))
-        return "--trace-kinds " + r.kinds_text + ": not all of these are kinds of events";
+        return "--trace-kinds " + r.kinds_text + ": contains an unknown event kind";
     if (r.trace.events_max < 1 || r.trace.events_max > number_max)
         return "--trace-events: want 1 to " + std::to_string(number_max);
     if (r.shrink_runs < 1 || r.shrink_runs > number_max)
@@ -376,7 +376,7 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     app.add_option("--shard", r.shard_text, "i/n: run only part i (from 0) of n equal parts of --seeds");
     app.add_option("--time-limit", r.time_text,
                    "start no run after this time, such as 90s; --shrink may take as long again");
-    app.add_flag("--shrink", r.shrink, "reduce the first failing run to the smallest that fails alike, and save it");
+    app.add_flag("--shrink", r.shrink, "reduce the first failing run to the smallest with that failure, and save it");
     app.add_option("--shrink-runs", r.shrink_runs, "number of runs that --shrink may take")->default_val(2000);
     app.add_option("--save,-o", r.save_file,
                    "write the run as a scenario to this file; with --shrink, the reduced run");
@@ -384,11 +384,11 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
         "--trace", r.trace.file,
         "write every event of the run to this file, for `lockstep-sim view`; of many runs, the first that fails");
     app.add_option("--trace-kinds", r.kinds_text, "events to write: names such as send,receive; all; usual,-sync");
-    app.add_option("--trace-events", r.trace.events_max, "number of events to write, the last ones");
-    app.add_flag("--json", r.json, "print one JSON object a line: one for each run, and one for all");
+    app.add_option("--trace-events", r.trace.events_max, "write only the last N events");
+    app.add_flag("--json", r.json, "print one JSON object per line: one for each run, then a summary");
     app.add_flag("--probes", r.probes, "print how often the runs reached each probe");
     app.add_flag("--all-probes", r.all_probes, "fail if no run reached some probe");
-    app.add_flag("--verbose", r.verbose, "print options, counts and, of a single run, what the nodes reported");
+    app.add_flag("--verbose", r.verbose, "print options, counts and, for a single run, the nodes' reports");
     app.set_version_flag("--version", version());
     app.footer("Exit status: 0 all runs passed; 1 wrong usage, or a file cannot be read or written;\n"
                "127 a node crashed; 128 something did not happen in time; 129 a property was violated.\n\n"
@@ -441,7 +441,7 @@ int run(int argc, char** argv) {
 
 int run_consensus(int argc, char** argv) {
     constexpr const char* what =
-        "Runs replicated registers on simulated disks, networks and clocks, and checks what clients hear.";
+        "Runs replicated registers on simulated disks, networks and clocks, and checks the clients' results.";
     return run_workload(workload_kind::consensus, what, "lockstep-sim consensus", argc, argv);
 }
 

@@ -51,7 +51,7 @@ struct run_request {
         if (faulty_s != 20) text += ", " + std::to_string(faulty_s) + " s of faults";
         if (no_faults) text += ", without faults";
         if (how.swarm) text += ", swarm";
-        if (shards != 1) text += ", of " + std::to_string(shards) + " parts number " + std::to_string(shard);
+        if (shards != 1) text += ", shard " + std::to_string(shard) + "/" + std::to_string(shards);
         if (!swarm_range.empty()) text += ", swarm seeds " + swarm_range;
         if (!more_scenarios.empty()) text += ", " + std::to_string(more_scenarios.size()) + " scenarios";
         return text;

@@ -68,14 +68,14 @@ bool parse_kinds(std::string_view text, traced_kinds& out) {
 std::string write_trace(const scenario& s, const trace_request& r, const std::string& command) {
     const pid_t parent = ::getpid();
     const pid_t pid = ::fork();
-    if (pid < 0) return "no process for the traced run";
+    if (pid < 0) return "cannot start a process for the traced run";
     if (pid == 0) {
         end_with(parent);
         std::_Exit(run_and_write(s, r, command) ? 0 : 1);
     }
     int status = 0;
     ::waitpid(pid, &status, 0);
-    if (WIFSIGNALED(status)) return r.file + ": the run was ended by a signal, and with it its trace";
+    if (WIFSIGNALED(status)) return r.file + ": a signal ended the run before its trace was complete";
     return WEXITSTATUS(status) == 0 ? std::string{} : r.file + ": cannot be written";
 }
 

@@ -62,7 +62,7 @@ int view(int argc, char** argv) {
     app.add_option("--mermaid", mermaid, "write a Mermaid sequence diagram to this file, without heartbeats");
     app.add_option("--from", from, "start the diagram at this time, such as 12.5s");
     app.add_option("--to", to, "end the diagram at this time");
-    app.add_option("--lines", window.lines_max, "number of lines of the diagram, the last ones");
+    app.add_option("--lines", window.lines_max, "write only the last N lines of the diagram");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {

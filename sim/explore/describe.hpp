@@ -57,17 +57,19 @@ inline std::string body_of(const raft::vote_reply& v) {
     return std::string(v.granted ? "grants" : "refuses") + (v.pre ? " a pre-vote" : " a vote");
 }
 inline std::string body_of(const raft::append_request& a) {
-    return at("appends behind", a.prev_index, a.prev_term) + " " + text_of(a.entries) + ", commit " +
+    return at("appends after", a.prev_index, a.prev_term) + " " + text_of(a.entries) + ", commit " +
            std::to_string(a.commit.value);
 }
 inline std::string body_of(const raft::append_reply& a) {
     if (!a.rejected) return "has " + std::to_string(a.index.value);
-    return "refuses to append behind " + std::to_string(a.rejected_prev.value) + at(", try", a.index, a.hint_term);
+    return "refuses to append after " + std::to_string(a.rejected_prev.value) + at(", try", a.index, a.hint_term);
 }
 inline std::string body_of(const raft::heartbeat& h) {
     return "heartbeat, round " + std::to_string(h.round) + ", commit " + std::to_string(h.commit.value);
 }
-inline std::string body_of(const raft::heartbeat_reply& h) { return "heard round " + std::to_string(h.round); }
+inline std::string body_of(const raft::heartbeat_reply& h) {
+    return "heartbeat reply, round " + std::to_string(h.round);
+}
 inline std::string body_of(const raft::forwarded_proposal&) { return "forwards commands"; }
 inline std::string body_of(const raft::read_request& r) { return "asks for read " + std::to_string(r.id); }
 inline std::string body_of(const raft::read_reply& r) {

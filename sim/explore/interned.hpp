@@ -186,7 +186,7 @@ private:
         ++twins_;
         const auto difference = difference_of_twins(members_[o.member], twin, messages_, 40);
         if (!difference) return;
-        texts_.push_back("two nodes with the same fingerprint differ in what they do: " + *difference);
+        texts_.push_back("two nodes with the same fingerprint react differently to: " + *difference);
         o.wrong = static_cast<std::uint32_t>(texts_.size());
     }
 

@@ -36,8 +36,9 @@ inline bool acknowledgement_is_durable(const disk_image& disk, const raft::messa
 }
 
 inline std::string check_said(const disk_image& disk, const raft::message& m) {
-    if (!vote_is_durable(disk, m)) return "a vote is spoken before it is durable";
-    if (!acknowledgement_is_durable(disk, m)) return "what is acknowledged is not durable";
+    if (!vote_is_durable(disk, m)) return "a vote is sent before it is durable";
+    if (!acknowledgement_is_durable(disk, m))
+        return "an acknowledgement is sent before its entries and term are durable";
     return {};
 }
 
@@ -45,7 +46,7 @@ inline std::string check_said(const disk_image& disk, const raft::message& m) {
 inline std::string check_applied(const disk_image& disk, const raft::entry& e) {
     const bool there =
         e.index.value <= disk.entries.size() && disk.entries[static_cast<std::size_t>(e.index.value - 1)] == e;
-    return there ? std::string() : "an entry is applied that is not on the own disk";
+    return there ? std::string() : "a node applies an entry that is not on its own disk";
 }
 
 struct before_step {

@@ -54,7 +54,7 @@ replayed replay(const bounds& b, const std::vector<action>& steps) {
         cluster_state next;
         const reached how = moves.apply(s, a, next);
         done.text += detail::text_of_step(moves, ++number, a, s, next);
-        if (how == reached::beyond) done.text += "     that is beyond the bounds\n";
+        if (how == reached::beyond) done.text += "     this step exceeds the bounds\n";
         if (how == reached::violation || how == reached::assertion) done.wrong = moves.wrong();
         else if (const char* const broken = moves.broken(next)) done.wrong = broken;
         done.assertion = how == reached::assertion;

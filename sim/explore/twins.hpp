@@ -43,12 +43,12 @@ std::optional<std::string> difference_of_twins(const member<Driver>& a, const me
     };
     const bool leads = a.core().state_role() == raft::role::leader;
     for (const happening h : {happening::time_out, happening::crash, happening::read})
-        if (differs(h, 1, nullptr)) return "happening " + std::to_string(static_cast<int>(h));
+        if (differs(h, 1, nullptr)) return "local event " + std::to_string(static_cast<int>(h));
     for (const happening h : {happening::beat, happening::propose})
-        if (leads && differs(h, 1, nullptr)) return "what a leader does";
+        if (leads && differs(h, 1, nullptr)) return "a heartbeat timer or a proposal";
     for (const happening h : {happening::written, happening::crash_written})
         if (a.write() && differs(h, 0, nullptr)) return "the end of a write";
-    if (!leads && differs(happening::lapse, 0, nullptr)) return "the passing of time";
+    if (!leads && differs(happening::lapse, 0, nullptr)) return "the expiry of leader contact";
     std::size_t tried = 0;
     for (auto m = messages.rbegin(); m != messages.rend() && tried < messages_max; ++m) {
         if (m->to != a.core().self()) continue;

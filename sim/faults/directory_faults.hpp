@@ -132,7 +132,7 @@ private:
         back_at_[m.id()] = world_.now();
         if (was.what == stand_in::empty_directory) remove_stand_in(m);
         if (!rename(m, away_name_, name_))
-            world_.fail(exit_class::crash, "a directory that was taken away is not there any more");
+            world_.fail(exit_class::crash, "cannot restore a root that a fault moved away");
         m.hold_starts(false);
         if (was.what == stand_in::empty_directory && !m.running()) m.start();
     }
@@ -144,7 +144,7 @@ private:
         for (const auto& [name, inode] : there->entries) {
             if (name == control_name) continue;
             world_.fail(exit_class::correctness, "node " + std::to_string(m.id().value) + " made " + name +
-                                                     " in a directory that stands where its own was taken away");
+                                                     " in the empty directory that replaced its root");
         }
         const auto above = m.disk().open_directory(sim_disk::user, above_);
         const auto inside = m.disk().open_directory_at(sim_disk::user, *above, name_);

@@ -22,9 +22,9 @@ LOCKSTEP_DECL run_result determinism_check::run(const run_hooks& hooks) {
     const run_result again = hashed(quietly, second);
     if (const auto window = block_hashes::first_difference(first, second)) {
         prepare_ = hooks.prepare;
-        result.outcome = {exit_class::correctness, "the same run went two ways: " + first_difference(*window)};
+        result.outcome = {exit_class::correctness, "two runs of one scenario diverged: " + first_difference(*window)};
     } else if (again.trace_hash != result.trace_hash || again.outcome.what != result.outcome.what) {
-        result.outcome = {exit_class::correctness, "the same run went two ways after its last event"};
+        result.outcome = {exit_class::correctness, "two runs ended differently after the same events"};
     }
     return result;
 }
@@ -61,20 +61,21 @@ LOCKSTEP_DECL std::string determinism_check::first_difference(event_range window
         window = *found;
     }
     return "first in events " + std::to_string(first.after + 1) + " to " + std::to_string(first.upto) +
-           ", but never there again in " + std::to_string(pairs_max) + " more pairs of runs";
+           ", but not reproduced there in " + std::to_string(pairs_max) + " more pairs of runs";
 }
 
 LOCKSTEP_DECL std::string determinism_check::difference(const pass& a, const pass& b) {
     std::size_t i = 0;
     while (i < a.window.size() && i < b.window.size() && a.window[i].event == b.window[i].event) ++i;
     const auto words = [i](const pass& p) {
-        return i < p.window.size() ? describe(p.window[i]) : std::string("there is none any more");
+        return i < p.window.size() ? describe(p.window[i]) : std::string("no further event");
     };
     const std::uint64_t number = i < a.window.size()   ? a.window[i].event.number
                                  : i < b.window.size() ? b.window[i].event.number
                                                        : 0;
-    std::string text = "first at event " + std::to_string(number) + ": " + words(a) + " | the other time: " + words(b);
-    if (i > 0) text += " | before it, alike: " + describe(a.window[i - 1]);
+    std::string text =
+        "first at event " + std::to_string(number) + ": " + words(a) + " | in the other run: " + words(b);
+    if (i > 0) text += " | last common event: " + describe(a.window[i - 1]);
     return text;
 }
 

@@ -89,7 +89,7 @@ private:
         bool ok = true;
         if (what != "at" && what != "expect" &&
             !said_.insert(what == "set" ? "set " + value : std::string(what)).second)
-            return what == "set" ? value + " is set twice" : std::string(what) + " is said twice";
+            return what == "set" ? value + " is set twice" : std::string(what) + " is given twice";
         if (what == "scenario") {
             if (value != std::to_string(scenario_version))
                 return "scenario " + value + ": this program reads version 1";
@@ -123,26 +123,26 @@ private:
         } else if (what == "at") {
             return at();
         } else {
-            return "\"" + std::string(what) + "\" is no word that a line begins with";
+            return "\"" + std::string(what) + "\" is not a known keyword";
         }
         if (!ok) return std::string(what) + " " + value + ": bad value";
         return rest();
     }
 
     std::string rest() const {
-        return at_ == words_.size() ? std::string{} : "\"" + std::string(peek()) + "\" is too much";
+        return at_ == words_.size() ? std::string{} : "\"" + std::string(peek()) + "\" is unexpected here";
     }
 
     /// Parses a list of node ids, optionally followed by `down`.
     std::string without() {
         scenario& s = out_.what;
         for (node_id id; at_ < words_.size() && parse_whole(peek(), id.value); next()) s.without.insert(id);
-        if (s.without.empty()) return "without: want numbers of nodes";
+        if (s.without.empty()) return "without: want node ids";
         if (peek() == "down") s.without_power = (next(), true);
         check_later([this] {
             const scenario& all = out_.what;
             if (!is_node(*all.without.begin()) || !is_node(*all.without.rbegin())) return no_such_node;
-            return 2 * all.without.size() < all.nodes ? "" : "the others are no majority";
+            return 2 * all.without.size() < all.nodes ? "" : "without: the remaining nodes are not a majority";
         });
         return rest();
     }
@@ -176,7 +176,7 @@ private:
                 wanted = to_text(low) + " to " + to_text(high) +
                          (beside.empty() || beside == to_text(low) ? "" : ", or " + beside);
         });
-        if (!known) return "nothing is called \"" + std::string(name) + "\"";
+        if (!known) return "unknown setting \"" + std::string(name) + "\"";
         if (!wanted.empty()) return "set " + std::string(name) + " " + std::string(value) + ": want " + wanted;
         return rest();
     }
@@ -184,7 +184,7 @@ private:
     std::string at() {
         duration when{};
         const std::string text(next());
-        if (!parse_duration(text, when)) return "at " + text + ": no time";
+        if (!parse_duration(text, when)) return "at " + text + ": want a time such as 1.5s";
         const std::string_view what = next();
         if (what == "edit") return edit(when);
         if (what == "expect") return expect(when);
@@ -197,7 +197,7 @@ private:
             f.kind = static_cast<fault_kind>(k);
             return read(f);
         }
-        return "\"" + std::string(what) + "\" is nothing that happens";
+        return "\"" + std::string(what) + "\" is not a known fault or action";
     }
 
     /// Parses a node id and a number prefixed with `letter`, such as "2 n17".
@@ -210,11 +210,11 @@ private:
     std::string edit(duration when) {
         planned_edit e;
         e.at = when;
-        if (!node_and_number('n', e.node, e.number)) return "edit: want a node and n with a number";
+        if (!node_and_number('n', e.node, e.number)) return "edit: want a node id and an edit number, such as 1 n7";
         if (at_ < words_.size())
             if (const std::string wrong = order(e); !wrong.empty()) return wrong;
         check_later([this, e] {
-            if (is_consensus()) return "nobody edits anything where there are no folders";
+            if (is_consensus()) return "edit: not available with \"workload consensus\"";
             if (!is_node(e.node)) return no_such_node;
             return e.at < out_.what.faulty ? "" : after_the_end;
         });
@@ -231,7 +231,7 @@ private:
         }
         const auto verb = std::ranges::find(edit_grammars, next(), &edit_grammar::name);
         if (verb == std::begin(edit_grammars) || verb == std::end(edit_grammars))
-            return "edit: want a verb, as write or move";
+            return "edit: want a verb such as write or move";
         const std::string name(verb->name);
         e.what.verb = static_cast<edit_verb>(verb - std::begin(edit_grammars));
         e.what.path = next();
@@ -245,10 +245,10 @@ private:
             (!parse_whole(next(), e.what.number) || e.what.number > ordered_bytes_max))
             return name + ": want a number of bytes, up to " + std::to_string(ordered_bytes_max);
         if (verb->number == edit_number::mode && (!parse_octal(next(), e.what.number) || e.what.number > 07777))
-            return name + ": want a mode, as 644";
+            return name + ": want a mode such as 644";
         e.what.synced = verb->may_sync && peek() == "synced" && (next(), true);
         if (verb->opens && peek() == "held") {
-            if (e.call != 0) return name + ": an edit at a call holds nothing";
+            if (e.call != 0) return name + ": held cannot be combined with call";
             if (next(); !parse_duration(next(), e.what.held) || e.what.held == duration::zero())
                 return name + ": held wants a time";
         }
@@ -258,9 +258,9 @@ private:
     std::string operation(duration when, operation_kind kind) {
         planned_operation o{when, {}, 0, kind};
         if (!node_and_number('o', o.node, o.number))
-            return std::string(name_of(kind)) + ": want a node and o with a number";
+            return std::string(name_of(kind)) + ": want a node id and an operation number, such as 1 o7";
         check_later([this, o] {
-            if (!is_consensus()) return "nobody asks anything of folders: \"workload consensus\" is missing";
+            if (!is_consensus()) return "client operations need \"workload consensus\"";
             if (!is_node(o.node)) return no_such_node;
             return o.at < out_.what.faulty ? "" : after_the_end;
         });
@@ -276,8 +276,7 @@ private:
         e.kind = static_cast<expectation::what>(what.value_or(0));
         const auto place = probe_named(name);
         const bool is_whole = e.of_probe() ? place.has_value() : parse_whole(name, e.number);
-        if (!what || !e.of_run() || !is_whole)
-            return "expect: want reached or not-reached, and the name of a probe, or events, and how many there may be";
+        if (!what || !e.of_run() || !is_whole) return "expect: want reached PROBE, not-reached PROBE or events LIMIT";
         if (e.of_probe()) e.place = *place;
         out_.what.expected.push_back(e);
         return rest();
@@ -294,17 +293,17 @@ private:
         const auto what = place_of(next(), expectation_names);
         e.kind = static_cast<expectation::what>(what.value_or(0));
         if (!named || !what || e.of_run() || of_operation != e.of_operation())
-            return "expect: want a node and how it stands, or an operation and whether it is answered";
+            return "expect: want a node or an operation and its state, such as \"2 leads\" or \"o7 answered\"";
         if (e.has_number() && !parse_whole(next(), e.number))
             return "expect " + std::string(expectation_names[*what]) + ": want a number";
         check_later([this, e] {
-            if (e.of_operation() && !is_consensus()) return "nobody asks anything of folders, and none is answered";
+            if (e.of_operation() && !is_consensus()) return "expect: client operations need \"workload consensus\"";
             if (!e.of_operation() && !is_node(e.node)) return no_such_node;
             if (e.kind == expectation::what::synced && is_consensus())
-                return "no node shows anything where there are no folders";
+                return "expect synced: not available with \"workload consensus\"";
             return e.at <= out_.what.faulty + out_.what.calm
                        ? ""
-                       : "no run goes on for so long: \"faulty\" and \"calm\" say how long";
+                       : "expect: the time must not exceed \"faulty\" plus \"calm\"";
         });
         out_.what.expected.push_back(e);
         return rest();
@@ -331,7 +330,7 @@ private:
 
     std::string read(fault f) {
         auto who = nodes();
-        if (!who) return "these are no nodes";
+        if (!who) return "invalid nodes: ids start at 1, and \"others\" must be used alone";
         f.who = *who;
         if (f.kind == fault_kind::cut) {
             const std::string_view how = next();
@@ -343,9 +342,9 @@ private:
                 return "cut: want \"for\" and a time";
             if (f.who == some_nodes{} || f.from_whom == some_nodes{})
                 return "cut: want two sides, with | or > between them";
-            if (f.who.others && f.from_whom.others) return "cut: both sides cannot be the others";
+            if (f.who.others && f.from_whom.others) return "cut: only one side can be \"others\"";
             if (f.who == f.from_whom && f.who.ids.size() + f.who.leader + f.who.next == 1)
-                return "cut: nothing lies between a node and itself";
+                return "cut: both sides are the same node";
         } else if (f.kind == fault_kind::crash) {
             const std::string_view how = next();
             f.how = how == "power" ? crash_kind::power : crash_kind::process;
@@ -366,13 +365,15 @@ private:
             if (g.lasts && (next() != "for" || !parse_duration(next(), f.lasts) || !may_last(f)))
                 return std::string(g.name) + ": want \"for\" and a time";
         }
-        if (!fault_grammars[static_cast<std::size_t>(f.kind)].anybody && f.who == some_nodes{}) return "whom?";
+        if (!fault_grammars[static_cast<std::size_t>(f.kind)].anybody && f.who == some_nodes{})
+            return "the fault needs a target, such as a node id or \"leader\"";
         check_later([this, f] {
             const auto there = [&](const some_nodes& whom) {
                 return std::ranges::all_of(whom.ids, [&](node_id id) { return is_node(id); });
             };
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
-            if (is_consensus() && is_of_folders(f.kind)) return "that befalls folders only: there are none";
+            if (is_consensus() && is_of_folders(f.kind))
+                return "this fault is not available with \"workload consensus\"";
             return f.at < out_.what.faulty ? "" : after_the_end;
         });
         out_.what.faults.push_back(std::move(f));
@@ -388,7 +389,7 @@ private:
     bool is_node(node_id id) const { return id != no_node && id.value <= out_.what.nodes; }
     static constexpr const char* no_such_node = "there is no such node";
     static constexpr const char* after_the_end =
-        "that is when all is mended already: \"faulty\" says for how long things happen";
+        "the time must be before the end of the fault period, which \"faulty\" sets";
 
     void check() {
         for (const auto& [number, wrong] : later_) {

@@ -26,8 +26,8 @@ public:
         const testing::check_result found = testing::check_linearizability<S>(history_, limits);
         undecided_ = found.what == testing::verdict::unknown;
         if (found.what != testing::verdict::violation) return;
-        std::string text = "not linearizable: of " + std::to_string(history_.size()) + " operations";
-        if (found.misfit) text += " this one fits nowhere: " + line(history_[*found.misfit]);
+        std::string text = "not linearizable: history of " + std::to_string(history_.size()) + " operations";
+        if (found.misfit) text += "; no valid order includes: " + line(history_[*found.misfit]);
         w.fail(exit_class::correctness, text);
     }
     /// Whether the search reached its limits without a verdict.

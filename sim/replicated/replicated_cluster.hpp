@@ -176,7 +176,7 @@ private:
     /// Returns why the cluster has not settled, or an empty string. Each node must have answered a final proposal and
     /// read, and all must have applied the same entries.
     std::string stuck() override {
-        if (base::leader() == no_node) return "nobody leads";
+        if (base::leader() == no_node) return "no leader";
         log_index commit;
         for (std::size_t i = 0; i < last_asked_.size(); ++i) {
             const machine& m = *base::machines()[i];
@@ -185,8 +185,8 @@ private:
             const bool asked = asked_last(i, m.starts());
             if (!core) return "a node is down";
             if (commit == log_index{}) commit = core->commit_index();
-            if (core->commit_index() != commit) return "not all know what is committed";
-            if (core->applied_index() != commit) return "not all is applied";
+            if (core->commit_index() != commit) return "commit indexes differ";
+            if (core->applied_index() != commit) return "committed entries are not applied";
             if (!asked) return "operations are not answered";
         }
         return {};

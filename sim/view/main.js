@@ -1,8 +1,8 @@
 // Assembles the page. User input updates one shared model, and the affected views are then redrawn.
 
-const KEYS = [['← →', 'event before or after, on the lane of the selected one'], ['↑ ↓', 'nearest event on the lane above or below'],
-              ['Shift ← →', 'pan'], ['+ −', 'zoom'], ['0', 'show the whole run'], ['V', 'the violation'], ['C', 'causal past on or off'],
-              ['/', 'filter by text'], ['Esc', 'nothing selected'], ['wheel, drag', 'zoom, pan']];
+const KEYS = [['← →', 'previous or next event on the same lane'], ['↑ ↓', 'nearest event on the lane above or below'],
+              ['Shift ← →', 'pan'], ['+ −', 'zoom'], ['0', 'show the whole run'], ['V', 'go to the violation'], ['C', 'causal past on or off'],
+              ['/', 'filter by text'], ['Esc', 'clear the selection'], ['wheel, drag', 'zoom, pan']];
 
 const STORY_MAX = 400;   // the longest chain of causes shown for an event
 
@@ -55,7 +55,7 @@ class Page {
   // A download link for the scenario, so that anyone with the page can reproduce the run.
   scenarioLink(text) {
     return element('a', {download: 'run.scenario', href: 'data:text/plain;charset=utf-8,' + encodeURIComponent(text),
-                         title: 'lockstep-sim --scenario run.scenario'}, 'its scenario');
+                         title: 'lockstep-sim --scenario run.scenario'}, 'download its scenario');
   }
 
   fillMenus() {

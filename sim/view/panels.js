@@ -84,7 +84,7 @@ class Details {
   show() {
     const {trace, selected, past, story: all} = this.model;
     if (selected === NONE) {
-      this.into.replaceChildren(element('p', {className: 'quiet'}, 'Click an event or an arrow to see what it is and what it follows from.'));
+      this.into.replaceChildren(element('p', {className: 'quiet'}, 'Click an event or an arrow to see its details and causes.'));
       return;
     }
     const e = trace.events[selected], facts = [];
@@ -93,7 +93,7 @@ class Details {
     if (e.lane !== 'world') fact('on', laneWords(e.lane));
     fact('kind', e.kind);
     const message = trace.messageOf.get(selected);
-    if (message) fact('travelled', message.receive === NONE ? 'did not arrive' : ((message.end - message.begin) / 1e6).toFixed(3) + ' ms');
+    if (message) fact('transit time', message.receive === NONE ? 'did not arrive' : ((message.end - message.begin) / 1e6).toFixed(3) + ' ms');
     for (const [name, value] of Object.entries(e.values || {})) {
       if (['sent', 'type', 'lasts', 'fault'].includes(name) || value === '') continue;
       fact(name, ['to', 'from'].includes(name) ? 'node ' + value : value);
@@ -101,12 +101,12 @@ class Details {
     for (const [name, value] of Object.entries(e.state || {})) fact(name, value);
     fact('event', e.id);
     const parents = [...trace.parentsOf(selected)].filter((p) => p !== NONE), children = [...trace.childrenOf(selected)];
-    const parts = [element('h2', {}, e.text), element('dl', {}, ...facts), ...this.list('Follows directly from', parents),
-                   ...this.list('From it follow directly', children)];
+    const parts = [element('h2', {}, e.text), element('dl', {}, ...facts), ...this.list('Direct causes', parents),
+                   ...this.list('Direct effects', children)];
     if (past) {
       const clock = [...past.count].filter(([name]) => name !== 'world').sort(([a], [b]) => a.localeCompare(b)).map(([name, n]) => `${name} ${n}`).join(', ');
       const story = all.slice(1).filter((p) => !['durable', 'sync', 'commit'].includes(KINDS[trace.kind[p]])).slice(0, 12);
-      parts.push(...this.list('How it came to this, the latest first', story), element('h3', {}, 'In its causal past'), element('p', {className: 'mono'}, clock));
+      parts.push(...this.list('Causal history, latest first', story), element('h3', {}, 'Events in its causal past, by lane'), element('p', {className: 'mono'}, clock));
     }
     this.into.replaceChildren(...parts);
     this.into.scrollTop = 0;

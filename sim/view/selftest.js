@@ -19,14 +19,14 @@ function selftest(page) {
         diagram.view.t0 <= trace.at[opening] && trace.at[opening] <= diagram.view.t1), model.selected);
   check('the legend is in view', byId('legend').getBoundingClientRect().height > 0 && byId('legend').getBoundingClientRect().bottom < innerHeight);
   measured.events = trace.size;
-  check('all events of the head are there', trace.size === trace.head.events, trace.size);
+  check('the event count matches the header', trace.size === trace.head.events, trace.size);
   const link = document.querySelector('a[download]');
-  check('the run can be had as a scenario', link && decodeURIComponent(link.href).includes('\nseed ' + trace.head.seed + '\n'));
+  check('the run can be downloaded as a scenario', link && decodeURIComponent(link.href).includes('\nseed ' + trace.head.seed + '\n'));
   check('there are lanes of nodes', trace.nodes.length > 0, trace.nodes.length);
   check('times do not go back', trace.at.every((t, i) => i === 0 || t >= trace.at[i - 1]));
   let forward = 0, unknown = 0;
   for (let i = 0; i < trace.size; ++i) for (const p of trace.parentsOf(i)) p === NONE ? ++unknown : p >= i && ++forward;
-  check('no event comes before what it follows from', forward === 0, forward);
+  check('no event precedes its parents', forward === 0, forward);
   check('parents are missing only where events were left out', unknown === 0 || trace.head.dropped > 0, unknown);
   check('messages arrive after they left', trace.messages.every((m) => m.end >= m.begin));
   check('most messages have both ends', trace.messages.length === 0 || trace.messages.filter((m) => m.receive !== NONE).length > trace.messages.length / 2);
@@ -38,7 +38,7 @@ function selftest(page) {
   const drawn = diagram.context.getImageData(0, 0, diagram.canvas.width, diagram.canvas.height).data;
   for (let i = 0; i < drawn.length; i += 4 * 97) seen.add((drawn[i] << 16) | (drawn[i + 1] << 8) | drawn[i + 2]);
   check('the diagram has many colours', seen.size > 5, seen.size);
-  check('another part of the time looks different', image.length !== drawn.length || trace.violation === NONE || image.some((v, i) => v !== drawn[i]));
+  check('another time range looks different', image.length !== drawn.length || trace.violation === NONE || image.some((v, i) => v !== drawn[i]));
 
   // Hit testing finds an event where it is drawn.
   const some = [...filter.places].filter((i) => ['role', 'crash', 'apply', 'start'].includes(trace.events[i].kind)).slice(0, 5);
@@ -71,15 +71,15 @@ function selftest(page) {
   check('an event is in its own past', past && past.marks[last] === 1);
   let closed = true;
   for (let i = 0; i < trace.size && closed; ++i) if (past.marks[i]) for (const p of trace.parentsOf(i)) closed &&= p === NONE || past.marks[p] === 1;
-  check('what the past follows from is in the past', closed);
+  check('the causal past includes the parents of its events', closed);
   check('nothing later than the event is in its past', !past.marks.subarray(last + 1).includes(1));
   check('the details name the event', byId('details').textContent.includes(trace.events[last].text));
-  check('the list shows it', document.querySelector('.row.selected') !== null);
+  check('the list shows the selected event', document.querySelector('.row.selected') !== null);
 
   // Filters.
   filter.text = 'vote';
   page.filterChanged();
-  check('the text filter leaves what has the text', [...filter.places].every((i) => (trace.events[i].text + trace.events[i].kind + trace.events[i].lane).toLowerCase().includes('vote')), filter.count);
+  check('the text filter keeps only matching events', [...filter.places].every((i) => (trace.events[i].text + trace.events[i].kind + trace.events[i].lane).toLowerCase().includes('vote')), filter.count);
   const votes = filter.count;
   filter.text = '';
   filter.kinds.delete('send');
@@ -113,16 +113,16 @@ function selftest(page) {
   press('ArrowRight');
   check('an arrow goes to the next event of the lane', model.selected > at && trace.laneOf[model.selected] === trace.laneOf[at]);
   press('ArrowLeft');
-  check('and the other one back', model.selected === at);
+  check('the opposite arrow goes back', model.selected === at);
   press('Escape');
-  check('Escape selects nothing', model.selected === NONE && model.past === null);
+  check('Escape clears the selection', model.selected === NONE && model.past === null);
   if (trace.violation !== NONE) {
     press('v');
     check('V goes to the violation', model.selected === trace.violation && diagram.view.t0 < trace.at[trace.violation] && diagram.view.t1 > trace.at[trace.violation]);
-    check('the violation is told at the top', !byId('violation').hidden && byId('violation-text').textContent === trace.head.text);
+    check('the violation is shown at the top', !byId('violation').hidden && byId('violation-text').textContent === trace.head.text);
   }
   page.setTheme(true);
-  check('dark is dark', diagram.colors.ground !== '' && getComputedStyle(document.body).backgroundColor === 'rgb(21, 24, 28)');
+  check('the dark theme has a dark background', diagram.colors.ground !== '' && getComputedStyle(document.body).backgroundColor === 'rgb(21, 24, 28)');
   page.setTheme(false);
   check('nothing is loaded from elsewhere', performance.getEntriesByType('resource').length === 0);
 

@@ -122,7 +122,7 @@ TEST_CASE("nodes with the same fingerprint do the same, whatever happens to them
 
 TEST_CASE("votes that are spoken before they are durable are found in the fewest steps") {
     // The timer fires, a pre-vote is asked for and granted, and the candidate asks for votes.
-    CHECK(found<hasty_driver>(quiet(1, 0), 3).find("a vote is spoken before it is durable") == 0);
+    CHECK(found<hasty_driver>(quiet(1, 0), 3).find("a vote is sent before it is durable") == 0);
 }
 
 TEST_CASE("a node that forgets its vote at a start makes two leaders of one term") {

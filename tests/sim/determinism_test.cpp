@@ -70,7 +70,7 @@ TEST_CASE("an event that differs between two runs is reported in both versions")
     INFO(r.outcome.text);
     CHECK(has(r, "first at event "));
     CHECK(has(r, ": world event at 2.5s, digest 0000000000abc003, "));
-    CHECK(has(r, "| the other time: world event at 2.5s, digest 0000000000abc004, "));
+    CHECK(has(r, "| in the other run: world event at 2.5s, digest 0000000000abc004, "));
 }
 
 TEST_CASE("an event whose effect differs between two runs is reported") {
@@ -82,7 +82,7 @@ TEST_CASE("an event whose effect differs between two runs is reported") {
     });
     INFO(r.outcome.text);
     CHECK(has(r, ": world event at 1.5s, digest 000000000000004d, "));
-    CHECK(has(r, "| the other time: world event at 1.5s, digest 000000000000004d, "));
+    CHECK(has(r, "| in the other run: world event at 1.5s, digest 000000000000004d, "));
 }
 
 TEST_CASE("an event that only some runs have is named") {
@@ -91,7 +91,7 @@ TEST_CASE("an event that only some runs have is named") {
         if (++runs % 2 == 0) w.after(std::chrono::milliseconds(1250), trace_kind::fault, nullptr, 5, [] {});
     });
     INFO(r.outcome.text);
-    CHECK(has(r, "| the other time: fault event at 1.25s, digest 0000000000000005"));
+    CHECK(has(r, "| in the other run: fault event at 1.25s, digest 0000000000000005"));
 }
 
 TEST_CASE("a divergence that does not recur is reported as a range of events") {
@@ -100,8 +100,8 @@ TEST_CASE("a divergence that does not recur is reported as a range of events") {
         if (++runs == 2) w.after(std::chrono::milliseconds(1250), trace_kind::fault, nullptr, 5, [] {});
     });
     INFO(r.outcome.text);
-    CHECK(has(r, "the same run went two ways: first in events "));
-    CHECK(has(r, "never there again in 6 more pairs of runs"));
+    CHECK(has(r, "two runs of one scenario diverged: first in events "));
+    CHECK(has(r, "not reproduced there in 6 more pairs of runs"));
 }
 
 TEST_CASE("a run that fails is not run again") {

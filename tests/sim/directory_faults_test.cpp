@@ -128,7 +128,7 @@ TEST_CASE("a write to the empty directory that replaces a node's root fails the 
     REQUIRE(b.fs().make_directory(data, "mine", 0755));
     b.run_for(3s);
     REQUIRE(b.w.failed());
-    CHECK(b.w.failed()->text.find("made mine in a directory that stands") != std::string::npos);
+    CHECK(b.w.failed()->text.find("made mine in the empty directory") != std::string::npos);
 }
 
 TEST_CASE("whole runs: a node reports denied paths, and catches up once access returns") {

@@ -173,8 +173,8 @@ TEST_CASE("explicit edits survive a round trip through text") {
 
 TEST_CASE("an invalid edit line is refused") {
     const std::pair<const char*, const char*> cases[] = {
-        {"hope a", "edit: want a verb, as write or move"},
-        {"call 3", "edit: want a verb, as write or move"},
+        {"hope a", "edit: want a verb such as write or move"},
+        {"call 3", "edit: want a verb such as write or move"},
         {"call 0 write a 1", "edit: call wants a number; calls are counted from 1"},
         {"call x write a 1", "edit: call wants a number; calls are counted from 1"},
         {"write", "write: want a path below the directory"},
@@ -185,18 +185,18 @@ TEST_CASE("an invalid edit line is refused") {
         {"write a", "write: want a number of bytes, up to 1000000"},
         {"write a -1", "write: want a number of bytes, up to 1000000"},
         {"write a 1000001", "write: want a number of bytes, up to 1000000"},
-        {"write a 1 soon", "\"soon\" is too much"},
-        {"append a 1 synced", "\"synced\" is too much"},
+        {"write a 1 soon", "\"soon\" is unexpected here"},
+        {"append a 1 synced", "\"synced\" is unexpected here"},
         {"append a 1 held", "append: held wants a time"},
         {"append a 1 held 0s", "append: held wants a time"},
-        {"call 1 append a 1 held 1s", "append: an edit at a call holds nothing"},
-        {"remove a held 1s", "\"held\" is too much"},
+        {"call 1 append a 1 held 1s", "append: held cannot be combined with call"},
+        {"remove a held 1s", "\"held\" is unexpected here"},
         {"move a", "move: want a second path"},
         {"move a .lockstep", "move: want a second path"},
         {"symlink a", "symlink: want a second path"},
-        {"chmod a 8", "chmod: want a mode, as 644"},
-        {"chmod a 10000", "chmod: want a mode, as 644"},
-        {"mkdir a b", "\"b\" is too much"},
+        {"chmod a 8", "chmod: want a mode such as 644"},
+        {"chmod a 10000", "chmod: want a mode such as 644"},
+        {"mkdir a b", "\"b\" is unexpected here"},
     };
     for (const auto& [text, wrong] : cases) {
         INFO(text);
@@ -204,7 +204,7 @@ TEST_CASE("an invalid edit line is refused") {
               "line 2: " + std::string(wrong));
     }
     CHECK(parse_scenario("scenario 1\nworkload consensus\nat 1s expect 1 synced 3").wrong ==
-          "line 3: no node shows anything where there are no folders");
+          "line 3: expect synced: not available with \"workload consensus\"");
 }
 
 TEST_CASE("explicit edits are replicated, and expect synced checks their progress") {

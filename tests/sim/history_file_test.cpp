@@ -65,29 +65,30 @@ TEST_CASE("failed operations are removed from a history, in whatever order they 
 }
 
 TEST_CASE("an invalid history is refused with the line number") {
-    CHECK(parse_history("").wrong == "neither a log of Jepsen's nor a list of operations");
+    CHECK(parse_history("").wrong == "neither a Jepsen log nor a list of operations");
     CHECK(parse_history("INFO  jepsen.util - 0\t:invoke\t:write\t1").wrong ==
-          "the last line has no end: the file may be cut off there. If it is whole, end that line");
-    CHECK(parse_history("hello\n").wrong == "neither a log of Jepsen's nor a list of operations");
+          "no final newline: the file may be truncated. If it is complete, add a newline");
+    CHECK(parse_history("hello\n").wrong == "neither a Jepsen log nor a list of operations");
     CHECK(parse_history(jepsen({"0\t:invoke\t:read\tnil", "0\t:invoke\t:read\tnil"})).wrong ==
-          "line 2: client 0 calls before it returned");
-    CHECK(parse_history(jepsen({"0\t:ok\t:read\t1"})).wrong == "line 1: client 0 returns what it did not call");
+          "line 2: client 0 invokes an operation while another is pending");
+    CHECK(parse_history(jepsen({"0\t:ok\t:read\t1"})).wrong ==
+          "line 1: client 0 completes an operation that it did not invoke");
     for (const char* other :
          {"0\t:ok\t:read\t5", "0\t:ok\t:write\t4", "0\t:fail\t:cas\t[4 5]", "0\t:info\t:read\t:timed-out"})
         CHECK(parse_history(jepsen({"0\t:invoke\t:write\t5", other})).wrong ==
-              "line 2: client 0 returns another operation than it called");
+              "line 2: client 0 completes a different operation than it invoked");
     CHECK(parse_history(jepsen({"0\t:invoke\t:cas\t[1 2]", "0\t:ok\t:cas\t[1 3]"})).wrong ==
-          "line 2: client 0 returns another operation than it called");
-    CHECK(parse_history(jepsen({"0\t:invoke\t:pop\t1"})).wrong == "line 1: \":pop\" is no operation of a register");
-    CHECK(parse_history(jepsen({"0\t:invoke\t:write\tx"})).wrong == "line 1: \"x\" is no number");
-    CHECK(parse_history(jepsen({"0\t:invoke\t:cas\t[1,2]"})).wrong == "line 1: \"[1,2]\" is no pair of numbers");
+          "line 2: client 0 completes a different operation than it invoked");
+    CHECK(parse_history(jepsen({"0\t:invoke\t:pop\t1"})).wrong == "line 1: \":pop\" is not a register operation");
+    CHECK(parse_history(jepsen({"0\t:invoke\t:write\tx"})).wrong == "line 1: \"x\" is not a number");
+    CHECK(parse_history(jepsen({"0\t:invoke\t:cas\t[1,2]"})).wrong == "line 1: \"[1,2]\" is not a pair of numbers");
     CHECK(parse_history("{:process 1, :type :invoke, :f :get, :key \"a\", :value nil}\n{:process 1}\n").wrong ==
-          "line 2: no operation");
+          "line 2: not a valid operation");
     CHECK(parse_history(jepsen({"0\t:invoke\t:read\tnil"}) +
                         "{:process 1, :type :invoke, :f :get, :key \"a\", :value nil}\n")
-              .wrong == "line 2: an operation of another history than the first");
+              .wrong == "line 2: the file mixes two history formats");
     CHECK(parse_history("{:process 1, :type :invoke, :f :pop, :key \"a\", :value nil}\n").wrong ==
-          "line 1: \":pop\" is no operation of texts");
+          "line 1: \":pop\" is not :get, :put or :append");
 }
 
 TEST_CASE("describe formats an operation with its client and lines") {

@@ -164,7 +164,7 @@ TEST_CASE("a log_storage that acknowledges before it has written is detected") {
 TEST_CASE("a state machine that differs from node to node is detected") {
     const failure found = first_failure(flaw::wayward_machines, 20);
     CHECK(found.what == exit_class::correctness);
-    CHECK(says(found, "came to another state"));
+    CHECK(says(found, "reached a different state"));
 }
 
 TEST_CASE("stale reads are detected in the clients' history") {

@@ -63,9 +63,9 @@ TEST_CASE("an invalid scenario is refused with the line number") {
         {"scenario 2", "line 1: scenario 2: this program reads version 1"},
         {"scenario 1\n\nnodes 10", "line 3: nodes 10: bad value"},
         {"scenario 1\nfaulty 3", "line 2: faulty 3: bad value"},
-        {"scenario 1\nseed 1 2", "line 2: \"2\" is too much"},
-        {"scenario 1\nhope 1", "line 2: \"hope\" is no word that a line begins with"},
-        {"scenario 1\nset hope 1", "line 2: nothing is called \"hope\""},
+        {"scenario 1\nseed 1 2", "line 2: \"2\" is unexpected here"},
+        {"scenario 1\nhope 1", "line 2: \"hope\" is not a known keyword"},
+        {"scenario 1\nset hope 1", "line 2: unknown setting \"hope\""},
         {"scenario 1\nset depth 99", "line 2: set depth 99: want 1 to 6"},
         {"scenario 1\nset depth deep", "line 2: set depth deep: want 1 to 6"},
         {"scenario 1\nset heartbeat 999s", "line 2: set heartbeat 999s: want 0.02s to 0.2s"},
@@ -74,28 +74,27 @@ TEST_CASE("an invalid scenario is refused with the line number") {
         {"scenario 1\nset slow-one-in 2001", "line 2: set slow-one-in 2001: want 0 to 2000"},
         {"scenario 1\nset lease-drift 1", "line 2: set lease-drift 1: want 1000 to 400000, or 0"},
         {"scenario 1\nset rescan-interval 1s", "line 2: set rescan-interval 1s: want 2s to 60s, or 0s"},
-        {"scenario 1\nat soon reset", "line 2: at soon: no time"},
-        {"scenario 1\nat 1s flood", "line 2: \"flood\" is nothing that happens"},
+        {"scenario 1\nat soon reset", "line 2: at soon: want a time such as 1.5s"},
+        {"scenario 1\nat 1s flood", "line 2: \"flood\" is not a known fault or action"},
         {"scenario 1\nat 1s crash 1 power", "line 2: crash: want \"down\" and a time"},
         {"scenario 1\nat 1s crash 1 slowly down 1s", "line 2: crash: want process or power"},
-        {"scenario 1\nat 1s crash power down 1s", "line 2: whom?"},
+        {"scenario 1\nat 1s crash power down 1s", "line 2: the fault needs a target, such as a node id or \"leader\""},
         {"scenario 1\nat 1s cut 1 | for 1s", "line 2: cut: want two sides, with | or > between them"},
-        {"scenario 1\nat 1s cut others | others for 1s", "line 2: cut: both sides cannot be the others"},
+        {"scenario 1\nat 1s cut others | others for 1s", "line 2: cut: only one side can be \"others\""},
         {"scenario 1\nat 1s pause 1", "line 2: pause: want \"for\" and a time"},
         {"scenario 1\nat 1s drift 1 by much", "line 2: drift: want \"by\" and a number"},
         {"scenario 1\nat 1s crash 4 power down 1s", "line 2: there is no such node"},
-        {"scenario 1\nat 1s edit 1 7", "line 2: edit: want a node and n with a number"},
+        {"scenario 1\nat 1s edit 1 7", "line 2: edit: want a node id and an edit number, such as 1 n7"},
         {"scenario 1\nat 1s edit 0 n7", "line 2: there is no such node"},
-        {"scenario 1\nnodes 3\nnodes 5", "line 3: nodes is said twice"},
+        {"scenario 1\nnodes 3\nnodes 5", "line 3: nodes is given twice"},
         {"scenario 1\nquiet\nset depth 2\nset names 2\nset depth 3", "line 5: depth is set twice"},
         {"scenario 1\nat 1s crash 1 power call 0 down 1s", "line 2: crash: calls are counted from 1"},
-        {"scenario 1\nat 1s cut 1 | 1 for 1s", "line 2: cut: nothing lies between a node and itself"},
-        {"scenario 1\nwithout", "line 2: without: want numbers of nodes"},
-        {"scenario 1\nwithout 1 2", "line 2: the others are no majority"},
+        {"scenario 1\nat 1s cut 1 | 1 for 1s", "line 2: cut: both sides are the same node"},
+        {"scenario 1\nwithout", "line 2: without: want node ids"},
+        {"scenario 1\nwithout 1 2", "line 2: without: the remaining nodes are not a majority"},
         {"scenario 1\nwithout 4 down", "line 2: there is no such node"},
-        {"scenario 1\nat 1s ask 1 o1", "line 2: nobody asks anything of folders: \"workload consensus\" is missing"},
-        {"scenario 1\nat 141s expect 1 leads",
-         "line 2: no run goes on for so long: \"faulty\" and \"calm\" say how long"},
+        {"scenario 1\nat 1s ask 1 o1", "line 2: client operations need \"workload consensus\""},
+        {"scenario 1\nat 141s expect 1 leads", "line 2: expect: the time must not exceed \"faulty\" plus \"calm\""},
     };
     for (const auto& [text, wrong] : cases) {
         INFO(text);
@@ -154,7 +153,7 @@ TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
 }
 
 TEST_CASE("faults, edits and operations after the fault period are refused") {
-    const std::string late = ": that is when all is mended already: \"faulty\" says for how long things happen";
+    const std::string late = ": the time must be before the end of the fault period, which \"faulty\" sets";
     CHECK(parse_scenario("scenario 1\nat 20s pause 1 for 1s\n").wrong == "line 2" + late);
     CHECK(parse_scenario("scenario 1\nat 19.9s pause 1 for 1s\n").wrong == "");
     CHECK(parse_scenario("scenario 1\nat 9s reset\nat 10s edit 1 n7\nfaulty 10s\n").wrong == "line 3" + late);
@@ -192,9 +191,9 @@ TEST_CASE("folder faults and edits are refused in the consensus workload") {
     for (const char* text : {"rot 1 by 1", "wipe 1 for 1s", "older 1 for 1s", "root-gone 1 by 0 for 1s",
                              "deny 1 by 0 for 1s", "lose-events 1"})
         CHECK(parse_scenario("scenario 1\nworkload consensus\nat 1s " + std::string(text)).wrong ==
-              "line 3: that befalls folders only: there are none");
+              "line 3: this fault is not available with \"workload consensus\"");
     CHECK(parse_scenario("scenario 1\nworkload consensus\nat 1s edit 1 n1").wrong ==
-          "line 3: nobody edits anything where there are no folders");
+          "line 3: edit: not available with \"workload consensus\"");
 }
 
 TEST_CASE("a scenario with comments runs its edits and faults") {

@@ -14,7 +14,7 @@ TEST_CASE("endless events at one instant fail the run as a livelock") {
     w.run_until(time_point(std::chrono::seconds(10)));
     REQUIRE(w.failed());
     CHECK(w.failed()->what == exit_class::liveness);
-    CHECK(w.failed()->text.find("goes round") != std::string::npos);
+    CHECK(w.failed()->text.find("livelock") != std::string::npos);
     CHECK(w.now() == time_point{});
 }
 
@@ -28,6 +28,6 @@ TEST_CASE("an excessive event rate fails the run, and the most frequent event is
     w.run_until(time_point(std::chrono::seconds(60)));
     REQUIRE(w.failed());
     CHECK(w.failed()->what == exit_class::liveness);
-    CHECK(w.failed()->text.find("of the kind timer, of node 2") != std::string::npos);
+    CHECK(w.failed()->text.find("of kind timer, on node 2") != std::string::npos);
     CHECK(w.now() < time_point(std::chrono::seconds(12)));
 }

@@ -64,7 +64,7 @@ public:
 
     std::string call(std::uint64_t client, std::int64_t at, decltype(operation::input) input) {
         if (!open_.emplace(client, history_.size()).second)
-            return "client " + std::to_string(client) + " calls before it returned";
+            return "client " + std::to_string(client) + " invokes an operation while another is pending";
         history_.push_back({client, at, std::nullopt, std::move(input), {}});
         return {};
     }
@@ -94,7 +94,7 @@ public:
 
     std::string line(std::int64_t at, std::string_view text) {
         const auto from = text.find(mark);
-        if (text.starts_with("{:process ")) return "an operation of another history than the first";
+        if (text.starts_with("{:process ")) return "the file mixes two history formats";
         if (from == text.npos) return {};  // unrelated log output
         text.remove_prefix(from);
         take_word(text);
@@ -104,9 +104,9 @@ public:
         if (!read_number(who, client)) return {};
         if (what == ":invoke") return call(client, at, action, value);
         auto* const op = calls_.end(client);
-        if (!op) return "client " + std::to_string(client) + " returns what it did not call";
+        if (!op) return "client " + std::to_string(client) + " completes an operation that it did not invoke";
         if (what != ":ok" && what != ":info" && what != ":fail")
-            return "\"" + std::string(what) + "\" is neither call nor return";
+            return "\"" + std::string(what) + "\" is not :invoke, :ok, :fail or :info";
         if (action != name_of(op->input.what)) return another(client);
         if (what == ":info") return {};
         if (what == ":ok") return returned(*op, at, value);
@@ -133,7 +133,7 @@ private:
         return what == kind::read ? ":read" : what == kind::write ? ":write" : ":cas";
     }
     static std::string another(std::uint64_t client) {
-        return "client " + std::to_string(client) + " returns another operation than it called";
+        return "client " + std::to_string(client) + " completes a different operation than it invoked";
     }
 
     std::string call(std::uint64_t client, std::int64_t at, std::string_view action, std::string_view value) {
@@ -147,16 +147,16 @@ private:
             in.what = kind::read;
         } else if (action == ":write") {
             in.what = kind::write;
-            if (!read_number(value, in.value)) return "\"" + std::string(value) + "\" is no number";
+            if (!read_number(value, in.value)) return "\"" + std::string(value) + "\" is not a number";
         } else if (action == ":cas") {
             in.what = kind::compare_and_set;
             const bool is_pair = value.size() > 2 && value.starts_with('[') && value.ends_with(']');
             std::string_view second = is_pair ? value.substr(1, value.size() - 2) : std::string_view{};
             const std::string_view first = take_word(second);
             if (!read_number(first, in.expected) || !read_number(second, in.value))
-                return "\"" + std::string(value) + "\" is no pair of numbers";
+                return "\"" + std::string(value) + "\" is not a pair of numbers";
         } else {
-            return "\"" + std::string(action) + "\" is no operation of a register";
+            return "\"" + std::string(action) + "\" is not a register operation";
         }
         return {};
     }
@@ -170,7 +170,7 @@ private:
                                                                                       : another(op.client);
         }
         if (value != "nil" && !read_number(value, op.output.value.emplace()))
-            return "\"" + std::string(value) + "\" is no number";
+            return "\"" + std::string(value) + "\" is not a number";
         return {};
     }
 
@@ -187,22 +187,22 @@ public:
                    action = field(text, ":f ", false);
         const auto key = field(text, ":key ", true), value = field(text, ":value ", true);
         std::uint64_t client = 0;
-        if (!who || !what || !action || !key || !read_number(*who, client)) return "no operation";
+        if (!who || !what || !action || !key || !read_number(*who, client)) return "not a valid operation";
         if (*what == ":invoke") {
             using kind = testing::text_map_model::action;
             testing::text_map_model::input in{kind::get, std::string(*key), std::string(value.value_or(""))};
             if (*action == ":put") in.what = kind::put;
             else if (*action == ":append") in.what = kind::append;
-            else if (*action != ":get") return "\"" + std::string(*action) + "\" is no operation of texts";
+            else if (*action != ":get") return "\"" + std::string(*action) + "\" is not :get, :put or :append";
             return calls_.call(client, at, std::move(in));
         }
         auto* const op = calls_.end(client);
-        if (!op) return "client " + std::to_string(client) + " returns what it did not call";
+        if (!op) return "client " + std::to_string(client) + " completes an operation that it did not invoke";
         if (*what == ":info") return {};
         if (*what == ":fail") return calls_.drop(op), std::string{};
-        if (*what != ":ok") return "\"" + std::string(*what) + "\" is neither call nor return";
+        if (*what != ":ok") return "\"" + std::string(*what) + "\" is not :invoke, :ok, :fail or :info";
         if (*action != name_of(op->input.what) || *key != op->input.key)
-            return "client " + std::to_string(client) + " returns another operation than it called";
+            return "client " + std::to_string(client) + " completes a different operation than it invoked";
         if (!value && op->input.what == testing::text_map_model::action::get && !is_nil(text))
             return "a get returns without a value";
         op->returned = at;
@@ -247,7 +247,7 @@ parsed_history parse_as(std::string_view text) {
         for_each_line(text, [&](std::int64_t number, std::string_view line) { return parser.line(number, line); });
     const std::string_view last = text.substr(text.find_last_of('\n') + 1);
     if (out.wrong.empty() && !last.empty() && !Parser::is_whole(last))
-        out.wrong = "the last line has no end: the file may be cut off there. If it is whole, end that line";
+        out.wrong = "no final newline: the file may be truncated. If it is complete, add a newline";
     if (out.wrong.empty()) out.what = parser.take();
     return out;
 }
@@ -279,7 +279,7 @@ LOCKSTEP_DECL parsed_history parse_history(std::string_view text) {
     if (text.find(detail::jepsen_parser::mark) != text.npos) return detail::parse_as<detail::jepsen_parser>(text);
     if (text.find("{:process") != text.npos) return detail::parse_as<detail::text_map_parser>(text);
     parsed_history out;
-    out.wrong = "neither a log of Jepsen's nor a list of operations";
+    out.wrong = "neither a Jepsen log nor a list of operations";
     return out;
 }
 

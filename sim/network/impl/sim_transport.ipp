@@ -79,12 +79,18 @@ LOCKSTEP_DECL void sim_transport::connect(node_id to, peer& p) {
         ++other.counters_.rejected;
         const std::string own = "node " + std::to_string(self_.node.value),
                           its = "node " + std::to_string(other.self_.node.value);
-        tell_problem(p.address + ", which should be node " + std::to_string(to.value) + ", " +
-                     (other.self_.node != to ? "is " + its
-                      : foreign              ? "belongs to another cluster"
-                                             : "does not know this node"));
-        if (stranger) other.tell_problem(own + " connects but is not a peer of this node");
-        else if (foreign) other.tell_problem(own + " connects but belongs to another cluster");
+        tell_problem("node " + std::to_string(to.value) + " at " + p.address + " " +
+                     (other.self_.node != to ? "identifies itself as " + its + ": check that peer's id and address"
+                      : foreign
+                          ? "belongs to another cluster: check that address and the state directories of both nodes"
+                          : "does not list " + own + " as a peer: check the peer lists of both nodes"));
+        if (stranger)
+            other.tell_problem("refused a connection from " + own +
+                               ": it is not a peer of this node. Check the peer lists of both nodes");
+        else if (foreign)
+            other.tell_problem(
+                "refused a connection from " + own +
+                ": it belongs to another cluster. Check its peer addresses and the state directories of both nodes");
         if (foreign && callbacks_->another_cluster)
             call([callbacks = callbacks_, to] { callbacks->another_cluster(to); });
         return;

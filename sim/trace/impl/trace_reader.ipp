@@ -140,7 +140,7 @@ inline std::string parse_event(std::string_view line, event_line& e) {
         else if (name == "clock") clock_from = at(), in.skip(), clock_to = at();
         else in.skip();
     });
-    if (!in.at_end() || seen != 63) return "no event";
+    if (!in.at_end() || seen != 63) return "not a valid event";
     e.line = line;
     // Remove the clock from the stored line. It is written last, so a comma precedes its name.
     constexpr std::string_view before = ",\"clock\":";
@@ -166,11 +166,12 @@ inline bool is_lane(std::string_view name) {
 inline std::string check_event(const event_line& e, const event_line* before) {
     if (e.id == 0) return "events are numbered from 1";
     if (before && e.id != before->id + 1) return "events are missing before this one";
-    if (e.at_ns < 0) return "a time before the run";
-    if (before && e.at_ns < before->at_ns) return "its time goes back";
-    if (!is_lane(e.lane)) return "no lane is called " + json_text(e.lane);
+    if (e.at_ns < 0) return "the time is negative";
+    if (before && e.at_ns < before->at_ns) return "the time is earlier than that of the previous event";
+    if (!is_lane(e.lane)) return "unknown lane " + json_text(e.lane);
     for (const std::uint64_t p : e.parents)
-        if (p == 0 || p >= e.id) return "event " + std::to_string(p) + " is no parent of event " + std::to_string(e.id);
+        if (p == 0 || p >= e.id)
+            return "event " + std::to_string(p) + " cannot be a parent of event " + std::to_string(e.id);
     return {};
 }
 
@@ -182,7 +183,7 @@ inline std::string parse_trace_head(std::string_view line, std::optional<std::ui
         else if (name == "events") events = in.number<std::uint64_t>();
         else in.skip();
     });
-    if (!in.at_end() || version == 0) return "no trace of lockstep-sim";
+    if (!in.at_end() || version == 0) return "not a lockstep-sim trace";
     if (version != trace_version)
         return "a trace of version " + std::to_string(version) + ": this program reads version " +
                std::to_string(trace_version);
@@ -214,10 +215,10 @@ LOCKSTEP_DECL parsed_trace parse_trace(std::string_view text) {
             return out;
         }
     }
-    if (out.head.empty()) out.wrong = "line 1: no trace of lockstep-sim";
+    if (out.head.empty()) out.wrong = "line 1: not a lockstep-sim trace";
     else if (events && *events != out.events.size())
-        out.wrong =
-            "cut short: it has " + std::to_string(out.events.size()) + " of " + std::to_string(*events) + " events";
+        out.wrong = "truncated: the trace has " + std::to_string(out.events.size()) + " of " + std::to_string(*events) +
+                    " events";
     return out;
 }
 

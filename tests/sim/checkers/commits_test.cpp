@@ -37,8 +37,7 @@ TEST_CASE("announcing a commit that only one of three disks holds is detected") 
     b.replicate({n1}, 1, 2, 1);
     b.replicate({n2}, 1, 1, 1);
     b.say(n1, n2, 1, raft::append_request{{}, {}, log_index(2), {}});
-    CHECK(b.verdict() ==
-          "node 1 says that index 2 is committed, and a majority holds durably what is committed up to 1 only");
+    CHECK(b.verdict() == "node 1 announces commit index 2, but the durable logs justify a commit up to 1 only");
 }
 
 TEST_CASE("an entry of an older term is not committed merely because a majority holds it") {
@@ -50,8 +49,7 @@ TEST_CASE("an entry of an older term is not committed merely because a majority 
     b.write(n1, 4, n1);
     b.write(n2, 4, n1, {entry_at(1, 2)});
     b.say(n1, n2, 4, raft::heartbeat{log_index(1), 1});
-    CHECK(b.verdict() ==
-          "node 1 says that index 1 is committed, and a majority holds durably what is committed up to 0 only");
+    CHECK(b.verdict() == "node 1 announces commit index 1, but the durable logs justify a commit up to 0 only");
 }
 
 TEST_CASE("an entry of an older term is committed together with a later entry of the leader's term") {
@@ -84,7 +82,7 @@ TEST_CASE("a truncated entry no longer counts towards a majority") {
     b.write(n2, 2, n3, {entry_at(1, 2)});
     b.replicate({n1}, 1, 2, 1);
     apply(b, n1, entry_at(2, 1));
-    CHECK(b.verdict() == "node 1 applied what no majority holds durably at index 2");
+    CHECK(b.verdict() == "node 1 applied an entry that is not durable on a majority at index 2");
 }
 
 TEST_CASE("applying an entry that differs from the committed one is detected") {
@@ -92,14 +90,14 @@ TEST_CASE("applying an entry that differs from the committed one is detected") {
     b.elect(n1, 1);
     b.replicate({n1, n2}, 1, 1, 1);
     apply(b, n3, entry_at(1, 1, "y"));
-    CHECK(b.verdict() == "node 3 applied another entry than the one that was committed at index 1");
+    CHECK(b.verdict() == "node 3 applied a different entry from the committed one at index 1");
 }
 
 TEST_CASE("an applied entry that no majority holds is detected") {
     consensus_bench<commit_on_majority> b;
     b.replicate({n1}, 1, 1, 1);
     apply(b, n1, entry_at(1, 1));
-    CHECK(b.verdict() == "node 1 applied what no majority holds durably at index 1");
+    CHECK(b.verdict() == "node 1 applied an entry that is not durable on a majority at index 1");
 }
 
 TEST_CASE("a follower may apply entries only up to the commit index that it received") {
@@ -112,7 +110,7 @@ TEST_CASE("a follower may apply entries only up to the commit index that it rece
     apply(b, n2, entry_at(2, 1));
     CHECK(b.verdict().empty());
     apply(b, n2, entry_at(3, 1));
-    CHECK(b.verdict() == "node 2 applied more than it was told to be committed, which is 2, at index 3");
+    CHECK(b.verdict() == "node 2 applied beyond its known commit index 2, at index 3");
 }
 
 TEST_CASE("an append commits no further than this term's appends reached") {
@@ -122,7 +120,7 @@ TEST_CASE("an append commits no further than this term's appends reached") {
     b.hear(n1, n2, 1, raft::append_request{log_index(3), term(1), {}, {}});
     b.hear(n1, n2, 2, raft::append_request{log_index(1), term(1), log_index(3), {}});
     apply(b, n2, entry_at(2, 1));
-    CHECK(b.verdict() == "node 2 applied more than it was told to be committed, which is 1, at index 2");
+    CHECK(b.verdict() == "node 2 applied beyond its known commit index 1, at index 2");
 }
 
 TEST_CASE("a late acknowledgement of an earlier term does not lower the match index") {
@@ -148,7 +146,7 @@ TEST_CASE("applying an entry that is not on the node's own disk is detected") {
     consensus_bench<follower_commit> b;
     b.hear(n1, n2, 1, raft::heartbeat{log_index(2), 1});
     apply(b, n2, entry_at(1, 1));
-    CHECK(b.verdict() == "node 2 applied what is not on its own disk at index 1");
+    CHECK(b.verdict() == "node 2 applied an entry that is not on its own disk at index 1");
 }
 
 TEST_CASE("a heartbeat's commit index must not exceed the index acknowledged in its term") {
@@ -157,7 +155,7 @@ TEST_CASE("a heartbeat's commit index must not exceed the index acknowledged in 
     b.say(n1, n2, 1, raft::heartbeat{log_index(3), 1});
     CHECK(b.verdict().empty());
     b.say(n1, n2, 2, raft::heartbeat{log_index(3), 1});
-    CHECK(b.verdict() == "node 1 tells node 2 that index 3 is committed, which acknowledged 0 in term 2");
+    CHECK(b.verdict() == "node 1 tells node 2 that index 3 is committed, but that node acknowledged only 0 in term 2");
 }
 
 TEST_CASE("a process applies each entry once, starting after its initial or installed snapshot") {
@@ -170,14 +168,14 @@ TEST_CASE("a process applies each entry once, starting after its initial or inst
     apply(b, n1, entry_at(10, 1));
     CHECK(b.verdict().empty());
     apply(b, n1, entry_at(10, 1));
-    CHECK(b.verdict() == "node 1 applied behind index 10 what stands at index 10");
+    CHECK(b.verdict() == "node 1 applied out of order: index 10 was followed by the entry at index 10");
 }
 
 TEST_CASE("a snapshot must be durable before it is installed") {
     consensus_bench<apply_order> b;
     b.seen.started(n1, {});
     b.seen.installed(n1, {log_index(9), term(1)}, 0);
-    CHECK(b.verdict() == "node 1 installed a state that is not on its disk at index 9");
+    CHECK(b.verdict() == "node 1 installed a snapshot that is not on its disk at index 9");
 }
 
 TEST_CASE("a gap between snapshot and log is detected at compaction and at a start") {
@@ -186,14 +184,14 @@ TEST_CASE("a gap between snapshot and log is detected at compaction and at a sta
     b.replicate({n1}, 1, 4, 1);
     b.seen.snapshot_kept(n1, {log_index(2), term(1)});
     b.seen.persisted(n1, drop);
-    CHECK(b.verdict() == "node 1 dropped its log up to what is behind its durable state of index 2, at index 3");
+    CHECK(b.verdict() == "node 1 compacted its log beyond its durable snapshot of index 2, at index 3");
 
     consensus_bench<apply_order> c;
     c.replicate({n1}, 1, 4, 1);
     c.seen.snapshot_kept(n1, {log_index(3), term(1)});
     c.seen.persisted(n1, drop);
     c.seen.started(n1, {log_index(2), term(1)});
-    CHECK(c.verdict() == "node 1 starts from a state of index 2, and its log begins at index 3");
+    CHECK(c.verdict() == "node 1 starts from a snapshot at index 2, but its log has its base at index 3");
 }
 
 TEST_CASE("nodes that apply different entries or reach different states are detected") {
@@ -202,12 +200,12 @@ TEST_CASE("nodes that apply different entries or reach different states are dete
     apply(b, n2, entry_at(1, 1), 7);
     CHECK(b.verdict().empty());
     b.seen.installed(n3, {log_index(1), term(1)}, 8);
-    CHECK(b.verdict() == "node 3 came to another state than others at index 1");
+    CHECK(b.verdict() == "node 3 reached a different state from other nodes at index 1");
 
     consensus_bench<state_machine_safety> c;
     apply(c, n1, entry_at(1, 1), 7);
     apply(c, n2, entry_at(1, 2), 7);
-    CHECK(c.verdict() == "node 2 applied another entry than others at index 1");
+    CHECK(c.verdict() == "node 2 applied a different entry from other nodes at index 1");
 }
 
 TEST_CASE("a forwarded read must reflect every entry applied before it was requested") {
@@ -221,7 +219,7 @@ TEST_CASE("a forwarded read must reflect every entry applied before it was reque
     CHECK(b.verdict().empty());
     b.say(n1, n2, 0, raft::read_reply{43, true, log_index(7)});
     CHECK(b.verdict() ==
-          "node 1 answers a read that was asked for when index 8 had been applied, with the state at index 7");
+          "node 1 serves a stale read: index 8 was applied before the request, but the read is at index 7");
 }
 
 TEST_CASE("the commit index may grow, and may fall back to the snapshot after a restart") {
@@ -242,7 +240,7 @@ TEST_CASE("a decreasing commit index is detected when it is sent") {
     consensus_bench<commit_order> b;
     b.say(n1, n2, 1, raft::append_request{{}, {}, log_index(4), {}});
     b.say(n1, n3, 2, raft::append_request{{}, {}, log_index(3), {}});
-    CHECK(b.verdict() == "node 1 calls index 3 committed, after 4");
+    CHECK(b.verdict() == "node 1 sends commit index 3, down from 4");
 }
 
 TEST_CASE("a commit index below the applied index or the initial snapshot is detected") {
@@ -251,7 +249,7 @@ TEST_CASE("a commit index below the applied index or the initial snapshot is det
         if (start) b.seen.started(n1, {log_index(7), term(1)});
         else apply(b, n1, entry_at(7, 1));
         b.say(n1, n2, 1, raft::append_request{{}, {}, log_index(6), {}});
-        CHECK(b.verdict() == "node 1 calls index 6 committed, after 7");
+        CHECK(b.verdict() == "node 1 sends commit index 6, down from 7");
     }
 }
 
@@ -261,6 +259,6 @@ TEST_CASE("sending a peer a lower commit index in the same term is detected, unl
         b.say(n1, n2, 1, raft::heartbeat{log_index(3), 1});
         if (wiped) b.seen.wiped(n2);
         b.say(n1, n2, 1, raft::heartbeat{log_index(0), 2});
-        CHECK(b.verdict() == (wiped ? "" : "node 1 calls index 0 committed to node 2, after 3"));
+        CHECK(b.verdict() == (wiped ? "" : "node 1 sends commit index 0 to node 2, down from 3"));
     }
 }

@@ -24,7 +24,7 @@ TEST_CASE("acting as leader with one durable vote of three is detected") {
     consensus_bench<election_safety> b;
     b.write(n1, 2, n1);
     b.say(n1, n2, 2, raft::heartbeat{});
-    CHECK(b.verdict() == "node 1 speaks as leader, and no majority voted durably in term 2");
+    CHECK(b.verdict() == "node 1 acts as leader without a majority of durable votes in term 2");
 }
 
 TEST_CASE("a vote that becomes durable late may win a term after a later term was won") {
@@ -41,7 +41,7 @@ TEST_CASE("a second leader in a term is detected, and both leaders are named") {
     b.elect(n1, 2);
     b.say(n1, n2, 2, raft::append_request{});
     b.say(n3, n2, 2, raft::append_request{});
-    CHECK(b.verdict() == "node 3 speaks as leader, and node 1 was elected in term 2");
+    CHECK(b.verdict() == "node 3 acts as leader, but node 1 was elected in term 2");
 }
 
 TEST_CASE("a message to the empty node id is detected") {
@@ -66,14 +66,14 @@ TEST_CASE("a vote that is sent before it is durable is detected") {
     consensus_bench<vote_durability> b;
     b.write(n2, 3, no_node);
     b.say(n2, n1, 3, raft::vote_reply{false, true});
-    CHECK(b.verdict() == "node 2 votes for node 1 in term 3, and its disk holds term 3 with a vote for node 0");
+    CHECK(b.verdict() == "node 2 votes for node 1 in term 3, but its disk holds term 3 with a vote for node 0");
 }
 
 TEST_CASE("a candidate's own vote must be durable before it requests votes") {
     consensus_bench<vote_durability> b;
     b.write(n2, 3, n1);
     b.say(n2, n1, 4, raft::vote_request{});
-    CHECK(b.verdict() == "node 2 votes for node 2 in term 4, and its disk holds term 3 with a vote for node 1");
+    CHECK(b.verdict() == "node 2 votes for node 2 in term 4, but its disk holds term 3 with a vote for node 1");
 }
 
 TEST_CASE("a vote that changes within a term is detected, and so is one that is forgotten") {
@@ -93,7 +93,7 @@ TEST_CASE("a node whose disk was wiped must not take part in elections") {
     b.write(n2, 4, no_node);
     CHECK(b.verdict().empty());
     b.say(n2, n1, 4, raft::vote_reply{true, true});
-    CHECK(b.verdict() == "node 2 takes part in an election in term 4, with a disk in place of one that was wiped");
+    CHECK(b.verdict() == "node 2 takes part in an election in term 4, although its disk was wiped");
 }
 
 TEST_CASE("rising terms are valid, and so are entries with terms up to the durable term") {
@@ -123,7 +123,7 @@ TEST_CASE("a message with a term below its sender's durable term is detected") {
     consensus_bench<term_order> b;
     b.write(n1, 5, no_node);
     b.say(n1, n2, 4, raft::heartbeat_reply{});
-    CHECK(b.verdict() == "node 1 says something in term 4, and its durable term is 5");
+    CHECK(b.verdict() == "node 1 sends a message in term 4, but its durable term is 5");
 }
 
 TEST_CASE("a term may be taken from a message, a rejected pre-vote, or a pre-vote that was won") {
@@ -141,8 +141,7 @@ TEST_CASE("a received pre-vote request must not raise the term") {
     consensus_bench<pre_vote> b;
     b.hear(n2, n1, 3, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
     b.write(n1, 3, no_node);
-    CHECK(b.verdict() ==
-          "node 1 went from term 0 to 3, of which nobody told it and for which no majority would have voted");
+    CHECK(b.verdict() == "node 1 went from term 0 to 3 without receiving that term or winning a pre-vote");
 }
 
 TEST_CASE("a candidate that times out needs another pre-vote for its next term") {
@@ -150,15 +149,14 @@ TEST_CASE("a candidate that times out needs another pre-vote for its next term")
     b.hear(n3, n1, 1, raft::vote_reply{true, true});
     b.write(n1, 1, n1);
     b.write(n1, 2, n1);
-    CHECK(b.verdict() ==
-          "node 1 went from term 1 to 2, of which nobody told it and for which no majority would have voted");
+    CHECK(b.verdict() == "node 1 went from term 1 to 2 without receiving that term or winning a pre-vote");
 }
 
 TEST_CASE("a node that learned a term from a message still needs a pre-vote to campaign in it") {
     consensus_bench<pre_vote> b;
     b.hear(n3, n1, 4, raft::heartbeat{});
     b.write(n1, 4, n1);
-    CHECK(b.verdict() == "node 1 stands in term 4, and no majority would have voted for it");
+    CHECK(b.verdict() == "node 1 campaigns in term 4 without winning a pre-vote");
 }
 
 TEST_CASE("a term restored from a backup needs no justification, but the next term does") {
@@ -172,8 +170,7 @@ TEST_CASE("a term restored from a backup needs no justification, but the next te
     b.write(n1, 3, n2, {entry_at(2, 2)});
     CHECK(b.verdict().empty());
     b.write(n1, 4, no_node);
-    CHECK(b.verdict() ==
-          "node 1 went from term 3 to 4, of which nobody told it and for which no majority would have voted");
+    CHECK(b.verdict() == "node 1 went from term 3 to 4 without receiving that term or winning a pre-vote");
 }
 
 TEST_CASE("a pre-vote is granted for the term asked for and no other") {
@@ -203,9 +200,8 @@ TEST_CASE("the election of a candidate that lacks committed entries is detected 
     b.write(n3, 2, n3);
     b.say(n3, n2, 2, raft::vote_request{false, log_index(2), term(1)});
     b.write(n2, 2, n3);
-    CHECK(
-        b.verdict() ==
-        "node 3 was elected in term 2 with a log that ends at index 2 of term 1, before what is committed at index 3");
+    CHECK(b.verdict() == "node 3 was elected in term 2 with a log that ends at index 2 of term 1, older than the "
+                         "committed entry at index 3");
 }
 
 TEST_CASE("a leader that overstated its log is detected at its first write") {
@@ -229,7 +225,7 @@ TEST_CASE("a node must not campaign within an election timeout of hearing from i
         b.say(n2, n1, 1, raft::heartbeat_reply{1});
         now += after;
         b.say(n2, n3, 2, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
-        CHECK(b.verdict() == (wrong ? "node 2 stands for term 2, 300 ms after it heard the leader of its own" : ""));
+        CHECK(b.verdict() == (wrong ? "node 2 campaigns for term 2 only 300 ms after hearing from its leader" : ""));
     }
 }
 
@@ -266,7 +262,7 @@ TEST_CASE("acknowledged or rejected appends and redundant snapshot offers reset 
     const raft::append_request next{log_index(2), term(1), {}, {entry_at(3, 2)}}, far{log_index(9), term(2), {}, {}};
     const raft::append_reply acknowledged{false, log_index(3), {}, {}},
         refused{true, log_index(2), log_index(9), term(1)};
-    const std::string wrong = "node 2 stands for term 3, 300 ms after it heard the leader of its own";
+    const std::string wrong = "node 2 campaigns for term 3 only 300 ms after hearing from its leader";
     CHECK(verdict_of(300ms, next, acknowledged) == wrong);
     CHECK(verdict_of(300ms, far, refused) == wrong);
     CHECK(verdict_of(300ms, raft::snapshot_offer{{log_index(2), term(1)}}, {false, log_index(2), {}, {}}) == wrong);
@@ -303,5 +299,6 @@ TEST_CASE("a leader that hears from no majority must step down") {
         if (round < 20) b.hear(n3, n1, 1, raft::heartbeat_reply{round});
         if (round < 31) CHECK(b.verdict().empty());
     }
-    CHECK(b.verdict() == "node 1 goes on as leader in term 1, and heard 0 of 2 others within an election time-out");
+    CHECK(b.verdict() ==
+          "node 1 remains leader in term 1, but heard from only 0 of 2 peers within an election timeout");
 }

@@ -161,7 +161,7 @@ TEST_CASE("a partial version that becomes visible is detected") {
         b.write("/data/.lockstep", "1", "all of");
         b.rename("/data/.lockstep", "1", "/data", "f");
     });
-    CHECK(b.verdict() == "node 1 shows /data/f with 6 bytes that nobody closed and nobody committed");
+    CHECK(b.verdict() == "node 1 shows /data/f with 6 bytes that match no closed or committed version");
 }
 
 TEST_CASE("a node's in-place write to a visible file is detected") {
@@ -174,7 +174,7 @@ TEST_CASE("a node's in-place write to a visible file is detected") {
     });
     CHECK(b.verdict().empty());
     b.as_node([&] { b.write("/data", "f", " and", true); });
-    CHECK(b.verdict() == "node 1 shows /data/f with 7 bytes that nobody closed and nobody committed");
+    CHECK(b.verdict() == "node 1 shows /data/f with 7 bytes that match no closed or committed version");
 }
 
 TEST_CASE("a node may rename a file that a user is still writing") {
@@ -197,7 +197,7 @@ TEST_CASE("a file at its committed path may be exchanged, but must not disappear
     CHECK(b.verdict().empty());
     b.as_node([&] { b.rename("/data", "f", "/data/.lockstep", "2"); });
     CHECK(b.verdict() ==
-          "node 1 took away /data/f, which the cluster has there since index 4, with nothing in its place");
+          "node 1 took away /data/f without a replacement, although it has been committed there since index 4");
 }
 
 TEST_CASE("a node may take away a file that the cluster removed or replaced") {
@@ -251,7 +251,7 @@ TEST_CASE("a file is tracked across a rename of its directory, and a new file at
     CHECK(b.verdict().empty());
     b.as_node([&] { b.remove("/data/e", "f"); });
     CHECK(b.verdict() ==
-          "node 1 took away /data/e/f, which the cluster has there since index 4, with nothing in its place");
+          "node 1 took away /data/e/f without a replacement, although it has been committed there since index 4");
 }
 
 TEST_CASE("after a power failure, a user's file at the path of a lost file may be moved away") {
@@ -339,7 +339,8 @@ TEST_CASE("a passed barrier requires contents closed earlier on its node to be c
     closed(1, "later", 5);
     CHECK(passes(5));
     CHECK_FALSE(passes(6));
-    CHECK(w.failed()->text == "a barrier passed on node 1 without what was closed there as later before (5 bytes)");
+    CHECK(w.failed()->text ==
+          "a barrier passed on node 1 without the content previously closed there as later (5 bytes)");
 }
 
 TEST_CASE("a passed barrier requires contents closed earlier on its node to be on all reachable disks") {
@@ -356,7 +357,7 @@ TEST_CASE("a passed barrier requires contents closed earlier on its node to be o
     promise.passed(node_id(1), asked, here.disk);  // the other node is unreachable
     CHECK(here.verdict().empty());
     promise.passed(node_id(1), asked, here.disk, {&here.disk, &there.disk});
-    CHECK(here.verdict() == "a barrier passed on node 1 without what was closed there as f before (4 bytes)");
+    CHECK(here.verdict() == "a barrier passed on node 1 without the content previously closed there as f (4 bytes)");
 }
 
 TEST_CASE("a passed barrier requires a content under every hard link of its file") {
@@ -385,7 +386,7 @@ TEST_CASE("a passed barrier requires a content under every hard link of its file
     }
     CHECK_FALSE(passes());
     CHECK(here.verdict() ==
-          "a barrier passed on node 1 without what was closed there as f before (4 bytes), under 2 names");
+          "a barrier passed on node 1 without the content previously closed there as f (4 bytes), under 2 names");
 }
 
 TEST_CASE("a committed content must have existed in a file, possibly as the result of a power failure") {
@@ -421,7 +422,7 @@ TEST_CASE("a committed content must have existed in a file, possibly as the resu
     applied(4, "told by another node too");
     CHECK(b.verdict().empty());
     applied(5, "half old, half new");
-    CHECK(b.verdict() == "node 1 proposed as f, at index 5, what never stood in a file");
+    CHECK(b.verdict() == "node 1 proposed f at index 5 with a content that no file ever had");
 }
 
 namespace {
@@ -524,7 +525,7 @@ TEST_CASE("an undamaged node may apply a chunked command only if it has all chun
             CHECK(checker.looks() == (damaged ? 0 : 1));
             const bool passes = damaged || missing.empty();
             CHECK((w.failed() ? w.failed()->text : std::string()) ==
-                  (passes ? "" : "node 2 applies 3 without the chunks of f"));
+                  (passes ? "" : "node 2 applies index 3 without the chunks of f"));
         }
     }
 }

@@ -118,16 +118,15 @@ TEST_CASE("two different entries with the same index and term are detected") {
     consensus_bench<log_matching> b;
     b.write(n1, 2, no_node, {entry_at(1, 1, "a")});
     b.say(n3, n2, 2, append(0, 0, {entry_at(1, 1, "b")}));
-    CHECK(b.verdict() == "node 3 sends another entry of term 1 than others at index 1");
+    CHECK(b.verdict() == "node 3 sends a conflicting entry of term 1 at index 1");
 }
 
 TEST_CASE("an entry with different predecessors on two nodes is detected") {
     consensus_bench<log_matching> b;
     b.write(n1, 3, no_node, {entry_at(1, 1), entry_at(2, 3)});
     b.write(n2, 3, no_node, {entry_at(1, 2), entry_at(2, 3)});
-    CHECK(
-        b.verdict() ==
-        "node 2 holds an entry of term 3 behind one of term 2, which stands behind one of term 1 elsewhere at index 2");
+    CHECK(b.verdict() ==
+          "node 2 holds an entry of term 3 whose predecessor has term 2, but term 1 elsewhere, at index 2");
 }
 
 TEST_CASE("entries may appear on any node after they appeared on the leader of their term") {
@@ -144,7 +143,7 @@ TEST_CASE("an entry that first appears on a node that did not win its term is de
     b.elect(n1, 1);
     b.say(n1, n2, 1, append(0, 0, {entry_at(1, 1)}));
     b.write(n2, 1, n1, {entry_at(1, 1), entry_at(2, 1)});
-    CHECK(b.verdict() == "node 2 holds the first entry ever seen of term 1, which it did not win, at index 2");
+    CHECK(b.verdict() == "node 2 holds a previously unseen entry of term 1, which it did not win, at index 2");
 }
 
 TEST_CASE("an append with a gap, decreasing terms or future terms is detected") {
@@ -154,15 +153,14 @@ TEST_CASE("an append with a gap, decreasing terms or future terms is detected") 
         return b.verdict();
     };
     CHECK(verdict_on(append(4, 2, {entry_at(5, 2), entry_at(6, 3)})).empty());
-    CHECK(verdict_on(append(4, 2, {entry_at(6, 2)})) == "node 1 sends an append with index 6 behind index 4");
+    CHECK(verdict_on(append(4, 2, {entry_at(6, 2)})) == "node 1 sends an append with index 6 directly after index 4");
     CHECK(verdict_on(append(4, 2, {entry_at(5, 2), entry_at(7, 2)})) ==
-          "node 1 sends an append with index 7 behind index 5");
+          "node 1 sends an append with index 7 directly after index 5");
     CHECK(verdict_on(append(4, 2, {entry_at(5, 1)})) ==
-          "node 1 sends an entry of term 1 behind one of term 2 in term 3 at index 5");
+          "node 1 sends an entry of term 1 after one of term 2 in term 3 at index 5");
     CHECK(verdict_on(append(4, 2, {entry_at(5, 4)})) ==
-          "node 1 sends an entry of term 4 behind one of term 2 in term 3 at index 5");
-    CHECK(verdict_on(append(4, 4, {})) ==
-          "node 1 sends an append behind an entry of a later term than its own at index 4");
+          "node 1 sends an entry of term 4 after one of term 2 in term 3 at index 5");
+    CHECK(verdict_on(append(4, 4, {})) == "node 1 sends an append that follows an entry of a future term at index 4");
 }
 
 TEST_CASE("an append whose previous term contradicts its sender's disk is detected") {
@@ -172,8 +170,7 @@ TEST_CASE("an append whose previous term contradicts its sender's disk is detect
     b.say(n1, n3, 2, append(2, 2, {}));
     CHECK(b.verdict().empty());
     b.say(n1, n3, 2, append(2, 1, {}));
-    CHECK(b.verdict() ==
-          "node 1 says that its entry before an append is of term 1, and its disk holds one of term 2 at index 2");
+    CHECK(b.verdict() == "node 1 sends previous term 1 in an append, but its disk holds term 2 at index 2");
 }
 
 TEST_CASE("the number of appends in flight is bounded, and the count restarts after a loss") {
@@ -200,7 +197,7 @@ TEST_CASE("the number of appends in flight is bounded, and the count restarts af
     b.hear(n2, n1, 2, rejected(4, 3, 1));
     b.say(n1, n2, 2, append(8, 2, {entry_at(9, 2)}));
     CHECK(b.verdict() ==
-          "node 1 sends more to node 2 than 2 appends of 130 bytes that are not acknowledged, at index 9");
+          "node 1 overruns its window to node 2, with 2 appends of 130 bytes already unacknowledged, at index 9");
 }
 
 TEST_CASE("the bytes in flight and the size of each append are bounded") {
@@ -215,14 +212,14 @@ TEST_CASE("the bytes in flight and the size of each append are bounded") {
     const std::vector<raft::append_request> two{append(0, 0, {entry_at(1, 1)}), append(1, 1, {entry_at(2, 1)})};
     CHECK(verdict_on(bytes, two).empty());
     CHECK(verdict_on(bytes, {two[0], two[1], append(2, 1, {entry_at(3, 1)})}) ==
-          "node 1 sends more to node 2 than 2 appends of 130 bytes that are not acknowledged, at index 3");
+          "node 1 overruns its window to node 2, with 2 appends of 130 bytes already unacknowledged, at index 3");
     const auto small = [](raft::options& o) { o.append_bytes_max = 1; };
     CHECK(verdict_on(small, two).empty());  // a single entry may exceed the limit
     CHECK(verdict_on(small, {append(0, 0, {entry_at(1, 1), entry_at(2, 1)})}) ==
-          "node 1 sends 130 bytes in one append, of 1, at index 1");
+          "node 1 sends 130 bytes in one append, above the limit of 1, at index 1");
     const auto one = [](raft::options& o) { o.append_entries_max = 1; };
     CHECK(verdict_on(one, {append(0, 0, {entry_at(1, 1), entry_at(2, 1)})}) ==
-          "node 1 sends 2 entries in one append, of 1, at index 1");
+          "node 1 sends 2 entries in one append, above the limit of 1, at index 1");
 }
 
 TEST_CASE("an acknowledgement of durable entries passes") {
@@ -239,14 +236,14 @@ TEST_CASE("an acknowledgement of entries that are not durable is detected") {
     b.elect(n1, 2);
     b.write(n2, 2, n1, {entry_at(1, 2)});
     b.say(n2, n1, 2, accepted(2));
-    CHECK(b.verdict() == "node 2 acknowledges index 2 in term 2, and its disk holds entries up to 1 only");
+    CHECK(b.verdict() == "node 2 acknowledges index 2 in term 2, but its disk holds entries up to 1 only");
 }
 
 TEST_CASE("an acknowledgement in a term that is not durable is detected") {
     consensus_bench<ack_durability> b;
     b.write(n2, 1, n1, {entry_at(1, 1)});
     b.say(n2, n1, 2, accepted(1));
-    CHECK(b.verdict() == "node 2 acknowledges index 1 in term 2, and its durable term is 1");
+    CHECK(b.verdict() == "node 2 acknowledges index 1 in term 2, but its durable term is 1");
 }
 
 TEST_CASE("an acknowledgement of a tail that another leader wrote is detected") {
@@ -256,7 +253,7 @@ TEST_CASE("an acknowledgement of a tail that another leader wrote is detected") 
     b.write(n2, 3, n1, {entry_at(1, 2)});
     b.say(n2, n1, 3, accepted(1));
     CHECK(b.verdict() ==
-          "node 2 acknowledges index 1 in term 3 to node 1, where an entry of term 3 stands, and holds one of term 2");
+          "node 2 acknowledges index 1 in term 3 to node 1, whose entry has term 3, but its own entry has term 2");
 }
 
 TEST_CASE("acknowledged entries must not be truncated in the same term") {
@@ -265,7 +262,7 @@ TEST_CASE("acknowledged entries must not be truncated in the same term") {
     b.write(n2, 2, n1, {entry_at(1, 2), entry_at(2, 2)});
     b.say(n2, n1, 2, accepted(2));
     b.write(n2, 2, n1, {entry_at(1, 2)});
-    CHECK(b.verdict() == "node 2 truncated what it acknowledged to the leader of the same term 2 at index 2");
+    CHECK(b.verdict() == "node 2 truncated an entry that it had acknowledged in the same term 2 at index 2");
 }
 
 TEST_CASE("acknowledged entries may be truncated for a later leader") {
@@ -312,7 +309,7 @@ TEST_CASE("a leader must not resend entries that the follower has acknowledged")
     b.say(n1, n3, 2, append(1, 2, {}));
     CHECK(b.verdict().empty());
     b.say(n1, n2, 2, append(4, 2, {}));
-    CHECK(b.verdict() == "node 1 goes back to index 4 with node 2, which acknowledged 5 in term 2");
+    CHECK(b.verdict() == "node 1 sends an append after index 4 to node 2, which already acknowledged 5 in term 2");
 }
 
 TEST_CASE("probing a diverged log term by term passes, and entry by entry fails") {
@@ -324,7 +321,7 @@ TEST_CASE("probing a diverged log term by term passes, and entry by entry fails"
         for (std::uint64_t at = 40; at > 1 && at >= step; at -= step) b.say(n2, n1, 9, rejected(at, at - step, 1));
         if (step == 10) CHECK(b.verdict().empty());
         else
-            CHECK(b.verdict() ==
-                  "node 2 was probed 12 times further back in term 9, where the logs have 7 terms in all, at index 27");
+            CHECK(b.verdict() == "node 2 lowered its rejection hint 12 times in term 9, although the two logs have "
+                                 "only 7 terms in all, at index 27");
     }
 }

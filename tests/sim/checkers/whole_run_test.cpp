@@ -38,7 +38,7 @@ TEST_CASE("a command that takes effect twice is detected by the change of state"
     b.checker.applied(n2, {log_index(2), first_run, 1, false}, {1, 1}, 11, 12);
     b.checker.applied(n2, {log_index(3), first_run, 1, false}, {1, 1}, 12, 13);
     CHECK(b.verdict() ==
-          "node 2 changed its state by command 1 of session 1 of node 1, which counted before or never, at index 3");
+          "node 2 changed its state by command 1 of session 1 of node 1, which should have been ignored, at index 3");
 }
 
 TEST_CASE("a session table that contradicts the log is detected") {
@@ -46,7 +46,7 @@ TEST_CASE("a session table that contradicts the log is detected") {
     b.checker.applied(n2, {log_index(1), first_run, 0, true}, {1, 0}, 10, 11);
     b.checker.applied(n2, {log_index(2), first_run, 2, false}, {1, 2}, 11, 11);
     CHECK(b.verdict() ==
-          "node 2 has 2 as the last command of session 1 of node 1, and it is 0 of session 1, at index 2");
+          "node 2 has 2 as the last command of session 1 of node 1, but should have 0 of session 1, at index 2");
 }
 
 TEST_CASE("a session that is used before its number is durable is detected") {
@@ -54,7 +54,7 @@ TEST_CASE("a session that is used before its number is durable is detected") {
     b.checker.opened(n1, 3, 3);
     CHECK(b.verdict().empty());
     b.checker.opened(n1, 4, 3);
-    CHECK(b.verdict() == "node 1 uses session 4, and its disk knows of 3");
+    CHECK(b.verdict() == "node 1 uses session 4, but its durable session number is 3");
 }
 
 TEST_CASE("a queue that outgrows its bound is named") {
@@ -70,7 +70,7 @@ TEST_CASE("a queue that outgrows its bound is named") {
     size = 9;
     checker.after_event(w);
     REQUIRE(w.failed());
-    CHECK(w.failed()->text == "node 2 keeps 9 in proposals_max, whose bound is 8");
+    CHECK(w.failed()->text == "node 2 keeps 9 in proposals_max, above the limit of 8");
 }
 
 TEST_CASE("a node may request more chunks after an answer, a reconnection or a timeout") {
@@ -102,11 +102,11 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
         ask(1);
         CHECK(verdict().empty());
         ask(1);
-        CHECK(verdict() == "node 1 has 3 questions asked of node 2, whose bound is 2");
+        CHECK(verdict() == "node 1 has 3 queries outstanding at node 2, above the limit of 2");
     }
     SECTION("a query for too many bytes fails") {
         ask(2);
-        CHECK(verdict() == "node 1 has 12 bytes asked of node 2, whose bound is 10");
+        CHECK(verdict() == "node 1 has 12 bytes of one query outstanding at node 2, above the limit of 10");
     }
     SECTION("a query for too many chunks fails") {
         options.query_bytes_max = 100;
@@ -115,7 +115,7 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
         roomy.asked(n1, n2, {++last, std::vector(2, chunk)});
         CHECK(verdict().empty());
         roomy.asked(n1, n2, {++last, std::vector(3, chunk)});
-        CHECK(verdict() == "node 1 has 3 chunks asked of node 2, whose bound is 2");
+        CHECK(verdict() == "node 1 has 3 chunks of one query outstanding at node 2, above the limit of 2");
     }
 }
 
@@ -143,7 +143,7 @@ TEST_CASE("an idle cluster may only send heartbeats") {
     CHECK(verdict_on([](auto& b) {
               for (int i = 0; i < 100; ++i) b.w.after(duration(1), trace_kind::timer, nullptr, 0, [] {});
               b.w.run_until(b.w.now() + 1ms);
-          }).starts_with("idle, and 100 events in 0.001000 s"));
+          }).starts_with("the idle cluster ran 100 events in 0.001000 s"));
 }
 
 TEST_CASE("the recovered state of a custom log is compared with its acknowledged writes") {
@@ -170,7 +170,7 @@ TEST_CASE("the recovered state of a custom log is compared with its acknowledged
     }
     SECTION("a missing acknowledged entry fails") {
         ledger.found({term(1), n1, {}, {{log_index(1), term(1)}}, log_index(1)});
-        CHECK(wrong == "comes back with a log of term 1 that ends at index 1, which no prefix of its appends made that "
-                       "goes as far as what it acknowledged");
+        CHECK(wrong == "recovered a log of term 1 that ends at index 1, which lacks an acknowledged append or matches "
+                       "no prefix of its appends");
     }
 }

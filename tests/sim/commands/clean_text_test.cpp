@@ -108,8 +108,8 @@ TEST_CASE("a file with only whitespace or a byte order mark counts as empty") {
 
 TEST_CASE("an error in an unterminated last line says that the file may be truncated") {
     const std::string text = "scenario 1\nnodes 3\nat 2s cra";
-    CHECK(with_missing_end(parse_scenario(text).wrong, text)
-              .ends_with(" (the line has no end: the file may be cut off)"));
+    CHECK(
+        with_missing_end(parse_scenario(text).wrong, text).ends_with(" (no final newline: the file may be truncated)"));
     CHECK(with_missing_end("line 2: bad", text) == "line 2: bad");
     CHECK(with_missing_end("line 3: bad", text + "\n") == "line 3: bad");
     CHECK(with_missing_end("", text).empty());

@@ -15,5 +15,5 @@ TEST_CASE("two failed assertions match only if condition and location are equal"
     CHECK(!is_alike(crash("assertion failed: last == request.entries.back().term (include/lockstep/raft/core.ipp:12)"),
                     first));
     CHECK(!is_alike(crash("ended by a signal: Segmentation fault"), first));
-    CHECK(is_alike(crash("an exception that nobody took: at 12"), crash("an exception that nobody took: at 7")));
+    CHECK(is_alike(crash("ended by an uncaught exception: at 12"), crash("ended by an uncaught exception: at 7")));
 }

@@ -194,7 +194,7 @@ refused "--terms: want 1 to 6" explore --terms=-1
 refused "--terms: want 1 to 6" explore --terms 0
 refused "--reads: want 0 to 3" explore --reads 4
 refused "--timeouts: want 0 to 100" explore --timeouts 101
-refused "--overtakes: with --unordered they are not counted" explore --unordered --overtakes 1
+refused "--overtakes cannot be combined with --unordered" explore --unordered --overtakes 1
 exits 0 explore --terms 1 --entries 0 --crashes 0 --drops 0 --unordered --memory 64 --states 100000 --quiet
 
 # `view` writes either all requested outputs (page, log, diagram) or none.
@@ -224,9 +224,9 @@ exits 0 view small.ndjson -o page.html --shiviz log --mermaid diagram --from 1s 
 
 # The error for an invalid trace includes the line number.
 sed '3s/"t":[0-9]*/"t":-1/' small.ndjson >broken.ndjson
-refused "broken.ndjson: line 3: a time before the run" view broken.ndjson -o broken.html
+refused "broken.ndjson: line 3: the time is negative" view broken.ndjson -o broken.html
 sed '3s/"lane":"[a-z0-9]*"/"lane":"banana"/' small.ndjson >broken.ndjson
-refused 'broken.ndjson: line 3: no lane is called "banana"' view broken.ndjson -o broken.html
+refused 'broken.ndjson: line 3: unknown lane "banana"' view broken.ndjson -o broken.html
 [ ! -e broken.html ] || fail "broken.html is there"
 
 [ "$failed" = 0 ] && echo "ok"

@@ -92,15 +92,15 @@ TEST_CASE("a trace is read back as it was written") {
 TEST_CASE("an invalid trace is refused with the line number") {
     const std::string good = small_trace();
     const auto wrong = [](const std::string& text) { return parse_trace(text).wrong; };
-    CHECK(wrong("") == "line 1: no trace of lockstep-sim");
-    CHECK(wrong("{\"a\":1}\n") == "line 1: no trace of lockstep-sim");
-    CHECK(wrong("hello\n") == "line 1: no trace of lockstep-sim");
+    CHECK(wrong("") == "line 1: not a lockstep-sim trace");
+    CHECK(wrong("{\"a\":1}\n") == "line 1: not a lockstep-sim trace");
+    CHECK(wrong("hello\n") == "line 1: not a lockstep-sim trace");
     CHECK(wrong("{\"lockstep-trace\":2}\n") == "line 1: a trace of version 2: this program reads version 1");
     const auto lines = lines_of(good);
-    CHECK(wrong(lines[0] + "\n{\"id\":1}\n") == "line 2: no event");
+    CHECK(wrong(lines[0] + "\n{\"id\":1}\n") == "line 2: not a valid event");
     CHECK(wrong(lines[0] + "\n" + lines[1] + "\n" + lines[3] + "\n") == "line 3: events are missing before this one");
-    CHECK(wrong(lines[0] + "\n" + lines[1] + "}\n") == "line 2: no event");
-    CHECK(wrong(lines[0] + "\n" + lines[1] + "\n") == "cut short: it has 1 of 10 events");
+    CHECK(wrong(lines[0] + "\n" + lines[1] + "}\n") == "line 2: not a valid event");
+    CHECK(wrong(lines[0] + "\n" + lines[1] + "\n") == "truncated: the trace has 1 of 10 events");
     // Truncated or corrupted input must never crash the parser.
     for (std::size_t at = 0; at < good.size(); at += 3) {
         parse_trace(good.substr(0, at));
@@ -108,7 +108,7 @@ TEST_CASE("an invalid trace is refused with the line number") {
         changed[at] ^= 0x15;
         parse_trace(changed);
     }
-    CHECK(wrong(lines[0] + "\n" + std::string(100, '[') + "\n") == "line 2: no event");
+    CHECK(wrong(lines[0] + "\n" + std::string(100, '[') + "\n") == "line 2: not a valid event");
 }
 
 TEST_CASE("a trace with invalid times, parents, ids or lanes is refused") {
@@ -120,17 +120,17 @@ TEST_CASE("a trace with invalid times, parents, ids or lanes is refused") {
         REQUIRE(at != text.npos);
         return parse_trace(text.replace(at, what.size(), instead)).wrong;
     };
-    CHECK(with("\"t\":4000", "\"t\":2999") == "line 5: its time goes back");
+    CHECK(with("\"t\":4000", "\"t\":2999") == "line 5: the time is earlier than that of the previous event");
     CHECK(with("\"t\":4000", "\"t\":3000") == "");
-    CHECK(with("\"t\":1000", "\"t\":-1") == "line 2: a time before the run");
+    CHECK(with("\"t\":1000", "\"t\":-1") == "line 2: the time is negative");
     CHECK(with("\"t\":1000", "\"t\":0") == "");
-    CHECK(with("\"parents\":[2,3]", "\"parents\":[2,99999]") == "line 6: event 99999 is no parent of event 5");
-    CHECK(with("\"parents\":[2,3]", "\"parents\":[2,5]") == "line 6: event 5 is no parent of event 5");
-    CHECK(with("\"parents\":[2,3]", "\"parents\":[0]") == "line 6: event 0 is no parent of event 5");
+    CHECK(with("\"parents\":[2,3]", "\"parents\":[2,99999]") == "line 6: event 99999 cannot be a parent of event 5");
+    CHECK(with("\"parents\":[2,3]", "\"parents\":[2,5]") == "line 6: event 5 cannot be a parent of event 5");
+    CHECK(with("\"parents\":[2,3]", "\"parents\":[0]") == "line 6: event 0 cannot be a parent of event 5");
     CHECK(with("\"id\":1,", "\"id\":0,") == "line 2: events are numbered from 1");
     for (const std::string lane :
          {"banana", "", "world1", "node", "node0", "node01", "nodex", "node1x", "node-1", "Node1", "user", "client+1"})
-        CHECK(with("\"lane\":\"node1\"", "\"lane\":\"" + lane + "\"") == "line 2: no lane is called \"" + lane + "\"");
+        CHECK(with("\"lane\":\"node1\"", "\"lane\":\"" + lane + "\"") == "line 2: unknown lane \"" + lane + "\"");
     for (const std::string lane : {"node9", "user1", "client12", "world"})
         CHECK(with("\"lane\":\"node1\"", "\"lane\":\"" + lane + "\"") == "");
 }
