@@ -717,3 +717,31 @@ TEST_CASE("a finding in an unknown directory causes a delayed scan, not a busy l
         CHECK(looks.front().after > duration{});
     }
 }
+
+TEST_CASE("a file stays on the disk if another node's move made its path too deep for the cluster") {
+    const bool is_new = GENERATE(true, false), by_snapshot = GENERATE(false, true);
+    CAPTURE(is_new, by_snapshot);
+    tracked t;
+    t.makes("d", 10);
+    t.decide();
+    t.appears("d/f", 11, "first");
+    if (!is_new) {
+        t.decide();
+        t.changes("d/f", 11, "second");
+        t.log.add(t.other.remove(t.log.committed, t.log.at("d/f")));
+    }
+    std::string deep;
+    for (std::size_t depth = 1; depth < folder::depth_max; ++depth) {
+        deep = folder::join(deep, "x");
+        t.log.add(t.other.create(t.log.committed, deep, folder::entry_type::directory));
+    }
+    REQUIRE(t.log.add(t.other.move(t.log.committed, t.log.at("d"), deep + "/d")).kind == outcome_kind::applied);
+
+    const folder::command edit = t.proposed().at(0);
+    const auto outcome = t.log.add(edit);
+    REQUIRE(outcome.kind == outcome_kind::invalid);
+    if (by_snapshot) t.tracker.decided_unseen(t.log.last, edit.sequence, t.log.committed);
+    else t.tracker.decided(t.log.last, edit, outcome, t.log.committed);
+    CHECK_FALSE(t.tracker.local().resolve("d/f"));  // the planner deletes only files with a local record
+    CHECK(t.tracker.skipped().contains("d/f"));
+}

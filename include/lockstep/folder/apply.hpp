@@ -61,6 +61,9 @@ LOCKSTEP_DECL std::string conflict_name(std::string_view name, node_id node, log
 /// per changed entry. Moving a directory to a longer path also visits everything below it.
 LOCKSTEP_DECL outcome apply(tree& t, log_index index, const command& c);
 
+/// Whether the directory `where.parent` exists, and apply() would refuse a new entry there as too long or too deep.
+LOCKSTEP_DECL bool exceeds_path_limits(const tree& t, const placement& where);
+
 }  // namespace lockstep::folder
 
 #ifndef LOCKSTEP_SEPARATE_COMPILATION

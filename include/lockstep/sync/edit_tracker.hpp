@@ -272,6 +272,7 @@ private:
     LOCKSTEP_DECL bool wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation);
     LOCKSTEP_DECL void decided_create(log_index index, const folder::command& command, const folder::outcome& outcome,
                                       const folder::tree& committed);
+    LOCKSTEP_DECL void skip_refused(entry_id entry);
     LOCKSTEP_DECL bool become(entry_id id, entry_id other, const folder::tree& committed);
     LOCKSTEP_DECL void take_versions(entry_id entry, const folder::tree& committed);
 

@@ -78,6 +78,10 @@ LOCKSTEP_DECL bool well_formed(const command& c) noexcept {
     return false;
 }
 
+LOCKSTEP_DECL bool exceeds_path_limits(const tree& t, const placement& where) {
+    return t.is_directory(where.parent) && !is_within_limits(join(*t.path_of(where.parent), where.name));
+}
+
 LOCKSTEP_DECL std::string conflict_name(std::string_view name, node_id node, log_index index, std::uint64_t counter) {
     constexpr std::size_t extension_bytes_max = 16;
     const auto dot = name.rfind('.');
@@ -252,7 +256,7 @@ private:
     std::optional<entry_id> parent_of_place() {
         const entry_id parent = command_.where.parent;
         if (!tree_.is_directory(parent)) return make_parents();
-        if (!is_within_limits(join(*tree_.path_of(parent), command_.where.name))) return std::nullopt;
+        if (exceeds_path_limits(tree_, command_.where)) return std::nullopt;
         return parent;
     }
 

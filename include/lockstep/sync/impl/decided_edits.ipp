@@ -55,6 +55,11 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
         unconfirmed_.insert(command.entry);
         return forget(command.entry);
     }
+    // Another node removed the edited file, and the cluster cannot restore it because its path has become too long.
+    if (command.what == operation::write && is_gone && outcome.kind == kind::invalid) {
+        unconfirmed_.insert(command.entry);
+        return skip_refused(command.entry);
+    }
     local_record updated = *record;
     // Update only what the command changed, since the disk may already hold a later edit by the user.
     const bool accepted = outcome.kind == kind::applied || outcome.kind == kind::no_op;
@@ -70,7 +75,7 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
 namespace detail {
 
 /// Infers a plausible outcome of a command from a snapshot that includes it. If the snapshot shows no trace of the
-/// command, assumes that it succeeded and that later commands undid it.
+/// command, assumes that it succeeded and that later commands undid it, unless its path is too long.
 inline folder::outcome outcome_after(const folder::command& c, const folder::tree& committed) {
     using kind = folder::outcome_kind;
     const entry_id fresh{c.session, c.sequence};
@@ -82,6 +87,7 @@ inline folder::outcome outcome_after(const folder::command& c, const folder::tre
         out.kind = kind::conflict_copy;
         out.entry = fresh;
     } else if (c.what == operation::create || c.what == operation::write || c.what == operation::replace) {
+        if (folder::exceeds_path_limits(committed, c.where)) out.kind = kind::invalid;
         const auto there = committed.child(c.where.parent, c.where.name);
         const folder::entry* e = there ? committed.find(*there) : nullptr;
         if (!e || e->type != c.type || e->hash != c.hash) return out;
@@ -106,15 +112,18 @@ LOCKSTEP_DECL void edit_tracker::decided_create(log_index, const folder::command
     const entry_id fresh{command.session, command.sequence};
     const local_record* record = local_.find(fresh);
     if (!record) return;
-    if (outcome.kind == kind::invalid || outcome.kind == kind::refused) {
-        if (auto path = local_.path_of(fresh)) skipped_[*path] = skip_reason::beyond_limits_in_cluster;
-        forget(fresh);
-        return;
-    }
+    if (outcome.kind == kind::invalid || outcome.kind == kind::refused) return skip_refused(fresh);
     // Another node created an equal file or directory at this path first. The local one takes over that id.
     if (outcome.kind == kind::merged && outcome.entry != fresh && become(fresh, outcome.entry, committed)) return;
     take_versions(fresh, committed);
     unconfirmed_.insert(fresh);
+}
+
+/// Leaves a file on the disk that the cluster did not accept. With a local record, the file would look removed by
+/// another node, and this node would delete it.
+LOCKSTEP_DECL void edit_tracker::skip_refused(entry_id entry) {
+    if (auto path = local_.path_of(entry)) skipped_[*path] = skip_reason::beyond_limits_in_cluster;
+    forget(entry);
 }
 
 /// Changes the id of a file or directory in the local tree from `id` to `other`; a directory keeps its children.

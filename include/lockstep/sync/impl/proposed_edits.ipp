@@ -169,6 +169,7 @@ private:
         // The cluster may have refused the new file, for example because its path is too long. With a local record, the
         // file would look removed by another node, and this node would delete it.
         if (makes_new && !had_room(record.where)) return std::nullopt;
+        if (edit.what == operation::write && folder::exceeds_path_limits(committed_, record.where)) return std::nullopt;
         return record;
     }
 
