@@ -400,3 +400,17 @@ TEST_CASE("a replaced file that is still open is found after a directory above i
     CHECK(n.has_text(2, "the last line"));
     fs::rename(n.dir[1] / "renamed", n.dir[1] / "above");  // ~disk() unmounts the original path
 }
+
+TEST_CASE("a state directory on a disk that is mounted inside the replicated directory is refused") {
+    cluster n;
+    // The top directories of both disks have the same inode number.
+    disk outer(n.host.path / "outer.img"), inner(n.host.path / "inner.img");
+    if (!outer.mount(n.dir[1])) return;
+    fs::create_directory(n.dir[1] / "media");
+    REQUIRE(inner.mount(n.dir[1] / "media"));
+    n.state[1] = n.dir[1] / "media" / "state";
+    n.start(1);
+    const auto refused = n.node[1]->wait();
+    CHECK(refused.code != 0);
+    CHECK(refused.err.find("inside the replicated directory") != std::string::npos);
+}

@@ -188,16 +188,19 @@ private:
         return was_put_back(fs_, *control_);
     }
 
+    static bool is_same_directory(const file_status& a, const file_status& b) noexcept {
+        return a.inode == b.inode && a.device == b.device;
+    }
     /// Whether `path` is inside the root. Compares inodes instead of names, because of links and mounts.
     bool lies_in(std::string path, directory& root) {
         const auto wanted = fs_.status(root);
-        std::uint64_t below = 0;
+        file_status below;
         for (int depth = 0; wanted && depth < 4096; ++depth, path += "/..") {
             auto here = fs_.open_directory(path);
             const auto status = here ? fs_.status(*here) : result<file_status>(here.error());
-            if (!status || (depth > 0 && status->inode == below)) return false;  // reached "/", or failed
-            if (status->inode == wanted->inode && status->device == wanted->device) return true;
-            below = status->inode;
+            if (!status || is_same_directory(*status, below)) return false;  // failed, or reached "/"
+            if (is_same_directory(*status, *wanted)) return true;
+            below = *status;
         }
         return false;
     }
@@ -226,8 +229,7 @@ private:
                 path += "/..";
                 auto here = fs_.open_directory(path);
                 const auto status = here ? fs_.status(*here) : result<file_status>(here.error());
-                if (!status || (status->inode == below.inode && status->device == below.device))
-                    break;  // reached "/", or cannot go higher
+                if (!status || is_same_directory(*status, below)) break;  // reached "/", or cannot go higher
                 below = *status;
                 const auto control = fs_.open_directory_at(*here, sync::control_directory);
                 if (control && fs_.is_locked(*control, sync::lock_name))
