@@ -279,3 +279,17 @@ TEST_CASE("a node tries an unwritable path once more before it names the path to
     REQUIRE(host.sent.size() == 1);
     CHECK(std::get<synced_report>(host.sent[0].second).unwritable == host.unwritable);
 }
+
+TEST_CASE("a node that is behind forgets the queries that the leader no longer repeats") {
+    fake_host host;
+    host.leads = node_id(2);
+    host.synced = log_index(1);
+    barriers<fake_host> follower(host, 200ms);
+    for (std::uint64_t number = 1; number <= 100; ++number) follower.handle(host.leads, synced_query{number, all});
+    host.at += 1min;
+    follower.handle(host.leads, synced_query{100, all});
+    host.synced = all;
+    follower.turn();
+    REQUIRE(host.sent.size() == 1);
+    CHECK(std::get<synced_report>(host.sent[0].second).id == 100);
+}

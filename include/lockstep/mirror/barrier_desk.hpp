@@ -31,16 +31,17 @@ struct gathering {
     time_point expires;
 };
 
-/// The barriers that the leader works on. A waiting node repeats its request; after 10 seconds without a request, its
+/// The barriers that the leader works on. A waiting node repeats its request; after `silence_max` without a request, its
 /// barrier is dropped.
 class barrier_desk {
 public:
     static constexpr std::size_t gatherings_max = 1024;
+    static constexpr duration silence_max = std::chrono::seconds(10);
 
     /// Call when node `origin` requests its barrier `id`, for the first time or again. Returns the leader's own number
     /// for this barrier, for use in queries to the other nodes.
     std::uint64_t ask(node_id origin, std::uint64_t id, log_index index, time_point now) {
-        const time_point expires = now + std::chrono::seconds(10);
+        const time_point expires = now + silence_max;
         for (auto& [number, open] : open_)
             if (open.origin == origin && open.id == id && open.index == index) {
                 open.expires = expires;

@@ -105,6 +105,7 @@ public:
     /// Call this when time has passed, or when something changed that a barrier may wait for.
     void turn() {
         const time_point now = host_.now();
+        std::erase_if(waiting_reports_, [now](const auto& each) { return each.second.expires <= now; });
         for (auto& [key, waiting] : std::map(waiting_reports_))
             if (host_.synced_index() >= waiting.index) report(key.first, key.second, waiting.index);
         for (auto at = open_.begin(); at != open_.end();) {
@@ -155,6 +156,7 @@ private:
     struct waiting_report {
         log_index index;
         std::optional<time_point> retried_at;
+        time_point expires;  ///< the leader repeats its query for as long as the barrier is open
     };
     using report_key = std::pair<node_id, std::uint64_t>;  ///< the leader, and its number of the barrier
 
@@ -290,6 +292,7 @@ private:
     std::string still_unwritable(const report_key& key, log_index index) {
         waiting_report& waiting = waiting_reports_[key];
         waiting.index = index;
+        waiting.expires = host_.now() + barrier_desk::silence_max;
         if (!waiting.retried_at && !host_.unwritable_at(index).empty()) {
             waiting.retried_at = host_.now();
             host_.retry_writes();
