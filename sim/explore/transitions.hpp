@@ -90,7 +90,9 @@ public:
         const bool finishes = h == happening::written || h == happening::crash || h == happening::crash_written;
         if (nodes_.facts(node).writes && !finishes && bounds_.stalls != unlimited) --to.left.stalls;
         last_ = nodes_.step(node, h, what);
-        return follow(a.node, last_, to);
+        const reached after = follow(a.node, last_, to);
+        // A message that its receiver ignores has still left its link, and no longer blocks the messages behind it.
+        return after == reached::same && a.kind == action_kind::deliver ? reached::state : after;
     }
 
     /// The canonical fingerprint of a state: the smallest under all renamings.

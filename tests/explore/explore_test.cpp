@@ -73,6 +73,13 @@ TEST_CASE("one election of three nodes has as many states as it always had") {
     CHECK(std::accumulate(e.by_depth.begin(), e.by_depth.end(), std::uint64_t{0}) == e.states);
 }
 
+TEST_CASE("a message that its receiver ignores does not block its link") {
+    // Without the states behind such messages, there are 168,206.
+    bounds b = quiet(2, 2);
+    b.stalls = 1;
+    CHECK(explorer<>(b).run().states == 325'748);
+}
+
 TEST_CASE("with names told apart there are up to six times as many states, and the verdict is the same") {
     bounds b = quiet(2, 1);
     const exploration one = explorer<>(b).run();
