@@ -2,8 +2,10 @@
 #include <tests/program/cluster.hpp>
 
 #include <atomic>
+#include <optional>
 #include <thread>
 
+#include <dirent.h>
 #include <sys/stat.h>
 
 using namespace program_test;
@@ -16,6 +18,20 @@ constexpr int pages = 40;
 void write_release(const cluster& nodes, const std::string& name) {
     fs::create_directory(nodes.dir[1] / name);
     for (int n = 0; n < pages; ++n) nodes.write(1, name + "/page" + std::to_string(n), name);
+}
+
+/// Returns nothing if the directory is missing, or left this path while it was read: it may be emptied then.
+std::optional<int> count_files(const fs::path& path) {
+    DIR* const directory = ::opendir(path.c_str());
+    if (!directory) return std::nullopt;
+    int files = -2;  // "." and ".."
+    while (::readdir(directory)) ++files;
+    struct stat opened {};
+    struct stat now {};
+    const bool stayed =
+        ::fstat(::dirfd(directory), &opened) == 0 && ::stat(path.c_str(), &now) == 0 && now.st_ino == opened.st_ino;
+    ::closedir(directory);
+    return stayed ? std::optional(files) : std::nullopt;
 }
 
 }  // namespace
@@ -64,14 +80,13 @@ TEST_CASE("a directory renamed right after it was written is never incomplete on
     std::atomic<int> incomplete = 0, found = 0, gone = 0;
     std::jthread visitor([&] {
         while (!done) {
-            std::error_code missing;
-            const auto files = std::distance(fs::directory_iterator(nodes.dir[2] / "site", missing), {});
-            if (missing) {
+            const auto files = count_files(nodes.dir[2] / "site");
+            if (!files) {
                 if (found != 0) ++gone;
                 continue;
             }
             ++found;
-            if (files != pages) ++incomplete;
+            if (*files != pages) ++incomplete;
         }
     });
     for (int n = 0; n < 6; ++n) {
