@@ -38,7 +38,7 @@ endif()
 add_test(NAME sim_porcupine COMMAND test_sim "[porcupine]")
 set_tests_properties(sim_porcupine PROPERTIES TIMEOUT 60 LABELS sim SKIP_REGULAR_EXPRESSION "skipped: ")
 # Compares the simulated file system and inotify with the real kernel, in more and longer runs than the `sim` test.
-add_test(NAME sim_replay COMMAND test_sim "*as on the real kernel,*as inotify*")
+add_test(NAME sim_replay COMMAND test_sim "*as on the real kernel,*as inotify*,*as with inotify")
 set_tests_properties(sim_replay PROPERTIES TIMEOUT 600 LABELS thorough ENVIRONMENT LOCKSTEP_REPLAY_TIMES=4)
 # Tests the command line, including the messages for bad usage.
 add_test(NAME sim_commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)

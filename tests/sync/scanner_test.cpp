@@ -55,11 +55,14 @@ using brief_t = std::vector<std::pair<std::string, kind>>;
 
 }  // namespace
 
-TEST_CASE("a disk that matches the records gives no findings") {
+TEST_CASE("a disk that matches the records gives no findings, and none of its files is opened") {
     scan_world w;
-    bool read = false;
-    w.box().set_before_call([&](sim::fs_call c) { read = read || c == sim::fs_call::open_file; });
+    int opened = 0;
+    w.box().set_before_call([&](sim::fs_call c) { opened += c == sim::fs_call::open_file; });
+    w.scan(w.local, {});
+    const int for_the_marker = std::exchange(opened, 0);
     CHECK(w.scan(w.local, {{.path = "f"}, {.path = "l"}, {.path = "d/g"}}).findings.empty());
+    CHECK(opened == for_the_marker);
     w.box().set_before_call({});
     CHECK(w.all().empty());
 }
@@ -144,7 +147,7 @@ TEST_CASE("a reused inode number is not a rename") {
     const auto before = w.status("f");
     w.remove("f");
     w.write("other", "something else");
-    if (w.status("other").inode != before.inode) return;  // the number was not reused
+    REQUIRE(w.status("other").inode == before.inode);
     CHECK(brief(w.all()) == brief_t{{"other", kind::appeared}, {"f", kind::vanished}});
 }
 
