@@ -31,7 +31,7 @@ inline bool may_wipe_state(const sim_disk& disk, const std::string& state, edit_
 inline void note_kept_for_person(const disk_inode& directory, edit_history& history) {
     for (const auto& [name, inode] : directory.entries) {
         if (inode->type == file_type::directory) note_kept_for_person(*inode, history);
-        else if (name.starts_with(sync::kept_prefix)) history.may_be_lost(inode->content);
+        else if (name.starts_with(sync::stray_prefix)) history.may_be_lost(inode->content);
     }
 }
 

@@ -33,7 +33,7 @@ struct fake_host {
     bool can_sync() const { return true; }
     log_index synced_index() const { return synced; }
     std::string unwritable_at(log_index) const { return unwritable; }
-    std::string left_at(log_index) const { return unwritable; }
+    std::string finally_unwritable_at(log_index) const { return unwritable; }
     void retry_writes() { ++retries; }
     std::string waiting_for() const { return waits; }
     std::string undecided() const { return "undecided"; }

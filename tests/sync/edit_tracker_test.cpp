@@ -628,8 +628,8 @@ TEST_CASE("a file in a parked directory is written again if a scan confirms its 
     claims c;
     c.is_taken_for(12, 11);
     REQUIRE(c.tracker.is_contested(claims::id(11)));
-    CHECK(!c.tracker.forget_if_unseen(claims::id(11)));
-    CHECK(!c.tracker.forget_if_unseen(claims::id(12)));  // the other file must be scanned first
+    CHECK(!c.tracker.forget_if_unreachable(claims::id(11)));
+    CHECK(!c.tracker.forget_if_unreachable(claims::id(12)));  // the other file must be scanned first
     c.tracker.found_as_known("elsewhere");
     CHECK(c.knows(12));
     c.tracker.found_as_known("here/f");
@@ -642,9 +642,9 @@ TEST_CASE("a file in a parked directory is written again if a scan confirms its 
 TEST_CASE("if two files in parked directories are recorded with one inode, one of them is written again") {
     claims c;
     c.is_taken_for(12, 13);
-    CHECK(c.tracker.forget_if_unseen(claims::id(12)));
+    CHECK(c.tracker.forget_if_unreachable(claims::id(12)));
     CHECK(!c.knows(12));
-    CHECK(!c.tracker.forget_if_unseen(claims::id(13)));
+    CHECK(!c.tracker.forget_if_unreachable(claims::id(13)));
     CHECK(c.knows(13));
 }
 
@@ -656,7 +656,7 @@ TEST_CASE("if two files are recorded with one inode and scans can reach both, ne
     c.is_taken_for(12, 11);
     c.tracker.found_as_known("here/f");
     CHECK(c.knows(12));
-    CHECK(!c.tracker.forget_if_unseen(claims::id(12)));
+    CHECK(!c.tracker.forget_if_unreachable(claims::id(12)));
 }
 
 TEST_CASE("a new version with unchanged content is the base of edits only after the file is seen again") {
@@ -740,7 +740,7 @@ TEST_CASE("a file stays on the disk if another node's move made its path too dee
     const folder::command edit = t.proposed().at(0);
     const auto outcome = t.log.add(edit);
     REQUIRE(outcome.kind == outcome_kind::invalid);
-    if (by_snapshot) t.tracker.decided_unseen(t.log.last, edit.sequence, t.log.committed);
+    if (by_snapshot) t.tracker.decided_in_snapshot(t.log.last, edit.sequence, t.log.committed);
     else t.tracker.decided(t.log.last, edit, outcome, t.log.committed);
     CHECK_FALSE(t.tracker.local().resolve("d/f"));  // the planner deletes only files with a local record
     CHECK(t.tracker.skipped().contains("d/f"));

@@ -20,7 +20,7 @@ TEST_CASE("a probe detects missing features of a file system, and leaves no file
     disk_world w;
     SECTION("everything works") {
         const auto able = probed(w);
-        CHECK((able.exchanges && able.spares_others && able.keeps_inodes && able.tells_case && able.keeps_names));
+        CHECK((able.exchanges && able.honours_no_replace && able.keeps_inodes && able.tells_case && able.keeps_names));
     }
     SECTION("names cannot be exchanged") {
         w.disk().refuse_exchanges();
@@ -42,6 +42,6 @@ TEST_CASE("a probe detects missing features of a file system, and leaves no file
 TEST_CASE("a file system is refused if rename replaces a file despite RENAME_NOREPLACE") {
     file_system_abilities able;
     CHECK(refusal(able).empty());
-    able.spares_others = false;
+    able.honours_no_replace = false;
     CHECK_FALSE(refusal(able).empty());
 }

@@ -172,7 +172,7 @@ TEST_CASE("an edit from another node follows a moved file, unless the edit may b
     record.content_version = log_index(40);
     journal_state state;
     state.synced.put(record);
-    state.has_own_edits = knows_own;
+    state.knows_all_own_edits = knows_own;
     w.rename("c", "v");
     folder::tree committed;
     committed.put(committed_file("edited since"));

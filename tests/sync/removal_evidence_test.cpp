@@ -215,7 +215,7 @@ TEST_CASE("in records of the first format, mounts are recognised by their device
     add(6, root_entry, "recorded in another boot", file_type::directory, 10);
     sync::mark_mounts(tree, [](const sync::local_record& r) { return r.id == id(2) || r.id == id(6); });
     std::map<std::string, bool> marked;
-    tree.for_each_marked([&](const auto&, const std::string& path) { marked[path] = true; });
+    tree.for_each_mount_or_held([&](const auto&, const std::string& path) { marked[path] = true; });
     CHECK(marked == std::map<std::string, bool>{{"disk", true}, {"disk/below/nested", true}});
 }
 

@@ -41,7 +41,7 @@ namespace lockstep {
 ///         describes the edits of this node that are not committed yet
 ///     std::string unwritable_at(log_index)
 ///         the paths of edits up to the index that this node cannot write until a user acts
-///     std::string left_at(log_index)
+///     std::string finally_unwritable_at(log_index)
 ///         like unwritable_at(), but empty while other edits up to the index are still being written
 ///     void retry_writes()
 ///         retries the unwritable paths at once, since a user may have fixed the cause
@@ -99,7 +99,7 @@ public:
     }
     void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing); }
     void handle(node_id, const barrier_answer& a) {
-        answered(a.id, a.ok ? barrier_state::in_step : state_told_by_released_leader(a.missing), a.missing);
+        answered(a.id, a.ok ? barrier_state::in_step : state_from_legacy_answer(a.missing), a.missing);
     }
 
     /// Call this when time has passed, or when something changed that a barrier may wait for.
@@ -268,7 +268,7 @@ private:
 
     /// Derives the state from the text of a barrier_answer. Leaders of older releases report an unwritable path only in
     /// this text. Newer leaders first send a barrier_verdict, which ends the barrier before the text arrives.
-    static barrier_state state_told_by_released_leader(const std::string& missing) {
+    static barrier_state state_from_legacy_answer(const std::string& missing) {
         return missing.find(cannot_write) == std::string::npos ? barrier_state::waits : barrier_state::unwritable;
     }
 
@@ -298,7 +298,7 @@ private:
             host_.retry_writes();
         }
         const bool was_retried = waiting.retried_at && host_.now() - *waiting.retried_at >= retry_ / 2;
-        return was_retried ? host_.left_at(index) : std::string{};
+        return was_retried ? host_.finally_unwritable_at(index) : std::string{};
     }
 
     Host& host_;

@@ -36,7 +36,7 @@ public:
     /// left for a later batch. A move between volumes gets a batch of its own.
     void keep_one_volume(std::vector<sync::disk_action>& actions) {
         volume_.clear();
-        if ((!tracker_.local().has_marked() && immovable_.empty()) || actions.empty()) return;
+        if ((!tracker_.local().has_mount_or_held() && immovable_.empty()) || actions.empty()) return;
         std::vector<sync::disk_action> steps = std::exchange(actions, {});
         bool is_crossing = false;
         for (sync::disk_action& step : steps) {

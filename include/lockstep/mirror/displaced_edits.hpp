@@ -213,7 +213,7 @@ private:
             ++file.changing;
             file.check_at = rt_.now() + std::chrono::nanoseconds(sync::displaced_quiet_ns);
         } else if ((result.what == state::edited || result.what == state::large) &&
-                   has_another_name(file, result.found)) {
+                   defer_to_hard_link(file, result.found)) {
             files_.erase(staged);
         } else if (result.what == state::edited) {
             file.proposed = propose(file, std::move(result.found));
@@ -230,7 +230,7 @@ private:
     /// Handles an edited, possibly open file that still has a hard link in the replicated directory. Requests a scan of
     /// that link, which proposes the edit. The file also stays in staging, in case the link is removed while the
     /// program still writes. Returns false if this case does not apply.
-    bool has_another_name(const sync::displaced_file& file, const sync::finding& found) {
+    bool defer_to_hard_link(const sync::displaced_file& file, const sync::finding& found) {
         const entry_id top = tracker_.local().resolve(found.volume).value_or(root_entry);
         const auto* other =
             found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk, top) : nullptr;

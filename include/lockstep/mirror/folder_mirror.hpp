@@ -118,7 +118,7 @@ public:
     /// directories. The snapshot includes this session's commands up to sequence number `decided_last`.
     void installed(const std::vector<entry_id>& entries, log_index index, std::uint64_t decided_last) {
         committed_index_ = index;
-        tracker_.decided_unseen(index, decided_last, committed_);
+        tracker_.decided_in_snapshot(index, decided_last, committed_);
         for (entry_id id : entries) {
             changed(id, index);
             writer_.publications().add_unordered(id, index);
@@ -160,7 +160,7 @@ public:
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return writer_.unwritable_at(index); }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written.
-    std::string left_at(log_index index) const { return writer_.left_at(index); }
+    std::string finally_unwritable_at(log_index index) const { return writer_.finally_unwritable_at(index); }
     /// Retries the unwritable paths at once.
     void retry_writes() {
         reader_.scan_for_barrier();

@@ -234,7 +234,7 @@ public:
         barrier_scans_.add_if_unreadable(found);
         found.entry = known ? known->id : root_entry;
         if (found.what == kind::large) sync::compare_content(found, known ? &*known : nullptr, tracker_.local());
-        const bool learned = is_learned(found);
+        const bool learned = has_new_stat_result(found);
         tell_tracker(found, generation);
         // The file may have changed since it was read, so scan it again if a stat can reveal that. Otherwise a scan now
         // would read the whole file in vain; the tracker requests one at a better time.
@@ -321,7 +321,7 @@ private:
                 continue;
             }
             if (has_to_wait(found, result.findings, generation)) continue;
-            learned = is_learned(found) || learned;
+            learned = has_new_stat_result(found) || learned;
             tell_tracker(found, generation);
         }
         for (const auto& target : targets)
@@ -372,7 +372,7 @@ private:
 
     /// Starts reading a large file, unless it is open and was read recently.
     void read_large(sync::finding found, std::uint64_t generation, bool in_background) {
-        tracker_.name_if_written_without_end(found.path, found.changing);
+        tracker_.skip_if_always_changing(found.path, found.changing);
         // Reads of an open file are rate-limited. A waiting barrier lifts the limit, unless the file has changed during
         // too many reads in a row.
         const auto hurry = host_.flushes().hurry();
@@ -392,7 +392,7 @@ private:
     /// findings of the same scan.
     bool has_to_wait(const sync::finding& found, const std::vector<sync::finding>& all, std::uint64_t generation) {
         if (found.what == sync::finding::kind::vanished &&
-            (goes_on_in_large(found.entry) || links_.still_shows(found.path, rt_.now()))) {
+            (is_being_read_elsewhere(found.entry) || links_.is_old_target(found.path, rt_.now()))) {
             scan_after(options_.settle, {.path = found.path, .grace_over = true}, generation);
             return true;
         }
@@ -414,7 +414,7 @@ private:
 
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A
     /// known stat result must not count: the write would fail again and request another scan, in an endless loop.
-    bool is_learned(const sync::finding& found) const {
+    bool has_new_stat_result(const sync::finding& found) const {
         const auto* known = tracker_.local().find(found.entry);
         return found.what == sync::finding::kind::refreshed && known && !sync::same_state(known->disk, found.disk);
     }
@@ -422,7 +422,7 @@ private:
     /// Whether the missing file `gone`, or a file below that directory, is being read as a large file at another path.
     /// After `mv a b` over an existing b, the edit of b must be proposed before the removal of a. Otherwise the other
     /// nodes would have the content under neither name for a while.
-    bool goes_on_in_large(entry_id gone) const {
+    bool is_being_read_elsewhere(entry_id gone) const {
         const sync::local_record* const missing = tracker_.local().find(gone);
         return missing && large_.any_read([&](const file_status& disk) {
             const auto* known = tracker_.local().find_inode(disk, missing->where.parent);

@@ -125,7 +125,7 @@ public:
     std::string unwritable_at(log_index index) const { return obstacles_.paths_at(index); }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written. A full or failing disk
     /// is reported without that wait, since the other edits cannot be written either.
-    std::string left_at(log_index index) const {
+    std::string finally_unwritable_at(log_index index) const {
         std::string left = is_retrying() ? std::string{} : unwritable_at(index);
         if (left.empty() || unwritable_.disk()) return left;
         const bool waits = backlog_.any_up_to(index, [this](entry_id id) { return !obstacles_.needs_person(id); });
@@ -237,7 +237,7 @@ private:
         const auto* record = tracker_.local().find(id);
         for (const auto* claims : {record, tracker_.local().rival(*record)})
             if (auto path = tracker_.local().path_of(claims->id)) host_.request_scan({.path = *path});
-        if (tracker_.forget_if_unseen(id)) host_.collect();
+        if (tracker_.forget_if_unreachable(id)) host_.collect();
     }
 
     /// Call when the disk holds the committed state of the entry. If a user made that edit here, adds a step that

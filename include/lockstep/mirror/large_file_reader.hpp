@@ -104,9 +104,9 @@ public:
     void damaged() {
         std::vector<key> lost;
         for (const auto& [k, r] : readings_)
-            if (r.prepared_from != 0 && has_lost(r)) lost.push_back(k);
+            if (r.transfer_id != 0 && has_lost(r)) lost.push_back(k);
         for (const key& k : lost) {
-            exchange_.stop_preparing(readings_.at(k).prepared_from);
+            exchange_.stop_preparing(readings_.at(k).transfer_id);
             read_once_more(k);
         }
     }
@@ -143,7 +143,7 @@ public:
     void fill(mirror_status& status) const {
         for (const auto& [k, r] : readings_) {
             status.transfers.push_back(
-                {k.second, r.prepared_from == 0 ? "reading" : "sending", r.disk.size, r.done_bytes});
+                {k.second, r.transfer_id == 0 ? "reading" : "sending", r.disk.size, r.done_bytes});
             if (!r.known || !sync::same_state(r.known->disk, r.disk)) ++status.large_edits;
         }
     }
@@ -172,7 +172,7 @@ private:
         std::size_t storing = 0;  ///< number of pieces being stored
         std::uint64_t done_bytes = 0;
         /// Id from exchange_.prepare(); 0 until other nodes are asked to fetch the chunks.
-        std::uint64_t prepared_from = 0;
+        std::uint64_t transfer_id = 0;
     };
 
     void start_waiting() {
@@ -248,7 +248,7 @@ private:
         store(k, std::move(lists), [this, k, found = std::move(found)]() mutable {
             if (has_lost(readings_.at(k))) return read_once_more(k);
             const shared_bytes manifest = found.content;
-            readings_.at(k).prepared_from = exchange_.prepare(
+            readings_.at(k).transfer_id = exchange_.prepare(
                 manifest, alive_.guard([this, k, found = std::move(found)]() mutable { finish(k, std::move(found)); }));
             check_prepared(k, readings_.at(k).number);
         });
@@ -271,7 +271,7 @@ private:
 
     void give_up_if_removed(const key& k) {
         check_exists(k, [this, k](const reading& r, bool there) {
-            if (!there && !r.cutting && r.prepared_from == 0) give_up(k, sync::finding::kind::changing);
+            if (!there && !r.cutting && r.transfer_id == 0) give_up(k, sync::finding::kind::changing);
         });
     }
 
@@ -282,7 +282,7 @@ private:
             if (!still(k, number)) return;
             check_exists(k, [this, k](const reading& r, bool there) {
                 if (there) return check_prepared(k, r.number);
-                exchange_.stop_preparing(r.prepared_from);
+                exchange_.stop_preparing(r.transfer_id);
                 give_up(k, sync::finding::kind::changing);
             });
         }));

@@ -58,7 +58,7 @@ public:
 
     /// Whether the removal of `path` must wait for a delayed symlink. After `ln -sfn v2 current; rm -r v1`, the other
     /// nodes' `current` still points to v1, so v1 must stay until the symlink is proposed.
-    bool still_shows(const std::string& path, time_point now) {
+    bool is_old_target(const std::string& path, time_point now) {
         forget_old(now);
         return std::ranges::any_of(waiting_, [&](const auto& link) {
             return link.first != path && sync::leads_to(link.second.old_way, path) &&

@@ -70,7 +70,7 @@ public:
         const std::string path = committed_path(id);
         const auto inside = tracker_.skipped().lower_bound(path + "/");
         bool must = inside != tracker_.skipped().end() && sync::lies_in(inside->first, path);
-        tracker_.local().for_each_marked(
+        tracker_.local().for_each_mount_or_held(
             [&](const sync::local_record&, const std::string& top) { must = must || sync::lies_in(top, path); });
         return must;
     }

@@ -380,7 +380,9 @@ private:
         std::string waiting_for() const { return node.condition().waiting_for(); }
         std::string undecided() const { return node.condition().undecided(); }
         std::string unwritable_at(log_index index) const { return node.condition().unwritable_at(index); }
-        std::string left_at(log_index index) const { return node.condition().left_at(index); }
+        std::string finally_unwritable_at(log_index index) const {
+            return node.condition().finally_unwritable_at(index);
+        }
         void retry_writes() {
             if (node.mirror_running_) node.mirror_->retry_writes();
         }

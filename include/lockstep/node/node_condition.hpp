@@ -76,8 +76,8 @@ struct node_condition {
         return is_disk_trouble(why) ? state_path(options) + ": " + why.message() : std::string{};
     }
     /// Names the paths that remain unwritable once all other edits up to `index` are written. Empty until then.
-    std::string left_at(log_index index) const {
-        return mirror && !tree.is_full() ? mirror->left_at(index) : unwritable_at(index);
+    std::string finally_unwritable_at(log_index index) const {
+        return mirror && !tree.is_full() ? mirror->finally_unwritable_at(index) : unwritable_at(index);
     }
 
     /// Why a barrier still waits for this node's own edits. Precondition: the mirror runs.

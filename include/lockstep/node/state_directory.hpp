@@ -82,7 +82,7 @@ public:
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
         if (auto why = s.open_journal(options, out); why.code) return failed(std::move(why));
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
-        const bool same_boot = s.compare_boots(out.disk);
+        const bool same_boot = s.check_same_boot(out.disk);
         const bool put_back = !inside && s.find_place(*root);
         if (s.identity_.unmatched || put_back) s.relocate(*root, out.disk);
         if (put_back) {
@@ -342,7 +342,7 @@ private:
         std::string places;
         for (const std::string& path : sync::keep_stray_files(fs_, root, disk))
             places +=
-                (places.empty() ? "" : ", ") + root_path_ + "/" + path + "/" + std::string(sync::kept_prefix) + "*";
+                (places.empty() ? "" : ", ") + root_path_ + "/" + path + "/" + std::string(sync::stray_prefix) + "*";
         if (places.empty()) return {};
         return places + ": these files may hold edits that were never replicated, and this node has lost its records "
                         "of them. Copy what you need, then remove them";
@@ -424,7 +424,7 @@ private:
 
     /// Returns true if the stored boot id shows that the machine has not rebooted since the last run. Otherwise flags
     /// all files in `disk` for rehashing, since a power failure can change data without changing timestamps.
-    bool compare_boots(sync::journal_state& disk) {
+    bool check_same_boot(sync::journal_state& disk) {
         boot_ = fs_.boot_id();
         const auto known = storage::read_file(fs_, *home_, boot_name);
         const bool same = known && !boot_.empty() && as_text(byte_view(*known)) == boot_;
@@ -453,7 +453,7 @@ private:
         auto found = journal->open();
         if (found.error.code && !journal->rewrite({})) return;
         out.proposed = sync::read_proposals(found.records);
-        out.disk.has_own_edits = is_there && !found.error.code;
+        out.disk.knows_all_own_edits = is_there && !found.error.code;
         journal->compact_with({proposals_bytes_min, sync::shorten_proposals});
         proposals_ = std::move(journal);
     }

@@ -146,7 +146,7 @@ public:
         if (auto renamed = fs_.rename(dir_, unfinished(), dir_, name_, rename_mode::replace); !renamed) {
             return fail(renamed.error());
         }
-        if (auto synced = as_needed(fs_.sync_directory(dir_)); !synced) return fail(synced.error());
+        if (auto synced = ignore_error_if_optional(fs_.sync_directory(dir_)); !synced) return fail(synced.error());
         file_.emplace(std::move(made->handle));
         salt_ = made->salt;
         size_ = made->size;
@@ -184,7 +184,9 @@ private:
     std::string unfinished() const { return name_ + ".new"; }
 
     /// Returns the result of an fsync step, or success if the journal need not survive a power failure.
-    result<> as_needed(result<> synced) const { return safety_ == journal_safety::power_failure ? synced : result<>(); }
+    result<> ignore_error_if_optional(result<> synced) const {
+        return safety_ == journal_safety::power_failure ? synced : result<>();
+    }
 
     storage_error failure(const error_code& code, const std::string& what) const { return {code, path_ + ": " + what}; }
 
@@ -244,7 +246,7 @@ private:
             journal_format::append_record(bytes, bytes.size(), salt, number, number - 1, record);
         }
         LOCKSTEP_TRY(fs_.write_at(*made, 0, bytes));
-        LOCKSTEP_TRY(as_needed(fs_.sync_file(*made)));
+        LOCKSTEP_TRY(ignore_error_if_optional(fs_.sync_file(*made)));
         return new_file{std::move(*made), salt, bytes.size()};
     }
 
@@ -308,10 +310,11 @@ private:
         }
         // An earlier process may have ended before its fsync, or its fsync failed. The last records may then exist only
         // in the page cache, so write and fsync them again.
-        if (auto written = as_needed(write_again(fs_, f, unsynced, size_)); !written)
+        if (auto written = ignore_error_if_optional(write_again(fs_, f, unsynced, size_)); !written)
             return failure(written.error(), "cannot rewrite its last records");
-        if (auto synced = as_needed(fs_.sync_file(f)); !synced) return failure(synced.error(), "cannot sync");
-        if (auto synced = as_needed(fs_.sync_directory(dir_)); !synced)
+        if (auto synced = ignore_error_if_optional(fs_.sync_file(f)); !synced)
+            return failure(synced.error(), "cannot sync");
+        if (auto synced = ignore_error_if_optional(fs_.sync_directory(dir_)); !synced)
             return failure(synced.error(), "cannot sync its directory");
         return {};
     }

@@ -85,7 +85,7 @@ public:
     void start(session_id session, local_tree local) {
         session_ = session;
         local_ = std::move(local);
-        local_.for_each_marked([this](const local_record& record, const std::string& path) {
+        local_.for_each_mount_or_held([this](const local_record& record, const std::string& path) {
             if (record.held != hold::none) held_[record.id] = {record.held, path, files_below(record.id), {}};
             // Have the mounted volume identified if it has no volume number yet, or may be a Btrfs subvolume. Older
             // journal formats lack the subvolume flag.
@@ -119,7 +119,7 @@ public:
                                const folder::tree& committed);
     /// Call after installing a snapshot that includes this session's commands up to sequence number `last`. A snapshot
     /// has no outcomes, so they are inferred from `committed`.
-    LOCKSTEP_DECL void decided_unseen(log_index index, std::uint64_t last, const folder::tree& committed);
+    LOCKSTEP_DECL void decided_in_snapshot(log_index index, std::uint64_t last, const folder::tree& committed);
     /// Proposes each delayed directory move once the edits inside the directory are proposed. `wait_max(path)` returns
     /// how long a move may wait in total for pending edits below `path`; zero if there are none.
     LOCKSTEP_DECL void propose_moves(time_point now, const std::function<duration(const std::string&)>& wait_max);
@@ -174,7 +174,7 @@ public:
     LOCKSTEP_DECL void found_as_known(const std::string& path);
     /// If two local records have the same inode and neither has a path to scan, no scan can tell which is right. Then
     /// erases the local record of `entry` and returns true.
-    LOCKSTEP_DECL bool forget_if_unseen(entry_id entry);
+    LOCKSTEP_DECL bool forget_if_unreachable(entry_id entry);
     const std::map<std::uint64_t, undecided>& proposals() const noexcept { return undecided_; }
     /// The sequence number of the last proposal; 0 if there is none.
     std::uint64_t last_proposed() const noexcept { return next_sequence_ - 1; }
@@ -182,7 +182,7 @@ public:
     std::uint64_t proposal_bytes() const noexcept { return proposal_bytes_; }
     const std::map<std::string, skip_reason>& skipped() const noexcept { return skipped_; }
     /// Lists a file as skipped if it changed during every read. `changing` is the number of such scans in a row.
-    LOCKSTEP_DECL void name_if_written_without_end(const std::string& path, unsigned changing);
+    LOCKSTEP_DECL void skip_if_always_changing(const std::string& path, unsigned changing);
     /// Names the first file that is skipped as always changing, for a barrier's message. Empty if there is none.
     LOCKSTEP_DECL std::string written_without_end() const;
     /// Entries whose path has a file that cannot be proposed, such as an unreadable one. It must not be overwritten.
@@ -255,7 +255,7 @@ private:
     LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_vanished(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL bool propose_removal(entry_id entry, const std::string& path, std::uint64_t generation);
-    LOCKSTEP_DECL void keep(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void hold_missing(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void end_hold(entry_id entry);
     LOCKSTEP_DECL std::uint64_t files_below(entry_id entry) const;
     LOCKSTEP_DECL std::vector<entry_id> held_below(const std::string& path) const;
@@ -273,7 +273,7 @@ private:
     LOCKSTEP_DECL void decided_create(log_index index, const folder::command& command, const folder::outcome& outcome,
                                       const folder::tree& committed);
     LOCKSTEP_DECL void skip_refused(entry_id entry);
-    LOCKSTEP_DECL bool become(entry_id id, entry_id other, const folder::tree& committed);
+    LOCKSTEP_DECL bool change_id(entry_id id, entry_id other, const folder::tree& committed);
     LOCKSTEP_DECL void take_versions(entry_id entry, const folder::tree& committed);
 
     /// Adds the fields that all commands have, assigns the sequence number, and remembers the command.
@@ -299,7 +299,7 @@ private:
     LOCKSTEP_DECL void forget(entry_id entry);
     LOCKSTEP_DECL void drop(entry_id entry);
     LOCKSTEP_DECL folder::version version_seen(const local_record& record) const;
-    LOCKSTEP_DECL void free(entry_id entry);
+    LOCKSTEP_DECL void unblock(entry_id entry);
 
     void scan_again(scan_target target, duration after, std::uint64_t generation) {
         scans_.push_back({std::move(target), after, generation});
@@ -334,7 +334,7 @@ private:
         bool scanned = false;  ///< the current scan covers the path, and began after the decision
     };
     LOCKSTEP_DECL bool scan_new_path_first(const finding& found, std::uint64_t generation);
-    static LOCKSTEP_DECL bool believed(const finding& found, const absence& gone);
+    static LOCKSTEP_DECL bool has_left_its_path(const finding& found, const absence& gone);
 
     tracker_options options_;
     session_id session_;

@@ -71,7 +71,7 @@ displaced_result examine_displaced(FileSystem& fs, Journal& journal, const root_
     }
     auto status = fs.status_at(*staging, item.staged);
     if (!status) return out;
-    if (maybe_open && !request.take && !is_past(status->ctime_ns, fs.clock_ns(), displaced_quiet_ns))
+    if (maybe_open && !request.take && !is_far_from_now(status->ctime_ns, fs.clock_ns(), displaced_quiet_ns))
         return {.what = displaced_result::state::changing};
     out.found.path = item.path;
     out.found.entry = item.expected.id;

@@ -13,17 +13,18 @@ namespace lockstep::sync {
 struct file_system_abilities {
     /// Two names can be exchanged in one step; otherwise a file is missing for a moment while it is replaced.
     bool exchanges = true;
-    bool spares_others = true;  ///< a rename with rename_mode::no_replace fails if the target exists
-    bool keeps_inodes = true;   ///< a file has the same inode number after a rename
-    bool tells_case = true;     ///< `a` and `A` are different names
-    bool keeps_names = true;    ///< a directory lists each name as it was created
-    std::string sharing{};      ///< the kind of network or shared file system; empty for a local one
+    bool honours_no_replace = true;  ///< a rename with rename_mode::no_replace fails if the target exists
+    bool keeps_inodes = true;        ///< a file has the same inode number after a rename
+    bool tells_case = true;          ///< `a` and `A` are different names
+    bool keeps_names = true;         ///< a directory lists each name as it was created
+    std::string sharing{};           ///< the kind of network or shared file system; empty for a local one
 };
 
 /// The reason why a node cannot use this file system, or "" if it is usable. The text continues a sentence that begins
 /// with "its file system".
 inline std::string_view refusal(const file_system_abilities& able) noexcept {
-    if (!able.spares_others) return "supports neither RENAME_NOREPLACE nor hard links: new files could be overwritten";
+    if (!able.honours_no_replace)
+        return "supports neither RENAME_NOREPLACE nor hard links: new files could be overwritten";
     if (!able.keeps_inodes) return "changes inode numbers when files are renamed: the node could not recognise them";
     if (!able.keeps_names) return "changes the case of names: files would be renamed on all nodes";
     return {};
@@ -51,19 +52,19 @@ public:
         able.keeps_names = lists_name(fs_, staging_, one);
 
         const auto refused = fs_.rename(staging_, one, staging_, two, rename_mode::no_replace);
-        able.spares_others = !refused && refused.error() == errc::already_exists && inode(two) == *second;
-        if (!able.spares_others) return able;
+        able.honours_no_replace = !refused && refused.error() == errc::already_exists && inode(two) == *second;
+        if (!able.honours_no_replace) return able;
         const auto moved = fs_.rename(staging_, one, staging_, three, rename_mode::no_replace);
         if (!moved && (moved.error() == errc::no_space || moved.error() == errc::io_error)) return moved.error();
         if (!moved) {
-            able.spares_others = false;
+            able.honours_no_replace = false;
             return able;
         }
         able.keeps_inodes = inode(three) == *first;
         const auto exchanged = fs_.rename(staging_, two, staging_, three, rename_mode::exchange);
         able.exchanges = exchanged && inode(two) == *first && inode(three) == *second;
         // The exchange reported success, but one file replaced the other.
-        if (exchanged && !able.exchanges) able.spares_others = false;
+        if (exchanged && !able.exchanges) able.honours_no_replace = false;
         return able;
     }
 

@@ -54,7 +54,7 @@ struct journal_state {
     /// Journal records were lost, so a file in staging may contain a user's edit even if no intent names it.
     bool damaged = false;
     /// The file `proposed` (proposed_edits.hpp) was intact, so all edits that this node proposed are known.
-    bool has_own_edits = false;
+    bool knows_all_own_edits = false;
 };
 
 /// Replays records in order. Returns corrupt if a record cannot be read.

@@ -36,7 +36,7 @@ bool is_new_listing(FileSystem& fs, const scan_request& request, entry_id id, co
     const local_record* const known = request.local.find(id);
     const std::int64_t before = id == root_entry ? request.local.root().listed_ns : known->listed_ns;
     const bool is_known = id == root_entry || same_inode(known->disk, disk);
-    return is_known && before != disk.mtime_ns && is_past(disk.mtime_ns, fs.clock_ns(), request.racy_ns);
+    return is_known && before != disk.mtime_ns && is_far_from_now(disk.mtime_ns, fs.clock_ns(), request.racy_ns);
 }
 
 }  // namespace lockstep::sync

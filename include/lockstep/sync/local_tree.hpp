@@ -143,7 +143,7 @@ public:
 
     /// The top directory of the volume that contains `id`, or root_entry for the root's own file system.
     entry_id volume_of(entry_id id) const {
-        if (!has_marked()) return root_entry;
+        if (!has_mount_or_held()) return root_entry;
         for (std::size_t steps = 0; id != root_entry && steps <= size(); ++steps) {
             const local_record* const record = find(id);
             if (!record) break;
@@ -158,7 +158,7 @@ public:
     /// numbers are unique only within a file system.
     const local_record* find_inode(const file_status& status, entry_id directory) const {
         const auto is_here = [&](const local_record& r) {
-            if (!has_marked()) return true;
+            if (!has_mount_or_held()) return true;
             const bool is_mount = status.mount == mount_point::yes, was_mount = r.disk.mount == mount_point::yes;
             return is_mount == was_mount && (is_mount || volume_of(r.where.parent) == volume_of(directory));
         };
@@ -232,8 +232,8 @@ public:
         const bool same_number = old && old->disk.inode == record.disk.inode;
         if (old && !same_number) by_inode_.erase({old->disk.inode, record.id});
         if (!same_number) by_inode_.assign({record.disk.inode, record.id}, true);
-        if (is_marked(record)) marked_.assign(record.id, true);
-        else if (old && is_marked(*old)) marked_.erase(record.id);
+        if (is_mount_or_held(record)) marked_.assign(record.id, true);
+        else if (old && is_mount_or_held(*old)) marked_.erase(record.id);
         by_id_.assign(record.id, std::make_shared<const local_record>(record));
     }
 
@@ -242,18 +242,18 @@ public:
         if (!record) return;
         if (!record->parked) children_.erase(record->where);
         by_inode_.erase({record->disk.inode, id});
-        if (is_marked(*record)) marked_.erase(id);
+        if (is_mount_or_held(*record)) marked_.erase(id);
         by_id_.erase(id);
     }
 
     /// "Marked" entries are mount points and held entries (see `hold`). They are few, and have an index of their own.
-    static bool is_marked(const local_record& record) noexcept {
+    static bool is_mount_or_held(const local_record& record) noexcept {
         return record.held != hold::none || record.disk.mount == mount_point::yes;
     }
-    bool has_marked() const noexcept { return !marked_.empty(); }
+    bool has_mount_or_held() const noexcept { return !marked_.empty(); }
     /// Calls f(record, path) for each mount point and each held entry (see `hold`) that has a path.
     template <class F>
-    void for_each_marked(F f) const {
+    void for_each_mount_or_held(F f) const {
         for (auto at = marked_.begin(); at != marked_.end(); ++at)
             if (const auto path = path_of(at->first)) f(*find(at->first), *path);
     }

@@ -79,7 +79,7 @@ private:
     /// Leaves a large file to file_cutter (large_file.hpp), which reads it in pieces. Returns `changing` instead if a
     /// program is still writing to the file and the scan may wait.
     read_outcome leave_large(finding& found, const file_status& disk) {
-        found.still = is_past(disk.ctime_ns, fs_.clock_ns(), request_.quiet_ns);
+        found.still = is_far_from_now(disk.ctime_ns, fs_.clock_ns(), request_.quiet_ns);
         if (found.has_writer && !found.still && target_.written != open_file::take) return read_outcome::changing;
         found.disk = disk;
         return read_outcome::large;
@@ -104,7 +104,7 @@ private:
         found.disk = *after;
         found.trusted_in_ns = until_stamps_reveal_writes(*after, now, request_.racy_ns);
         found.stamps_trusted = !found.has_writer && found.trusted_in_ns == 0;
-        const bool quiet = is_past(after->ctime_ns, now, request_.quiet_ns);
+        const bool quiet = is_far_from_now(after->ctime_ns, now, request_.quiet_ns);
         const bool between_writes = quiet || target_.written == open_file::take || has_grown(bytes, known);
         if (found.has_writer && !between_writes) return read_outcome::changing;
         sometimes(probe::open_file_read_between_writes,

@@ -27,7 +27,7 @@ public:
         root_ = std::move(root);
         away_ = absent_mounts();
         for (const auto& [path, why] : away_) closed_.insert(path);
-        local_.for_each_marked([this](const local_record& record, const std::string& path) {
+        local_.for_each_mount_or_held([this](const local_record& record, const std::string& path) {
             const auto away = away_.find(path);
             if (record.held != hold::none) closed_.insert(path);
             // An empty volume has no files to protect. After the unmount, users may remove its mount point, or rename a
@@ -69,7 +69,7 @@ public:
 
     /// Checks whether a mount or unmount has hidden `known`. `disk` is the current stat result of `path`. Returns
     /// hold::none if `known` is still there, or if a user replaced it.
-    hold mount_between(const local_record& known, const std::string& path, const file_status& disk) const {
+    hold why_hidden_by_mount(const local_record& known, const std::string& path, const file_status& disk) const {
         if (const auto at = away_.find(path); at != away_.end()) return at->second;
         if (same_inode(known.disk, disk)) return hold::none;
         if (is_subvolume(known) && known.disk.mount == mount_point::yes) {
@@ -156,7 +156,7 @@ private:
 
     std::map<std::string, hold> absent_mounts() {
         std::map<std::string, hold> absent;
-        local_.for_each_marked([&](const local_record& record, const std::string& path) {
+        local_.for_each_mount_or_held([&](const local_record& record, const std::string& path) {
             if (record.disk.mount != mount_point::yes) return;
             const hold why = mount_away(fs_, *root_, path, record);
             if (why == hold::none) return;

@@ -238,7 +238,7 @@ private:
         found.older = has_older_ctime && known->disk.ctime_ns <= fs_.clock_ns() &&
                       (same_inode(known->disk, *status) || evidence_.is_older_copy(*known, fs_.status(parent)));
         if (known) {
-            const hold between = evidence_.mount_between(*known, path, *status);
+            const hold between = evidence_.why_hidden_by_mount(*known, path, *status);
             if (between != hold::none) {
                 evidence_.close(path);
                 return note_missing_mount(path, known->id, between);
@@ -430,7 +430,7 @@ private:
     /// Whether the directory with the stat result `now` has been unchanged for `still_ns`. If it changed more recently,
     /// a missing file may be about to return: editors rename a file away for a moment while they save it.
     bool is_still(const result<file_status>& now) {
-        return now && is_past(now->ctime_ns, fs_.clock_ns(), request_.still_ns);
+        return now && is_far_from_now(now->ctime_ns, fs_.clock_ns(), request_.still_ns);
     }
 
     void scan_again(const finding& found, entry_id id) {

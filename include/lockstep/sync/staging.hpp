@@ -15,7 +15,7 @@ namespace lockstep::sync {
 
 inline constexpr std::string_view staged_prefix = "new-";     ///< a new file, or the old file that it replaced
 inline constexpr std::string_view loosened_prefix = "mode-";  ///< a key of journal records, never a file name
-inline constexpr std::string_view kept_prefix = "kept-";      ///< files of unknown origin, for an administrator
+inline constexpr std::string_view stray_prefix = "kept-";     ///< files of unknown origin, for an administrator
 inline constexpr std::string_view parked_prefix = "parked-";  ///< an entry that was moved aside to free its path
 
 /// The mode for renaming a file into staging. The new name is unique, so nothing is ever replaced. no_replace would be

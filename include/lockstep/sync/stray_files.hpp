@@ -17,7 +17,7 @@ namespace lockstep::sync {
 template <file_system FileSystem>
 bool keep_for_administrator(FileSystem& fs, typename FileSystem::directory& staging, const std::string& staged) {
     constexpr std::uint64_t names_max = 1000;
-    const std::string stem = std::string(kept_prefix) + staged.substr(staged_prefix.size());
+    const std::string stem = std::string(stray_prefix) + staged.substr(staged_prefix.size());
     for (std::uint64_t counter = 0; counter < names_max; ++counter) {
         const std::string name = counter == 0 ? stem : stem + "-" + std::to_string(counter);
         const auto moved = fs.rename(staging, staged, staging, name, rename_mode::no_replace);

@@ -55,7 +55,7 @@ public:
 
     /// Writes the directory's current mode to the journal. Call before adding permissions for the owner. Returns false
     /// if the write failed; unrecorded() has the error.
-    bool may_open(const std::string& path, const file_status& now) { return remember(path, now); }
+    bool journal_old_mode(const std::string& path, const file_status& now) { return remember(path, now); }
     /// Sets the mode that a directory will have at the end of the batch.
     void at_end(const std::string& path, std::uint32_t mode) { modes_[path] = mode; }
     /// Keeps restore() from changing this directory. Call when the directory has its final mode, or was removed.

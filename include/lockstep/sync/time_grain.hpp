@@ -22,7 +22,7 @@ inline bool may_be_coarse(std::int64_t time_ns) noexcept { return time_ns % 1'00
 /// Whether `time_ns` is more than `span_ns` away from now, in either direction. A file can have a timestamp in the
 /// future, after `touch -d` or after the clock was set back. A write now would change that timestamp just like an old
 /// one, so there is no need to wait for it.
-inline bool is_past(std::int64_t time_ns, std::int64_t now_ns, std::int64_t span_ns) noexcept {
+inline bool is_far_from_now(std::int64_t time_ns, std::int64_t now_ns, std::int64_t span_ns) noexcept {
     return time_ns < now_ns - span_ns || time_ns > now_ns + span_ns;
 }
 
@@ -30,7 +30,7 @@ inline bool is_past(std::int64_t time_ns, std::int64_t now_ns, std::int64_t span
 /// the resolution of the clock.
 inline std::int64_t until_time_tells(std::int64_t time_ns, std::int64_t now_ns, std::int64_t grain_ns) noexcept {
     const std::int64_t span_ns = grain_ns + (may_be_coarse(time_ns) ? coarse_step_ns : 0);
-    return is_past(time_ns, now_ns, span_ns) ? 0 : time_ns + span_ns - now_ns + 1;
+    return is_far_from_now(time_ns, now_ns, span_ns) ? 0 : time_ns + span_ns - now_ns + 1;
 }
 
 /// How long until a write is certain to change both the ctime and the mtime in `disk`; 0 if that is already so.

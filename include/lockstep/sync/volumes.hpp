@@ -16,7 +16,7 @@ namespace lockstep::sync {
 /// The volume that contains `path`: the innermost mount above it.
 inline std::string volume_of(const local_tree& tree, std::string_view path) {
     std::string volume;
-    tree.for_each_marked([&](const local_record& record, const std::string& top) {
+    tree.for_each_mount_or_held([&](const local_record& record, const std::string& top) {
         const bool is_mount = record.disk.mount == mount_point::yes && record.type == folder::entry_type::directory;
         if (is_mount && top.size() > volume.size() && lies_in(path, top)) volume = top;
     });
@@ -28,7 +28,7 @@ inline std::string volume_of(const local_tree& tree, std::string_view path) {
 inline std::string present_volume(const local_tree& tree, const std::string& volume, std::uint64_t number) {
     if (number == 0) return volume;
     std::string found;
-    tree.for_each_marked([&](const local_record& record, const std::string& top) {
+    tree.for_each_mount_or_held([&](const local_record& record, const std::string& top) {
         if (record.volume == number && (found.empty() || top == volume)) found = top;
     });
     return found.empty() ? volume : found;

@@ -232,7 +232,7 @@ private:
         std::vector<chain> chains;
         std::size_t now = 0;    ///< index of the current chain
         std::size_t at;         ///< the next operation to try
-        bool others = false;    ///< false: trying the operations with is_choosy_ set; true: trying the rest
+        bool others = false;    ///< false: trying the operations with try_first_ set; true: trying the rest
         bool has_read = false;  ///< a read-only operation fits here, so no alternative needs to be tried
     };
 
@@ -272,7 +272,7 @@ private:
         answered_ = open_;
         for (const std::size_t m : members_) {
             const operation_type& op = (*history_)[m];
-            is_choosy_.push_back(op.returned && !Model::step(Model::initial(), op.input, &op.output));
+            try_first_.push_back(op.returned && !Model::step(Model::initial(), op.input, &op.output));
         }
     }
 
@@ -289,7 +289,7 @@ private:
         const std::size_t at = here.at;
         const node& call = nodes_[at];
         here.at = call.after;
-        if (is_choosy_[call.member] == here.others) return;
+        if (try_first_[call.member] == here.others) return;
         const chain& behind = here.chains[here.now];
         const operation_type& op = (*history_)[members_[call.member]];
         auto next = Model::step(behind.last, op.input, &op.output);
@@ -418,7 +418,7 @@ private:
     std::vector<node> nodes_;
     std::vector<std::size_t> unanswered_;  ///< calls of unanswered operations, in order of time
     std::vector<tried_positions::key> marks_;
-    std::vector<bool> is_choosy_;  ///< per operation: its result is impossible in the initial state; try it first
+    std::vector<bool> try_first_;  ///< per operation: its result is impossible in the initial state; try it first
     std::size_t first_ = none;
     std::size_t open_ = 0;        ///< number of answered operations that are not executed yet
     std::size_t answered_ = 0;    ///< number of answered operations

@@ -89,7 +89,7 @@ public:
 
     /// Continues a collection, or begins one if one is due.
     void turn() {
-        if (!first_turn_) see_if_in_need();
+        if (!first_turn_) hurry_if_space_is_low();
         if (now_ == stage::idle && is_due()) return begin();
         if (now_ == stage::syncing_log && member_.log_durable() >= std::min(log_end_, member_.log_end()))
             return read_log(member_.log_base() + 1);
@@ -113,7 +113,7 @@ private:
 
     /// Requests a collection right after startup if disk space is low. Otherwise the node could run out of space for
     /// its log and journal before `first_after` has passed.
-    void see_if_in_need() {
+    void hurry_if_space_is_low() {
         first_turn_ = rt_.now();
         if (options_.first_after == duration::zero() || !has_grown()) return;
         store_.ask_for_room(alive_.guard([this](std::optional<std::uint64_t> free) {

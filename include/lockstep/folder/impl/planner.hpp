@@ -43,7 +43,7 @@ public:
             progress = !full() && plan_.actions.size() != before;
         }
         for (const entry_id id : todo) (full() ? plan_.rest : plan_.deferred).push_back(id);
-        close_directories();
+        set_final_modes();
         tidy(plan_.deferred);
         tidy(plan_.rest);
         return std::move(plan_);
@@ -136,10 +136,10 @@ private:
 
     verdict create_entry(const entry& wanted) {
         local_entry result = as_wanted(wanted);
-        open_directories(wanted.where.parent, true);
+        grant_access(wanted.where.parent, true);
         const std::string path = *disk_.path_of(wanted.where);
         if (wanted.type == entry_type::directory) {
-            result.mode |= 0300u;  // u+wx, to create the children; close_directories() sets the final mode
+            result.mode |= 0300u;  // u+wx, to create the children; set_final_modes() sets the final mode
             if (result.mode != wanted.mode) opened_.insert(wanted.id);
             emit(kind::make_directory, path, {}, result);
         } else {
@@ -157,7 +157,7 @@ private:
         const bool directory = wanted.type == entry_type::directory;
         const bool same_attributes = there.mode == result.mode && there.mtime_ns == result.mtime_ns;
         if (!directory && (there.hash != wanted.hash || there.size != wanted.size)) {
-            open_directories(wanted.where.parent, true);
+            grant_access(wanted.where.parent, true);
             bytes_ += wanted.size;
             emit(kind::write_content, *disk_.path_of(wanted.id), {}, result);
         } else if (same_attributes) {
@@ -165,7 +165,7 @@ private:
         } else if (directory) {
             opened_.insert(wanted.id);
         } else {
-            open_directories(wanted.where.parent, false);
+            grant_access(wanted.where.parent, false);
             emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
         }
         return verdict::done;
@@ -230,8 +230,8 @@ private:
     }
 
     void park_one(local_entry there) {
-        open_directories(there.where.parent, true);
-        if (there.type == entry_type::directory) open_directories(there.id, true);
+        grant_access(there.where.parent, true);
+        if (there.type == entry_type::directory) grant_access(there.id, true);
         const std::string path = *disk_.path_of(there.id);
         there = *disk_.find(there.id);
         there.parked = true;
@@ -249,7 +249,7 @@ private:
             if (const verdict v = empty_directory(id); v != verdict::done) return v;
         }
         const local_entry there = *disk_.find(id);
-        if (!there.parked) open_directories(there.where.parent, true);
+        if (!there.parked) grant_access(there.where.parent, true);
         const auto path = there.parked ? std::string{} : *disk_.path_of(id);
         emit(there.type == entry_type::directory ? kind::remove_directory : kind::remove_file, path, {}, there);
         return verdict::done;
@@ -306,11 +306,11 @@ private:
 
     void move_to(const local_entry& from, const placement& where, version placement_version) {
         const entry_id id = from.id;
-        if (!from.parked) open_directories(from.where.parent, true);
-        open_directories(where.parent, true);
+        if (!from.parked) grant_access(from.where.parent, true);
+        grant_access(where.parent, true);
         // Moving a directory to another parent changes its `..` entry, so the directory must be writable.
         if (from.type == entry_type::directory && !from.parked && from.where.parent != where.parent)
-            open_directories(id, true);
+            grant_access(id, true);
         local_entry result = *disk_.find(id);
         const std::string path = result.parked ? std::string{} : *disk_.path_of(id);
         result.where = where;
@@ -321,8 +321,8 @@ private:
     }
 
     /// Adds chmod steps where the owner lacks search permission on `directory` or an ancestor. With `write`, also makes
-    /// `directory` writable. close_directories() sets the final modes.
-    void open_directories(entry_id directory, bool write) {
+    /// `directory` writable. set_final_modes() sets the final modes.
+    void grant_access(entry_id directory, bool write) {
         std::vector<entry_id> above;
         for (entry_id id = directory; id != root_entry;) {
             const local_entry* there = disk_.find(id);
@@ -344,11 +344,11 @@ private:
 
     /// Gives directories their final modes at the end of the plan. The deepest come first, because a parent's final
     /// mode may deny access to its children.
-    void close_directories() {
+    void set_final_modes() {
         std::vector<entry_id> ids(opened_.begin(), opened_.end());
         for (const entry_id id : ids) {
             const local_entry* there = disk_.find(id);
-            if (there && !there->parked) open_directories(there->where.parent, false);
+            if (there && !there->parked) grant_access(there->where.parent, false);
         }
         ids.assign(opened_.begin(), opened_.end());
         deepest_first(ids);

@@ -41,7 +41,7 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
     if (makes_new) return decided_create(index, command, outcome, committed);
     // Another node removed the edited file, and a file with the same content has taken its path. Use that file's id.
     if (command.what == operation::write && outcome.kind == kind::merged && outcome.entry != command.entry &&
-        become(command.entry, outcome.entry, committed))
+        change_id(command.entry, outcome.entry, committed))
         return;
     const local_record* record = local_.find(command.entry);
     if (!record && !committed.find(command.entry)) unconfirmed_.insert(command.entry);
@@ -99,7 +99,8 @@ inline folder::outcome outcome_after(const folder::command& c, const folder::tre
 
 }  // namespace detail
 
-LOCKSTEP_DECL void edit_tracker::decided_unseen(log_index index, std::uint64_t last, const folder::tree& committed) {
+LOCKSTEP_DECL void edit_tracker::decided_in_snapshot(log_index index, std::uint64_t last,
+                                                     const folder::tree& committed) {
     while (!undecided_.empty() && undecided_.begin()->first <= last) {
         const folder::command command = undecided_.begin()->second.command;
         decided(index, command, detail::outcome_after(command, committed), committed);
@@ -114,7 +115,7 @@ LOCKSTEP_DECL void edit_tracker::decided_create(log_index, const folder::command
     if (!record) return;
     if (outcome.kind == kind::invalid || outcome.kind == kind::refused) return skip_refused(fresh);
     // Another node created an equal file or directory at this path first. The local one takes over that id.
-    if (outcome.kind == kind::merged && outcome.entry != fresh && become(fresh, outcome.entry, committed)) return;
+    if (outcome.kind == kind::merged && outcome.entry != fresh && change_id(fresh, outcome.entry, committed)) return;
     take_versions(fresh, committed);
     unconfirmed_.insert(fresh);
 }
@@ -128,7 +129,7 @@ LOCKSTEP_DECL void edit_tracker::skip_refused(entry_id entry) {
 
 /// Changes the id of a file or directory in the local tree from `id` to `other`; a directory keeps its children.
 /// Returns false if `id` is unknown, or if the local tree already has `other` with a different inode.
-LOCKSTEP_DECL bool edit_tracker::become(entry_id id, entry_id other, const folder::tree& committed) {
+LOCKSTEP_DECL bool edit_tracker::change_id(entry_id id, entry_id other, const folder::tree& committed) {
     const local_record* record = local_.find(id);
     const local_record* known = local_.find(other);
     if (!record || (known && !same_inode(known->disk, record->disk))) return false;
@@ -154,7 +155,7 @@ LOCKSTEP_DECL bool edit_tracker::adopt_directory(entry_id anew, const folder::tr
     if (!wanted || wanted->type != folder::entry_type::directory || local_.find(anew)) return false;
     const auto there = local_.child(wanted->where.parent, wanted->where.name);
     if (!there || committed.find(*there) || is_busy(*there)) return false;
-    if (local_.find(*there)->type != folder::entry_type::directory || !become(*there, anew, committed)) return false;
+    if (local_.find(*there)->type != folder::entry_type::directory || !change_id(*there, anew, committed)) return false;
     for (entry_id id : local_.children(anew)) unconfirmed_.insert(id);
     unconfirmed_.insert(*there);
     return true;

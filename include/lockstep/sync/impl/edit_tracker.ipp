@@ -104,12 +104,12 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
         sometimes(probe::open_file_taken_as_it_is);
         target.written = open_file::take;
     }
-    name_if_written_without_end(found.path, target.changing);
+    skip_if_always_changing(found.path, target.changing);
     scan_again(std::move(target), options_.open_file_interval, generation);
 }
 
 /// At `unsettled_looks_max` the file is read despite its writer. A higher count means that this read failed too.
-LOCKSTEP_DECL void edit_tracker::name_if_written_without_end(const std::string& path, unsigned changing) {
+LOCKSTEP_DECL void edit_tracker::skip_if_always_changing(const std::string& path, unsigned changing) {
     if (changing > options_.unsettled_looks_max) skipped_[path] = skip_reason::always_changing;
 }
 
@@ -255,7 +255,7 @@ LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t 
         gone.elsewhere = true;
         gone.seen_at = found.path;
         ++gone.times;
-        if (!believed(found, gone))
+        if (!has_left_its_path(found, gone))
             return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
     }
     const bool is_directory = old.type == folder::entry_type::directory;
@@ -346,7 +346,7 @@ LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, find
     return true;
 }
 
-LOCKSTEP_DECL bool edit_tracker::forget_if_unseen(entry_id entry) {
+LOCKSTEP_DECL bool edit_tracker::forget_if_unreachable(entry_id entry) {
     if (!is_contested(entry) || has_edit(entry) || local_.path_of(entry)) return false;
     if (local_.path_of(local_.rival(*local_.find(entry))->id)) return false;
     forget(entry);
@@ -358,15 +358,15 @@ LOCKSTEP_DECL void edit_tracker::forget_skipped(const scan_target& target) {
     if (const auto at = arriving_.find(target.path); at != arriving_.end() && !target.inside) at->second.scanned = true;
     const auto here = local_.resolve(target.path);
     if (!target.inside) {
-        if (here) free(*here);
+        if (here) unblock(*here);
         return;
     }
     const std::string prefix = target.path.empty() ? "" : target.path + "/";
     if (target.deep) {
         for (const auto& [id, path] : std::map(blocked_))
-            if (path.starts_with(prefix)) free(id);
+            if (path.starts_with(prefix)) unblock(id);
     } else if (here) {
-        for (entry_id child : local_.children(*here)) free(child);
+        for (entry_id child : local_.children(*here)) unblock(child);
     }
     for (auto at = skipped_.lower_bound(prefix);
          at != skipped_.end() && at->first.compare(0, prefix.size(), prefix) == 0;) {
@@ -375,7 +375,7 @@ LOCKSTEP_DECL void edit_tracker::forget_skipped(const scan_target& target) {
     }
 }
 
-LOCKSTEP_DECL void edit_tracker::free(entry_id entry) {
+LOCKSTEP_DECL void edit_tracker::unblock(entry_id entry) {
     if (blocked_.erase(entry) != 0) freed_.insert(entry);
 }
 

@@ -14,7 +14,7 @@ using folder::operation;
 /// Whether a file has really left its path. Editors rename a file to save it, so its name may be missing for a moment.
 /// Two scans must therefore miss it, the last one after the grace period. Repeated saves can fool both, so five scans
 /// are needed if the directory has changed recently.
-LOCKSTEP_DECL bool edit_tracker::believed(const finding& found, const absence& gone) {
+LOCKSTEP_DECL bool edit_tracker::has_left_its_path(const finding& found, const absence& gone) {
     constexpr unsigned times_in_a_row_max = 5;
     return found.grace_over && gone.times >= 2 && (found.still || gone.times >= times_in_a_row_max);
 }
@@ -24,7 +24,7 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     // mtime would count as evidence that a user removed the file.
     const bool is_older_copy = found.missing == hold::unexplained && found.older;
     if (found.missing == hold::disk_absent || found.missing == hold::covered || is_older_copy)
-        return keep(found, generation);
+        return hold_missing(found, generation);
     absence& gone = missing_[found.entry];
     ++gone.times;
     gone.removed = gone.removed || found.missing == hold::none;
@@ -32,13 +32,13 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     if (found.grace_over) gone.elsewhere = false;  // a sighting at another path expires with the grace period
     // If a scan found the entry at another path, the move must be reported first.
     sometimes(probe::moved_file_seen_before_gone, elsewhere);
-    if (elsewhere || !believed(found, gone))
+    if (elsewhere || !has_left_its_path(found, gone))
         return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
     // Propose postponed edits before the removal. After `cp a b; rm a`, the scan of b may be waiting for an undecided
     // command. If a were removed first, the cluster would lack the content for a while.
     if (const auto kept = kept_for_successor(found.entry)) return scan_when_decided(*kept, found.path, generation);
     if (!waiting_.empty()) return scan_when_decided(waiting_.begin()->first, found.path, generation);
-    if (!gone.removed) return keep(found, generation);
+    if (!gone.removed) return hold_missing(found, generation);
     propose_removal(found.entry, found.path, generation);
 }
 
@@ -64,7 +64,7 @@ LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::stri
 
 /// Keeps a missing entry in the cluster and in the local tree. Nothing is written at or below its path until a scan
 /// finds the entry again.
-LOCKSTEP_DECL void edit_tracker::keep(const finding& found, std::uint64_t generation) {
+LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_t generation) {
     local_record record = *local_.find(found.entry);
     // Poll, since a volume may be mounted or unmounted without an event. An entry that is missing for another reason is
     // left to the next full scan.

@@ -41,7 +41,7 @@ struct recovering_disk {
 
     /// Opens the staging directories of the volumes that are mounted below the root.
     void open_volumes(open_root_result<FileSystem>& opened) {
-        out.state.synced.for_each_marked([&](const local_record& record, const std::string& path) {
+        out.state.synced.for_each_mount_or_held([&](const local_record& record, const std::string& path) {
             if (record.disk.mount != mount_point::yes || record.type != folder::entry_type::directory) return;
             const bool is_there = mount_away(fs, opened.root, path, record) == hold::none;
             auto its_staging =

@@ -60,9 +60,9 @@ private:
     /// Searches the staging directories of all volumes for the old file of `intent`. Its path suggests the volume
     /// `likely`, but the entry, or an ancestor of the mount point, may have moved since.
     void find_displaced(intent_record intent, const std::string& likely) {
-        if (disk_.use_volume(likely) && keep_on(intent)) return;
+        if (disk_.use_volume(likely) && resume_displaced(intent)) return;
         for (const auto& [volume, staging] : disk_.volumes)
-            if (volume != likely && disk_.use_volume(volume) && keep_on(intent)) return;
+            if (volume != likely && disk_.use_volume(volume) && resume_displaced(intent)) return;
         if (disk_.away.contains(likely)) return wait_for_disk(std::move(intent), likely);
         if (disk_.away.size() == 1) return wait_for_disk(std::move(intent), *disk_.away.begin());
         if (!disk_.away.empty()) disk_.out.state.intents.emplace(intent.staged, intent);  // for the next start
@@ -172,7 +172,7 @@ private:
 
     /// Resumes tracking an old file that an earlier run left in staging. If its stat result is unchanged, the file
     /// needs no immediate check. Returns false if the file is not in the selected staging directory.
-    bool keep_on(const intent_record& intent) {
+    bool resume_displaced(const intent_record& intent) {
         const auto now = fs_.status_at(*disk_.staging, intent.staged);
         if (!now && now.error() == errc::not_found) return false;
         displaced_item item{intent.staged, intent.path, *intent.expected};

@@ -173,7 +173,7 @@ private:
             const auto path = known && !known->parked ? records_.path_of(id) : std::nullopt;
             if (!path || disk_.is_away(*path)) continue;
             const auto now = disk_.status_of(*path);
-            if (!now && disk_.out.state.has_own_edits && !changes_.own_edits.contains(id)) continue;
+            if (!now && disk_.out.state.knows_all_own_edits && !changes_.own_edits.contains(id)) continue;
             if (now && same_inode(*now, known->disk)) continue;
             sometimes(probe::replaced_while_unrecorded);
             local_record record = *known;

@@ -62,7 +62,7 @@ void set_directory_mode(disk_batch<FileSystem, Journal>& batch, disk_step& step)
     const std::uint32_t mode = with_special_bits(action.record.mode, now->mode);
     if ((mode & 0700) == 0700) {
         const bool opens = (now->mode & 0700) != 0700;
-        if (opens && !batch.rights.may_open(action.path, *now)) return step.fail(batch.rights.unrecorded());
+        if (opens && !batch.rights.journal_old_mode(action.path, *now)) return step.fail(batch.rights.unrecorded());
         if (auto set = batch.fs.set_mode(**opened, mode); !set) return step.fail(set.error());
         batch.rights.forget(action.path);
         batch.touched.insert(action.path);
