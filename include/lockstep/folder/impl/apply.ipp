@@ -366,6 +366,7 @@ private:
     }
 
     outcome_kind place_moved_entry(entry e, const placement& target) {
+        LOCKSTEP_ASSERT(!tree_.is_ancestor(e.id, target.parent));  // or the tree would get a cycle
         const auto there = tree_.child(target.parent, target.name);
         if (!there) {
             reposition(e, target);
