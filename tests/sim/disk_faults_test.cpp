@@ -207,17 +207,17 @@ TEST_CASE("a replica whose log is unreadable stops and reports the damage") {
     b.start();
     std::uint64_t applied = 0;
     storage_error damage;
-    replica_hooks hooks;
-    hooks.send = [](const raft::message&) {};
-    hooks.apply = [&](const raft::entry&) { ++applied; };
-    hooks.event = [](const raft::event&) {};
-    hooks.fatal = [](const storage_error&) { FAIL("nothing was written"); };
-    hooks.damaged = [&](const storage_error& e) { damage = e; };
+    replica_callbacks callbacks;
+    callbacks.send = [](const raft::message&) {};
+    callbacks.apply = [&](const raft::entry&) { ++applied; };
+    callbacks.event = [](const raft::event&) {};
+    callbacks.fatal = [](const storage_error&) { FAIL("nothing was written"); };
+    callbacks.damaged = [&](const storage_error& e) { damage = e; };
     raft::initial_state initial;
     initial.self = node_id(1);
     initial.voters = {node_id(1)};
     initial.seed = 1;
-    replica<sim_runtime, log_type> r(b.box().system()->runtime, b.running->log, {}, initial, std::move(hooks));
+    replica<sim_runtime, log_type> r(b.box().system()->runtime, b.running->log, {}, initial, std::move(callbacks));
     REQUIRE(b.w.run_until([&] { return r.core().state_role() == raft::role::leader; }, b.w.now() + 60s));
     for (std::uint64_t i = 1; i <= 40; ++i) {
         r.propose({shared_bytes::copy_of(std::string(500, 'c'))});
