@@ -146,6 +146,7 @@ TEST_CASE("a reused inode number is not a rename") {
     scan_world w;
     const auto before = w.status("f");
     w.remove("f");
+    w.make_durable();  // the simulated disk frees an inode number once the removal is durable
     w.write("other", "something else");
     REQUIRE(w.status("other").inode == before.inode);
     CHECK(brief(w.all()) == brief_t{{"other", kind::appeared}, {"f", kind::vanished}});
