@@ -15,36 +15,38 @@ using namespace std::chrono_literals;
 
 namespace {
 
-using message = std::variant<synced_query, synced_report, barrier_query, barrier_answer, barrier_verdict>;
-
 /// Node 1 of three, and by default their leader. The test supplies the answers of the other nodes.
 struct fake_host {
-    void flush_edits(std::shared_ptr<const time_point> until, unique_function<void()> done) {
-        flushes.push_back(std::move(done));
-        ends.push_back(std::move(until));
+    barriers make_barriers() {
+        barriers_callbacks callbacks;
+        callbacks.now = [this] { return at; };
+        callbacks.later = [](auto f) { f(); };
+        callbacks.turn_soon = [] {};
+        callbacks.leader = [this] { return leads; };
+        callbacks.is_leader = [this] { return leads == node_id(1); };
+        callbacks.peers = [] { return std::set{node_id(2), node_id(3)}; };
+        callbacks.reachable = [] { return std::set{node_id(1), node_id(2), node_id(3)}; };
+        callbacks.send = [this](node_id to, const envelope_body& m) { sent.emplace_back(to, m); };
+        callbacks.confirm_committed = [this](auto done) { done(true, log_index(10 + ++confirmed)); };
+        callbacks.can_sync = [] { return true; };
+        callbacks.flush_edits = [this](auto until, auto done) {
+            flushes.push_back(std::move(done));
+            ends.push_back(std::move(until));
+        };
+        callbacks.edits_left_out = [this] {
+            left_out edits;
+            for (const auto& path : unreadable)
+                edits.add(path, barrier_failure::unreadable, "this node cannot read it");
+            return edits;
+        };
+        callbacks.undecided = [] { return "undecided"; };
+        callbacks.waiting_for = [this] { return waits; };
+        callbacks.synced_index = [this] { return synced; };
+        callbacks.unwritable_at = [this](log_index) { return unwritable; };
+        callbacks.finally_unwritable_at = [this](log_index) { return unwritable; };
+        callbacks.retry_writes = [this] { ++retries; };
+        return {node_id(1), 200ms, std::move(callbacks)};
     }
-    void confirm_committed(unique_function<void(bool, log_index)> done) { done(true, log_index(10 + ++confirmed)); }
-    void send(node_id to, const message& m) { sent.emplace_back(to, m); }
-    void later(unique_function<void()> f) { f(); }
-    void tick_soon() {}
-    node_id self() const { return node_id(1); }
-    node_id leader() const { return leads; }
-    bool is_leader() const { return leads == self(); }
-    bool can_sync() const { return true; }
-    log_index synced_index() const { return synced; }
-    std::string unwritable_at(log_index) const { return unwritable; }
-    std::string finally_unwritable_at(log_index) const { return unwritable; }
-    void retry_writes() { ++retries; }
-    std::string waiting_for() const { return waits; }
-    std::string undecided() const { return "undecided"; }
-    std::set<node_id> reachable() const { return {node_id(1), node_id(2), node_id(3)}; }
-    std::set<node_id> peers() const { return {node_id(2), node_id(3)}; }
-    left_out edits_left_out() const {
-        left_out edits;
-        for (const auto& path : unreadable) edits.add(path, barrier_failure::unreadable, "this node cannot read it");
-        return edits;
-    }
-    time_point now() const { return at; }
 
     node_id leads{1};
     std::uint64_t confirmed = 0;
@@ -55,7 +57,7 @@ struct fake_host {
     std::set<std::string> unreadable;
     std::vector<unique_function<void()>> flushes;
     std::vector<std::shared_ptr<const time_point>> ends;  // deadlines of all requested flushes
-    std::vector<std::pair<node_id, message>> sent;
+    std::vector<std::pair<node_id, envelope_body>> sent;
     time_point at = time_point(1h);
 };
 
@@ -80,7 +82,7 @@ struct asked {
     }
 
     fake_host host;
-    barriers<fake_host> barriers_{host, 200ms};
+    barriers barriers_ = host.make_barriers();
     std::vector<barrier_result> results;
 };
 
@@ -143,7 +145,7 @@ TEST_CASE("a barrier reports an unreadable file once all other edits are replica
 TEST_CASE("a barrier waits for a file that becomes readable before the other edits are replicated") {
     fake_host host;
     host.unreadable = {"a", "b"};
-    barriers<fake_host> asks(host, 200ms);
+    barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
     const auto flush = [&] {
@@ -182,7 +184,7 @@ TEST_CASE("a barrier waits for a file that becomes readable before the other edi
 TEST_CASE("a cancelled barrier sends no more queries, and its flush ends") {
     fake_host host;
     host.unreadable = {"a"};
-    barriers<fake_host> asks(host, 200ms);
+    barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     const auto keep = [&](barrier_result r) { results.push_back(std::move(r)); };
     const std::uint64_t first = asks.add(host.at + 1h, keep);
@@ -207,7 +209,7 @@ TEST_CASE("a cancelled barrier sends no more queries, and its flush ends") {
 TEST_CASE("an unwritable path is recognised from the text of an older leader's answer") {
     fake_host host;
     host.leads = node_id(2);
-    barriers<fake_host> asks(host, 200ms);
+    barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
     for (auto& done : std::exchange(host.flushes, {})) done();
@@ -224,7 +226,7 @@ TEST_CASE("an unwritable path is recognised from the text of an older leader's a
 TEST_CASE("an unwritable path is recognised from the state in a leader's verdict, whatever its text") {
     fake_host host;
     host.leads = node_id(2);
-    barriers<fake_host> asks(host, 200ms);
+    barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
     for (auto& done : std::exchange(host.flushes, {})) done();
@@ -238,7 +240,7 @@ TEST_CASE("an unwritable path is recognised from the state in a leader's verdict
 
 TEST_CASE("a leader's answer ends an older node's barrier only once the other nodes are in sync") {
     fake_host host;
-    barriers<fake_host> leads(host, 200ms);
+    barriers leads = host.make_barriers();
     leads.handle(node_id(2), barrier_query{7, log_index(5)});
     leads.turn();
     std::uint64_t number = 0;
@@ -260,7 +262,7 @@ TEST_CASE("a node that is asked for its progress answers at once, with what it w
     fake_host host;
     host.synced = log_index(3);
     host.waits = "its directory, which is gone";
-    barriers<fake_host> answers(host, 200ms);
+    barriers answers = host.make_barriers();
     answers.handle(node_id(2), synced_query{7, {}});
     REQUIRE(host.sent.size() == 1);
     CHECK(host.sent[0] == std::pair(node_id(2), message(synced_report{7, log_index(3), host.waits})));
@@ -270,7 +272,7 @@ TEST_CASE("a node tries an unwritable path once more before it names the path to
     fake_host host;
     host.synced = log_index(1);
     host.unwritable = "f: permission denied";
-    barriers<fake_host> answers(host, 200ms);
+    barriers answers = host.make_barriers();
     answers.handle(node_id(2), synced_query{7, all});
     CHECK(host.sent.empty());
     host.at += 200ms;
@@ -284,7 +286,7 @@ TEST_CASE("a node that is behind forgets the queries that the leader no longer r
     fake_host host;
     host.leads = node_id(2);
     host.synced = log_index(1);
-    barriers<fake_host> follower(host, 200ms);
+    barriers follower = host.make_barriers();
     for (std::uint64_t number = 1; number <= 100; ++number) follower.handle(host.leads, synced_query{number, all});
     host.at += 1min;
     follower.handle(host.leads, synced_query{100, all});

@@ -183,7 +183,7 @@ private:
 
     void examine(const sync::displaced_file& due) {
         const sync::displaced_request request{located(due.item), due.safe, due.closed,
-                                              due.changing >= options_.unsettled_looks_max};
+                                              due.changing >= options_.changing_scans_max};
         offload(
             rt_, lane::files,
             [&fs = fs_, journal = journal_, root = root_, request, most = options_.inline_max] {

@@ -20,6 +20,7 @@
 #include <lockstep/mirror/proposal_log.hpp>
 #include <lockstep/mirror/scan_records.hpp>
 #include <lockstep/mirror/status.hpp>
+#include <lockstep/mirror/step_scans.hpp>
 #include <lockstep/mirror/temporary_names.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/recovery.hpp>
@@ -38,29 +39,24 @@ namespace lockstep {
 template <runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Exchange>
 class folder_mirror {
     using large_type = large_files<Runtime, FileSystem, Exchange>;
-    struct reader_host;
-    using reader_type = folder_reader<reader_host, Runtime, FileSystem, Watcher, Journal, large_type>;
-    struct writer_host;
-    using writer_type = folder_writer<writer_host, Runtime, FileSystem, Journal, large_type>;
+    using reader_type = folder_reader<Runtime, FileSystem, Watcher, Journal, large_type>;
+    using writer_type = folder_writer<Runtime, FileSystem, Journal, large_type>;
 
 public:
     folder_mirror(Runtime& rt, FileSystem& fs, Watcher& watch, std::shared_ptr<Journal> journal, Exchange& exchange,
                   sync::root_location root, const mirror_options& options, const folder::tree& committed,
                   folder_mirror_callbacks callbacks)
         : rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options), committed_(committed),
-          callbacks_(std::move(callbacks)),
-          tracker_(sync::tracker_options{options.settle, options.open_file_interval, options.racy, options.unreadable,
-                                         options.unsettled_looks_max, options.inline_max}),
-          turns_(rt, callbacks_for_turns()), proposals_(rt),
-          displaced_(rt, fs, journal, root_, options_, committed_, tracker_, callbacks_for_displaced()),
+          callbacks_(std::move(callbacks)), tracker_(tracker_options_of(options)), turns_(rt, callbacks_for_turns()),
+          proposals_(rt), displaced_(rt, fs, journal, root_, options_, committed_, tracker_, callbacks_for_displaced()),
           doubtful_(rt, exchange, tracker_),
           reports_(root_.native_path, [this](report what) { callbacks_.observe(std::move(what)); }),
-          scan_records_(rt, journal, [this](std::string why) { callbacks_.fatal(std::move(why)); }),
-          reader_(reader_host_, rt, fs, watch, root_, options_, committed_, tracker_, large_, reports_, scan_records_,
-                  link_targets_),
-          writer_(writer_host_, rt, fs, journal, root_, options_, committed_, tracker_, large_, link_targets_),
-          large_(rt, fs, exchange, root_, {options.piece_bytes, options.large_files_at_once, options.cuts}, rt.random(),
-                 callbacks_for_large_files()) {}
+          scan_records_(rt, journal, unconfirmed_, [this](std::string why) { callbacks_.fatal(std::move(why)); }),
+          reader_(rt, fs, watch, root_, options_, committed_, tracker_, large_, reports_, scan_records_, flushes_,
+                  link_targets_, callbacks_for_reader()),
+          writer_(rt, fs, journal, root_, options_, committed_, tracker_, large_, unconfirmed_, step_scans_,
+                  link_targets_, callbacks_for_writer()),
+          large_(rt, fs, exchange, root_, large_files_options_of(options), rt.random(), callbacks_for_large_files()) {}
     folder_mirror(const folder_mirror&) = delete;
     folder_mirror& operator=(const folder_mirror&) = delete;
 
@@ -70,7 +66,7 @@ public:
         // The journal gets the root's inode after the first complete scan. Without it, the journal may lack files too.
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         tracker_.start(session, std::move(recovered.state.synced));
-        for (auto& item : recovered.displaced) displaced_.add(std::move(item), 0, true);
+        for (auto& item : recovered.displaced) displaced_.add(std::move(item), /*generation=*/0, /*asked=*/true);
         committed_.for_each([&](const folder::entry& e) {
             changed(e.id, log_index{1});
             writer_.publications().add_unordered(e.id, log_index{1});
@@ -215,6 +211,18 @@ public:
     }
 
 private:
+    static sync::tracker_options tracker_options_of(const mirror_options& o) {
+        return {.settle = o.settle,
+                .open_file_interval = o.open_file_interval,
+                .racy = o.racy,
+                .unreadable = o.unreadable,
+                .changing_scans_max = o.changing_scans_max,
+                .inline_max = o.inline_max};
+    }
+    static large_files_options large_files_options_of(const mirror_options& o) {
+        return {.piece_bytes = o.piece_bytes, .at_once = o.large_files_at_once, .cuts = o.cuts};
+    }
+
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
     void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
         reader_.scan_for_barrier();
@@ -245,7 +253,7 @@ private:
             switch (kind) {
                 case disk_work::scan: return reader_.scan();
                 case disk_work::write:
-                    write_generation_ = generation_;
+                    step_scans_.batch_begins(generation_);
                     return reader_.scanned_once() && writer_.write();
                 case disk_work::displaced: return room_for_proposals() != 0 && displaced_.check();
             }
@@ -339,72 +347,61 @@ private:
 
     // --- reading ----------------------------------------------------------------------------------------------------
 
-    /// The members that folder_reader needs from this class.
-    struct reader_host {
-        folder_mirror& mirror;
-
-        std::uint64_t generation() const noexcept { return mirror.generation_; }
-        const edit_flushes& flushes() const noexcept { return mirror.flushes_; }
-        const unconfirmed_edits& unconfirmed() const noexcept { return mirror.writer_.unconfirmed(); }
-        std::size_t room_for_proposals() const { return mirror.room_for_proposals(); }
-        bool collect() { return mirror.collect(); }
-        void plan_deferred() { mirror.writer_.plan_deferred(); }
-        void turn() { mirror.turns_.turn(); }
-        void progress() { mirror.callbacks_.progress(); }
-        void begun() { mirror.turns_.begun(); }
-        void ended() {
-            mirror.turns_.ended();
-            mirror.turns_.turn();
-            mirror.callbacks_.progress();
-        }
-        void root_trouble(error_code why) { mirror.root_trouble(why); }
-    };
+    folder_reader_callbacks callbacks_for_reader() {
+        folder_reader_callbacks callbacks;
+        callbacks.generation = [this] { return generation_; };
+        callbacks.room_for_proposals = [this] { return room_for_proposals(); };
+        callbacks.collect = [this] { return collect(); };
+        callbacks.plan_deferred = [this] { writer_.plan_deferred(); };
+        callbacks.turn = [this] { turns_.turn(); };
+        callbacks.progress = [this] { callbacks_.progress(); };
+        callbacks.begun = [this] { turns_.begun(); };
+        callbacks.ended = [this] {
+            turns_.ended();
+            turns_.turn();
+            callbacks_.progress();
+        };
+        callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
+        return callbacks;
+    }
 
     // --- writing ----------------------------------------------------------------------------------------------------
 
-    /// The members that folder_writer needs from this class.
-    struct writer_host {
-        folder_mirror& mirror;
+    folder_writer_callbacks callbacks_for_writer() {
+        folder_writer_callbacks callbacks;
+        callbacks.committed_index = [this] { return committed_index_; };
+        callbacks.read_content = [this](log_index index, content::chunk_ref content, auto done) {
+            callbacks_.read_content(index, content, std::move(done));
+        };
+        callbacks.collect = [this] { collect(); };
+        callbacks.recorded = [this](entry_id id) { proposals_.recorded(id); };
+        callbacks.add_displaced = [this](sync::displaced_item item) {
+            displaced_.add(std::move(item), step_scans_.oldest_waited_for(), !flushes_.empty());
+        };
+        callbacks.is_returning = [this](entry_id id) { return displaced_.is_returning(id); };
+        callbacks.room_for_kept = [this] { return displaced_.room(); };
+        callbacks.begun = [this] { turns_.begun(); };
+        callbacks.written = [this] {
+            turns_.ended();
+            turns_.turn();
+        };
+        callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
+        callbacks.progress = [this] { callbacks_.progress(); };
+        callbacks.observe = [this](report what) { callbacks_.observe(std::move(what)); };
+        callbacks.fatal = [this](std::string why) { callbacks_.fatal(std::move(why)); };
+        return callbacks;
+    }
 
-        log_index committed_index() const noexcept { return mirror.committed_index_; }
-        folder_mirror_callbacks& callbacks() noexcept { return mirror.callbacks_; }
-        void collect() { mirror.collect(); }
-        void recorded(entry_id id) { mirror.proposals_.recorded(id); }
-
-        void request_scan(sync::scan_target target) {
-            mirror.reader_.request_scan(std::move(target), mirror.write_generation_);
-        }
-        void scan_moved(sync::scan_target target) {
-            mirror.reader_.request_scan(std::move(target), mirror.oldest_waited_for());
-        }
-        void scan_written(sync::scan_target target, bool changed) {
-            mirror.reader_.scan_after(mirror.options_.open_file_interval, std::move(target),
-                                      changed ? mirror.oldest_waited_for() : mirror.write_generation_);
-        }
-        void scan_once_trusted(sync::scan_target target, const file_status& disk) {
-            const auto until_ns =
-                sync::until_stamps_reveal_writes(disk, mirror.fs_.clock_ns(), sync::scan_request{}.racy_ns);
-            mirror.reader_.scan_after(sync::rescan_delay(until_ns, mirror.options_.racy), std::move(target),
-                                      mirror.write_generation_);
-        }
-
-        void add_displaced(sync::displaced_item item) {
-            mirror.displaced_.add(std::move(item), mirror.oldest_waited_for(), !mirror.flushes_.empty());
-        }
-        bool is_returning(entry_id entry) const { return mirror.displaced_.is_returning(entry); }
-        std::uint64_t room_for_kept() const { return mirror.displaced_.room(); }
-
-        void begun() { mirror.turns_.begun(); }
-        void written() {
-            mirror.turns_.ended();
-            mirror.turns_.turn();
-        }
-        void root_trouble(error_code why) { mirror.root_trouble(why); }
-    };
-
-    /// The barrier generation for an edit that a batch uncovers. The edit may be old, so all open barriers must wait.
-    std::uint64_t oldest_waited_for() const {
-        return std::min(write_generation_, flushes_.oldest().value_or(write_generation_));
+    step_scans_callbacks callbacks_for_step_scans() {
+        step_scans_callbacks callbacks;
+        callbacks.scan = [this](sync::scan_target target, std::uint64_t generation) {
+            reader_.request_scan(std::move(target), generation);
+        };
+        callbacks.scan_after = [this](duration wait, sync::scan_target target, std::uint64_t generation) {
+            reader_.scan_after(wait, std::move(target), generation);
+        };
+        callbacks.clock_ns = [this] { return fs_.clock_ns(); };
+        return callbacks;
     }
 
     // --- displaced edits --------------------------------------------------------------------------------------------
@@ -473,8 +470,7 @@ private:
     const folder::tree& committed_;
     folder_mirror_callbacks callbacks_;
     log_index committed_index_{1};
-    std::uint64_t generation_ = 1;        ///< barrier generation of new scans (see edit_flushes.hpp)
-    std::uint64_t write_generation_ = 1;  ///< value of generation_ when the last batch began
+    std::uint64_t generation_ = 1;  ///< barrier generation of new scans (see edit_flushes.hpp)
 
     sync::link_targets link_targets_{root_.native_path};
     sync::edit_tracker tracker_;
@@ -482,13 +478,13 @@ private:
     proposal_log<Runtime, Journal> proposals_;
     displaced_edits<Runtime, FileSystem, Journal> displaced_;
     edit_flushes flushes_;
+    step_scans step_scans_{options_, flushes_, callbacks_for_step_scans()};
+    unconfirmed_edits unconfirmed_;
     temporary_names names_;
     doubtful_edits<Runtime, Exchange> doubtful_;
     mirror_reports reports_;
     scan_records<Runtime, Journal> scan_records_;
-    reader_host reader_host_{*this};
     reader_type reader_;
-    writer_host writer_host_{*this};
     writer_type writer_;
     large_type large_;
     lifetime alive_;

@@ -13,7 +13,6 @@
 #include <lockstep/mirror/options.hpp>
 #include <lockstep/mirror/scan_records.hpp>
 #include <lockstep/mirror/status.hpp>
-#include <lockstep/mirror/unconfirmed_edits.hpp>
 #include <lockstep/mirror/waiting_links.hpp>
 #include <lockstep/sync/edit_tracker.hpp>
 #include <lockstep/sync/open_file_pace.hpp>
@@ -32,31 +31,32 @@
 
 namespace lockstep {
 
-/// `Host` owns the reader. All its members are called on one event loop:
-///     std::uint64_t generation()            the barrier generation of new scans (see edit_flushes.hpp)
-///     const edit_flushes& flushes()         the barriers that wait for scans
-///     const unconfirmed_edits& unconfirmed()
-///     std::size_t room_for_proposals()      how many edits may be proposed now
-///     bool collect()                        carries out the new requests of the edit tracker. Returns whether an
-///                                           edit was proposed
-///     void plan_deferred()                  retries postponed writes, because the local tree has changed
-///     void turn()                           starts disk work, if there is any
-///     void progress()                       called when something happened that a barrier may wait for
-///     void begun(), void ended()            called before and after each scan. No other disk work runs in between
-///     void root_trouble(error_code)         called instead of ended() if the replicated directory is missing
-/// `Large` is a large_files.
-template <class Host, runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Large>
+struct folder_reader_callbacks {
+    unique_function<std::uint64_t()> generation;        ///< the barrier generation of new scans (edit_flushes.hpp)
+    unique_function<std::size_t()> room_for_proposals;  ///< how many edits may be proposed now
+    /// Carries out the new requests of the edit tracker. Returns whether an edit was proposed.
+    unique_function<bool()> collect;
+    unique_function<void()> plan_deferred;           ///< the local tree has changed: retry postponed writes
+    unique_function<void()> turn;                    ///< new disk work may be due
+    unique_function<void()> progress;                ///< something happened that a barrier may wait for
+    unique_function<void()> begun;                   ///< a scan begins: nothing else may work on the disk
+    unique_function<void()> ended;                   ///< the scan has ended
+    unique_function<void(error_code)> root_trouble;  ///< called instead of ended() if the root is missing
+};
+
+/// Runs on the event loop of `rt`. `Large` is a large_files.
+template <runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Large>
 class folder_reader {
     using directory = typename FileSystem::directory;
 
 public:
-    folder_reader(Host& host, Runtime& rt, FileSystem& fs, Watcher& watch, sync::root_location root,
-                  const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
-                  Large& large, mirror_reports& reports, scan_records<Runtime, Journal>& records,
-                  sync::link_targets& targets)
-        : host_(host), rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options),
-          committed_(committed), tracker_(tracker), large_(large), reports_(reports), records_(records),
-          open_files_(options.open_file_rate), links_(targets, tracker.local()) {}
+    folder_reader(Runtime& rt, FileSystem& fs, Watcher& watch, sync::root_location root, const mirror_options& options,
+                  const folder::tree& committed, sync::edit_tracker& tracker, Large& large, mirror_reports& reports,
+                  scan_records<Runtime, Journal>& records, const edit_flushes& flushes, sync::link_targets& targets,
+                  folder_reader_callbacks callbacks)
+        : rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options), committed_(committed),
+          tracker_(tracker), large_(large), reports_(reports), records_(records), flushes_(flushes),
+          callbacks_(std::move(callbacks)), open_files_(options.open_file_rate), links_(targets, tracker.local()) {}
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
 
@@ -74,16 +74,17 @@ public:
                 list_later(h.what == hint::kind::directory ? h.path : sync::split_path(h.path).parent);
             if (h.what == hint::kind::everything) {
                 ++rescans_;
-                request_scan(sync::whole_directory(), host_.generation());
+                request_scan(sync::whole_directory(), callbacks_.generation());
             } else if (h.what == hint::kind::directory) {
-                if (!h.path.empty()) request_scan({.path = h.path}, host_.generation());
-                request_scan({.path = h.path, .inside = true}, host_.generation());
+                if (!h.path.empty()) request_scan({.path = h.path}, callbacks_.generation());
+                request_scan({.path = h.path, .inside = true}, callbacks_.generation());
             } else {
                 sync::scan_target target{
                     .path = h.path, .removal_seen = h.removed, .moved_here = h.moved_here, .by_other_name = h.by_file};
                 if (h.open_for_write) target.written = sync::open_file::between_writes;
-                if (h.open_for_write) scan_after(options_.open_file_interval, std::move(target), host_.generation());
-                else queue_.add_changed(std::move(target), host_.generation());
+                if (h.open_for_write)
+                    scan_after(options_.open_file_interval, std::move(target), callbacks_.generation());
+                else queue_.add_changed(std::move(target), callbacks_.generation());
             }
         }
     }
@@ -91,7 +92,7 @@ public:
     /// Requests a full scan. Also watches the root again, since its inode may have changed.
     void scan_everything() {
         if (auto opened = sync::open_root(fs_, root_)) watcher_.add("", opened->root);
-        request_scan(sync::whole_directory(), host_.generation());
+        request_scan(sync::whole_directory(), callbacks_.generation());
     }
 
     /// Call when entry `id` of the committed tree has changed. If scans have skipped its path, scans the path again:
@@ -102,7 +103,7 @@ public:
         if (!path || !tracker_.skipped().contains(*path) || tracker_.local().resolve(*path)) return;
         const sync::scan_target there{.path = *path};
         tracker_.forget_skipped(there);
-        request_scan(there, host_.generation());
+        request_scan(there, callbacks_.generation());
     }
 
     /// Checks the stat results of known files for changes that caused no event, queues scans for them, and calls
@@ -116,9 +117,9 @@ public:
     void scan_for_barrier() {
         // Always check the root. If it was unmounted without an event, the barrier would otherwise see no changes and
         // pass.
-        request_scan({}, host_.generation());
-        for (auto& target : barrier_scans_.targets()) request_scan(std::move(target), host_.generation());
-        for (const auto& [entry, held] : tracker_.held()) request_scan({.path = held.path}, host_.generation());
+        request_scan({}, callbacks_.generation());
+        for (auto& target : barrier_scans_.targets()) request_scan(std::move(target), callbacks_.generation());
+        for (const auto& [entry, held] : tracker_.held()) request_scan({.path = held.path}, callbacks_.generation());
     }
 
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
@@ -141,7 +142,7 @@ public:
         for (std::string& path : listings_.take_due(rt_.now()))
             if (tracker_.local().resolve(path))
                 queue_.add(sync::names_in(std::move(path)), sync::scan_queue::background);
-        queue_.turn(rt_.now(), host_.flushes().hurry());
+        queue_.turn(rt_.now(), flushes_.hurry());
     }
     time_point next_due() const { return std::min(queue_.next_due(), listings_.next_due()); }
     bool idle() const noexcept { return queue_.idle(); }
@@ -150,16 +151,16 @@ public:
     /// Starts a scan. Returns false if none is queued, or if less than a quarter of `proposals_max` is free. Most
     /// findings could then not be proposed, and would need another scan.
     bool scan() {
-        if (queue_.idle() || host_.room_for_proposals() < std::max<std::size_t>(1, options_.proposals_max / 4))
+        if (queue_.idle() || callbacks_.room_for_proposals() < std::max<std::size_t>(1, options_.proposals_max / 4))
             return false;
         // Take at least 64 names even if fewer edits may be proposed: most names are unchanged, and tiny scans are
         // slow. Findings beyond the proposal limit are scanned again later.
-        const std::size_t names_max = std::clamp<std::size_t>(host_.room_for_proposals(), 64, 512);
+        const std::size_t names_max = std::clamp<std::size_t>(callbacks_.room_for_proposals(), 64, 512);
         auto batch = queue_.take(names_max);
         const bool in_background = batch.generation == sync::scan_queue::background;
         // No barrier waits for a background scan itself. But its findings may be edits from before an open barrier, so
         // barriers wait for the findings.
-        if (in_background) batch.generation = host_.flushes().oldest().value_or(host_.generation());
+        if (in_background) batch.generation = flushes_.oldest().value_or(callbacks_.generation());
         for (auto target : batch.targets) {
             if (target.names_only) continue;
             // A background scan reaches subdirectories much later. Until then, their skipped files must stay on the
@@ -177,7 +178,7 @@ public:
         request.first_pass = !scanned_once_;
         request.guesses_renames = scanned_once_ && watcher_.counters().polling;
         request.open_max = open_max_;
-        host_.begun();
+        callbacks_.begun();
         (void)tracker_.take_filled();
         auto targets = request.targets;
         std::erase_if(targets, [](const sync::scan_target& target) { return target.names_only; });
@@ -228,7 +229,7 @@ public:
         const auto known = known_at(found.path);
         if (known != before) {
             request_scan({.path = found.path}, generation);
-            return host_.turn();
+            return callbacks_.turn();
         }
         open_files_.was_read(found, rt_.now());
         barrier_scans_.add_if_unreadable(found);
@@ -242,9 +243,9 @@ public:
         if (now_known && now_known->stamps_trusted && sync::same_state(now_known->disk, found.disk))
             request_scan({.path = found.path}, generation);
         tracker_.scan_ended();
-        if (host_.collect() || learned) host_.plan_deferred();
-        host_.turn();
-        host_.progress();
+        if (callbacks_.collect() || learned) callbacks_.plan_deferred();
+        callbacks_.turn();
+        callbacks_.progress();
     }
 
     // --- status -----------------------------------------------------------------------------------------------------
@@ -287,7 +288,7 @@ private:
             },
             alive_.guard([this, callers = std::exchange(unseen_, {})](const std::vector<std::string>& paths) mutable {
                 finds_unseen_ = false;
-                for (const auto& path : paths) request_scan({.path = path}, host_.generation());
+                for (const auto& path : paths) request_scan({.path = path}, callbacks_.generation());
                 for (auto& done : callers) done();
                 if (!unseen_.empty() && !finds_unseen_) begin_unseen_pass();
             }));
@@ -298,7 +299,7 @@ private:
         const std::uint64_t on_the_way = in_background ? sync::scan_queue::background : generation;
         if (result.root_error) {
             for (auto& target : targets) request_scan(std::move(target), on_the_way);
-            return host_.root_trouble(result.root_error);
+            return callbacks_.root_trouble(result.root_error);
         }
         drop_outdated_listings(result.complete);
         if (rt_.now() >= open_more_at_) open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
@@ -332,9 +333,9 @@ private:
         reports_.coarse(result.coarse_volumes);
         // Retry postponed writes only if the scan led to a proposal or a new stat result. Otherwise they would fail
         // again.
-        if (host_.collect() || learned) host_.plan_deferred();
-        records_.write(tracker_, host_.unconfirmed(), !lacks_records_);
-        host_.ended();
+        if (callbacks_.collect() || learned) callbacks_.plan_deferred();
+        records_.write(tracker_, !lacks_records_);
+        callbacks_.ended();
     }
 
     /// Schedules a new listing of the directory at `path`, because something changed in it.
@@ -375,8 +376,8 @@ private:
         tracker_.skip_if_always_changing(found.path, found.changing);
         // Reads of an open file are rate-limited. A waiting barrier lifts the limit, unless the file has changed during
         // too many reads in a row.
-        const auto hurry = host_.flushes().hurry();
-        const bool hurried = hurry && generation <= *hurry && found.changing <= options_.unsettled_looks_max;
+        const auto hurry = flushes_.hurry();
+        const bool hurried = hurry && generation <= *hurry && found.changing <= options_.changing_scans_max;
         const time_point now = rt_.now();  // one value for both sides of the comparison below
         if (open_files_.due(found, now) > now && !hurried) {
             // A background scan needs no retry: the next scan of the whole directory finds the file again.
@@ -396,7 +397,7 @@ private:
             scan_after(options_.settle, {.path = found.path, .grace_over = true}, generation);
             return true;
         }
-        if (host_.room_for_proposals() == 0) {
+        if (callbacks_.room_for_proposals() == 0) {
             request_scan({.path = found.path, .grace_over = found.grace_over}, generation);
             return true;
         }
@@ -437,7 +438,6 @@ private:
         return known ? std::optional(*known) : std::nullopt;
     }
 
-    Host& host_;
     Runtime& rt_;
     FileSystem& fs_;
     Watcher& watcher_;
@@ -448,6 +448,8 @@ private:
     Large& large_;
     mirror_reports& reports_;
     scan_records<Runtime, Journal>& records_;
+    const edit_flushes& flushes_;
+    folder_reader_callbacks callbacks_;
 
     sync::scan_queue queue_;
     sync::stale_listings listings_;

@@ -14,6 +14,7 @@
 #include <lockstep/mirror/disk_steps.hpp>
 #include <lockstep/mirror/options.hpp>
 #include <lockstep/mirror/status.hpp>
+#include <lockstep/mirror/step_scans.hpp>
 #include <lockstep/mirror/taken_names.hpp>
 #include <lockstep/mirror/unconfirmed_edits.hpp>
 #include <lockstep/mirror/unwritable.hpp>
@@ -35,33 +36,39 @@
 
 namespace lockstep {
 
-/// `Host` owns the writer. All its members are called on one event loop:
-///     log_index committed_index()        the log index of the committed tree
-///     folder_mirror_callbacks& callbacks()
-///     void collect()                     carries out the new requests of the edit tracker
-///     void recorded(entry_id)            called when the journal is up to date for this entry
-///     void request_scan(scan_target)     scans a place where the disk may differ from the local tree
-///     void scan_moved(scan_target)       like request_scan(), but open barriers wait, since it may find an edit
-///     void scan_written(scan_target, bool changed)
-///                                        scans a file after open_file_interval, because a program may have it open.
-///                                        `changed`: the file was written since it was last read
-///     void scan_once_trusted(scan_target, const file_status&)
-///                                        scans a file once its timestamps are old enough to reveal further edits
-///     void add_displaced(displaced_item) takes over a replaced file in staging that may be edited or still open
-///     bool is_returning(entry_id)        whether a file from staging will become this entry: do not write another
-///     std::uint64_t room_for_kept()      bytes left in staging for replaced files that may still be open
-///     void begun(), void written()       called before and after each batch. No other disk work runs in between
-///     void root_trouble(error_code)      called instead of written() if the replicated directory is missing
-/// `Large` is a large_files.
-template <class Host, runtime Runtime, file_system FileSystem, class Journal, class Large>
+struct folder_writer_callbacks {
+    unique_function<log_index()> committed_index;  ///< the log index of the committed tree
+    /// Reads the file content that was committed at a log index. Passes nullopt if it cannot be read now.
+    unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
+        read_content;
+    unique_function<void()> collect;           ///< carries out the new requests of the edit tracker
+    unique_function<void(entry_id)> recorded;  ///< the journal is up to date for this entry
+
+    /// Takes over a replaced file in staging that may be edited or still open.
+    unique_function<void(sync::displaced_item)> add_displaced;
+    unique_function<bool(entry_id)> is_returning;    ///< whether a file from staging will become this entry
+    unique_function<std::uint64_t()> room_for_kept;  ///< bytes left in staging for replaced files that may be open
+
+    unique_function<void()> begun;                   ///< a batch begins: nothing else may work on the disk
+    unique_function<void()> written;                 ///< the batch has ended
+    unique_function<void(error_code)> root_trouble;  ///< called instead of written() if the root is missing
+    unique_function<void()> progress;                ///< something happened that a barrier may wait for
+    unique_function<void(report)> observe;
+    unique_function<void(std::string)> fatal;  ///< a write failed, leaving durability unknown: the node must stop
+};
+
+/// Runs on the event loop of `rt`. `Large` is a large_files.
+template <runtime Runtime, file_system FileSystem, class Journal, class Large>
 class folder_writer {
 public:
-    folder_writer(Host& host, Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
+    folder_writer(Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
                   const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
-                  Large& large, const sync::link_targets& targets)
-        : host_(host), rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
-          committed_(committed), tracker_(tracker), large_(large),
-          publications_(committed, tracker.local(), backlog_, targets), nonce_(rt.random()) {}
+                  Large& large, unconfirmed_edits& unconfirmed, step_scans& scans, const sync::link_targets& targets,
+                  folder_writer_callbacks callbacks)
+        : rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
+          committed_(committed), tracker_(tracker), large_(large), unconfirmed_(unconfirmed), scans_(scans),
+          callbacks_(std::move(callbacks)), publications_(committed, tracker.local(), backlog_, targets),
+          nonce_(rt.random()) {}
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
 
@@ -78,12 +85,11 @@ public:
         unconfirmed_.add(id);
         backlog_.add(id, index);
     }
-    const unconfirmed_edits& unconfirmed() const noexcept { return unconfirmed_; }
     void plan_deferred() { backlog_.ready_all(); }
 
     /// Plans and starts a batch. Returns false if there was nothing to do on the disk.
     bool write() {
-        names_.free(tracker_.local(), [this](entry_id id) { backlog_.add(id, host_.committed_index()); });
+        names_.free(tracker_.local(), [this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); });
         // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
         // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
         const std::size_t planned_max = 4 * options_.batch_actions_max;
@@ -95,7 +101,7 @@ public:
     /// Call when the large file of an entry was built in staging, or could not be built.
     void built(entry_id entry, error_code error) {
         if (error) cannot_write(entry, committed_.path_of(entry).value_or(""), error);
-        else backlog_.add(entry, host_.committed_index());
+        else backlog_.add(entry, callbacks_.committed_index());
     }
 
     /// Retries the unwritable paths at once, without waiting for the back-off.
@@ -114,8 +120,8 @@ public:
         }
         if (write_again_at_ <= now) {
             write_again_at_ = never;
-            names_.free_unknown([this](entry_id id) { backlog_.add(id, host_.committed_index()); });
-            for (const auto& [id, trouble] : unwritable_.items()) backlog_.add(id, host_.committed_index());
+            names_.free_unknown([this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); });
+            for (const auto& [id, trouble] : unwritable_.items()) backlog_.add(id, callbacks_.committed_index());
         }
     }
 
@@ -158,7 +164,7 @@ private:
                 anew = tracker_.adopt_directory(id, committed_) || anew;
             tracker_.adopt_mount_point(id, committed_);
         }
-        if (anew) host_.collect();
+        if (anew) callbacks_.collect();
         std::set<entry_id> todo(entries.begin(), entries.end());
         const bool is_stuck = rt_.now() - progress_at_ > publication_wait_max && !large_.is_building();
         if (!publications_.empty() && is_stuck) publications_.give_up();
@@ -169,7 +175,7 @@ private:
         auto plan = folder::make_plan(
             next, tracker_.local(), entries,
             [this](entry_id id) {
-                return tracker_.is_busy(id) || large_.is_read(id) || host_.is_returning(id) || waits_for_room(id);
+                return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id) || waits_for_room(id);
             },
             folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
         for (entry_id id : plan.deferred) {
@@ -182,16 +188,17 @@ private:
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
         for (entry_id id : plan.rest) {
-            backlog_.add(id, host_.committed_index());
+            backlog_.add(id, callbacks_.committed_index());
             todo.erase(id);
         }
         auto actions = disk_steps(plan.actions, tracker_, unconfirmed_, [this](const sync::local_record& record) {
             tracker_.adopted(record);  // only versions changed; confirm() gets them into the journal
-            confirm(record.id, host_.committed_index());
+            confirm(record.id, callbacks_.committed_index());
         });
         for (const auto& action : actions) {
             todo.erase(action.entry);
-            backlog_.add(action.entry, host_.committed_index());  // the entry may need further steps after this one
+            backlog_.add(action.entry,
+                         callbacks_.committed_index());  // the entry may need further steps after this one
         }
         const std::size_t behind = backlog_.size();
         for (entry_id id : todo) {
@@ -204,11 +211,11 @@ private:
         if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
         if (actions.empty()) {
             // A disk error also ends without a write, if the cluster has removed the last unwritable file.
-            if (auto over = unwritable_.batch_ended()) host_.callbacks().observe(std::move(*over));
-            host_.callbacks().progress();
+            if (auto over = unwritable_.batch_ended()) callbacks_.observe(std::move(*over));
+            callbacks_.progress();
             return false;
         }
-        host_.begun();
+        callbacks_.begun();
         is_writing_ = true;
         contents_.find(std::move(actions), volumes_.volume());
         return true;
@@ -217,7 +224,7 @@ private:
     cross_volume_callbacks callbacks_for_volumes() {
         cross_volume_callbacks callbacks;
         callbacks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id); };
-        callbacks.plan_again = [this](entry_id id) { backlog_.add(id, host_.committed_index()); };
+        callbacks.plan_again = [this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); };
         callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
         callbacks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
         return callbacks;
@@ -228,7 +235,8 @@ private:
     bool waits_for_room(entry_id id) const {
         const auto at = unwritable_.items().find(id);
         return at != unwritable_.items().end() && at->second.why == errc::kept_files_full &&
-               host_.room_for_kept() == 0 && committed_.find(id) && committed_.find(id)->size > options_.inline_max;
+               callbacks_.room_for_kept() == 0 && committed_.find(id) &&
+               committed_.find(id)->size > options_.inline_max;
     }
 
     /// Call when the local tree has `id` and another entry with the same inode. One of the two local records is
@@ -236,8 +244,8 @@ private:
     void scan_rivals(entry_id id) {
         const auto* record = tracker_.local().find(id);
         for (const auto* claims : {record, tracker_.local().rival(*record)})
-            if (auto path = tracker_.local().path_of(claims->id)) host_.request_scan({.path = *path});
-        if (tracker_.forget_if_unreachable(id)) host_.collect();
+            if (auto path = tracker_.local().path_of(claims->id)) scans_.scan({.path = *path});
+        if (tracker_.forget_if_unreachable(id)) callbacks_.collect();
     }
 
     /// Call when the disk holds the committed state of the entry. If a user made that edit here, adds a step that
@@ -248,12 +256,12 @@ private:
         if (is_in_parked && unconfirmed_.contains(id)) return backlog_.defer(id);
         if (auto step = unconfirmed_.take_step(id, committed_, tracker_.local())) {
             actions.push_back(std::move(*step));
-            backlog_.add(id, host_.committed_index());
+            backlog_.add(id, callbacks_.committed_index());
             return;
         }
         // A file under a temporary name (taken_names.hpp) stays in the backlog until it has its committed name.
         if (!names_.contains(id)) backlog_.done(id);
-        host_.recorded(id);
+        callbacks_.recorded(id);
         unwritable_.erase(id);
         unconfirmed_.done(id);
         large_.forget(id);
@@ -262,7 +270,7 @@ private:
     batch_contents_callbacks callbacks_for_contents() {
         batch_contents_callbacks callbacks;
         callbacks.read = [this](log_index index, content::chunk_ref content, auto done) {
-            host_.callbacks().read_content(index, content, std::move(done));
+            callbacks_.read_content(index, content, std::move(done));
         };
         callbacks.building = [this](entry_id id) { backlog_.suspend(id); };
         callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
@@ -273,11 +281,11 @@ private:
     void materialise(std::vector<sync::disk_action> actions) {
         if (actions.empty()) {
             is_writing_ = false;
-            return host_.written();
+            return callbacks_.written();
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
-        sync::disk_request request{root_, std::move(actions), nonce_++, host_.room_for_kept(), volumes_.volume()};
+        sync::disk_request request{root_, std::move(actions), nonce_++, callbacks_.room_for_kept(), volumes_.volume()};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto* top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
@@ -297,13 +305,13 @@ private:
         is_writing_ = false;
         if (result.fatal) {
             if (result.fatal != errc::halted)
-                host_.callbacks().fatal("writing to " + root_.native_path + " failed, this node stops (" +
-                                        result.detail + ": " + result.fatal.message() + ")");
+                callbacks_.fatal("writing to " + root_.native_path + " failed, this node stops (" + result.detail +
+                                 ": " + result.fatal.message() + ")");
             return;
         }
         if (result.root_error) {
             for (const auto& action : actions) unconfirmed_.add_again(action);
-            return host_.root_trouble(result.root_error);
+            return callbacks_.root_trouble(result.root_error);
         }
         using status = sync::disk_outcome::status;
         std::set<entry_id> unfinished;
@@ -312,11 +320,11 @@ private:
                 unfinished.insert(actions[i].entry);
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
-            if (outcome.displaced && outcome.what != status::done) host_.add_displaced(*outcome.displaced);
+            if (outcome.displaced && outcome.what != status::done) callbacks_.add_displaced(*outcome.displaced);
             // The entry's large file may have failed to build during this step. Once off the unwritable list, the entry
             // would never be retried, so queue it again.
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
-                backlog_.add(actions[i].entry, host_.committed_index());
+                backlog_.add(actions[i].entry, callbacks_.committed_index());
             const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
             if (outcome.what == status::done) step_done(actions[i], outcome);
             else if (outcome.what == status::not_tried) defer(actions[i]);
@@ -325,10 +333,10 @@ private:
             else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
                 trouble(actions[i], outcome.error);
         }
-        if (auto over = unwritable_.batch_ended()) host_.callbacks().observe(std::move(*over));
+        if (auto over = unwritable_.batch_ended()) callbacks_.observe(std::move(*over));
         forget_lost();
-        host_.written();
-        host_.callbacks().progress();
+        callbacks_.written();
+        callbacks_.progress();
     }
 
     void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
@@ -337,7 +345,7 @@ private:
         const std::string& path = action.to_path.empty() ? action.path : action.to_path;
         if (outcome.returned) {
             tracker_.placed(outcome.record);
-            host_.scan_moved({.path = tracker_.local().path_of(outcome.record.id).value_or(""), .deep = true});
+            scans_.scan_for_edit({.path = tracker_.local().path_of(outcome.record.id).value_or(""), .deep = true});
             return plan_deferred();
         }
         if (action.what == kind::remove_file || action.what == kind::remove_directory) {
@@ -345,28 +353,13 @@ private:
             tracker_.removed(action.entry);
             // Discard the file's proposals in proposal_log. Otherwise a restart would conclude from them that the file
             // is on this disk, find it missing, and propose its removal.
-            host_.recorded(action.entry);
+            callbacks_.recorded(action.entry);
         } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
         else if (action.what != kind::forget) tracker_.placed(outcome.record);
-        if (action.what == kind::make_directory || action.what == kind::move) watch_again(action, path);
-        // The other hard links of the file now have these attributes too.
-        if (action.what == kind::set_attributes && outcome.record.disk.links > 1)
-            for (auto& other : tracker_.local().other_paths_of(outcome.record))
-                host_.request_scan({.path = std::move(other)});
-        // If a program may have the file open, delay the next scan, so that the file is not read after every write.
-        if (action.what == kind::confirm && outcome.record.maybe_open) {
-            if (outcome.scan_again || !outcome.record.stamps_trusted)
-                host_.scan_written({.path = path}, outcome.scan_again);
-        }
-        // A user may have edited the file during the step, or just before a move. No event reports that under the
-        // current path, so request a scan.
-        else if (outcome.scan_again || (action.what == kind::move && !outcome.record.stamps_trusted))
-            host_.scan_moved({.path = path});
-        else if (!outcome.record.stamps_trusted && action.what != kind::park && !path.empty())
-            host_.scan_once_trusted({.path = path}, outcome.record.disk);
-        if (outcome.displaced) host_.add_displaced(*outcome.displaced);
+        scans_.done(action, outcome, tracker_.local());
+        if (outcome.displaced) callbacks_.add_displaced(*outcome.displaced);
         if (outcome.rights_dropped)
-            host_.callbacks().observe(
+            callbacks_.observe(
                 {report::level::warning,
                  path + ": lost its set-id bits and capabilities, because another node changed the file"});
         // A newer version may have been committed during the step. The disk now holds all changes up to the written
@@ -383,20 +376,10 @@ private:
         if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
     }
 
-    /// Requests a scan of a directory that was created or moved. The scan also adds watches under the new path.
-    void watch_again(const sync::disk_action& action, const std::string& path) {
-        if (action.record.type != folder::entry_type::directory) return;
-        if (action.what == sync::disk_action::kind::move) host_.scan_moved({.path = path, .deep = true});
-        else host_.request_scan({.path = path, .deep = true});
-    }
-
     /// Call when a step found that the disk differs from the local tree. Scans the step's paths, and retries later.
     /// `lost`: the file or directory was neither at its path nor in staging (see forget_lost()).
     void scan_and_retry(const sync::disk_action& action, bool lost) {
-        for (const auto& path : {action.path, action.to_path})
-            if (!path.empty()) host_.request_scan({.path = path});
-        if (action.what == sync::disk_action::kind::remove_directory)
-            host_.request_scan({.path = action.path, .inside = true});
+        scans_.found_difference(action);
         defer(action);
         if (lost) lost_.push_back(action.entry);
     }
@@ -406,7 +389,7 @@ private:
     void forget_lost() {
         for (entry_id id : std::exchange(lost_, {}))
             if (!tracker_.local().path_of(id)) tracker_.removed(id);
-        host_.collect();
+        callbacks_.collect();
     }
 
     /// Call when a user's file was not at its path for the fsync. It may have been renamed, which a polling watcher
@@ -414,14 +397,14 @@ private:
     /// power failure could then destroy the only copy. So wait three retry intervals for the watcher before scanning.
     void wait_for_event(const sync::disk_action& action) {
         const time_point since = unconfirmed_.missed(action.entry, rt_.now());
-        if (rt_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, false);
+        if (rt_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, /*lost=*/false);
         defer(action);
     }
 
     void trouble(const sync::disk_action& action, error_code why) {
         if (why == errc::halted) return;
         unconfirmed_.add_again(action);
-        if (why == errc::cross_device) host_.request_scan({});  // look for a newly mounted volume
+        if (why == errc::cross_device) scans_.scan({});  // look for a newly mounted volume
         if (why == errc::cross_device && volumes_.learn_immovable(action)) return defer(action);
         cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why);
     }
@@ -438,18 +421,18 @@ private:
         const bool is_new = !names_.contains(wanted->id);
         if (!names_.add(*wanted, is_known ? other->where.name : std::string{})) return false;
         if (is_new && names_.size() <= unwritable_paths::named_max)
-            host_.callbacks().observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
-                                                                 ": cannot be written: " + outcome.error.message()});
+            callbacks_.observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
+                                                          ": cannot be written: " + outcome.error.message()});
         if (!is_known && write_again_at_ == never)
             write_again_at_ = rt_.now() + unwritable_paths::pause_max * options_.retry_after;
         unconfirmed_.add_again(action);
-        backlog_.add(wanted->id, host_.committed_index());
+        backlog_.add(wanted->id, callbacks_.committed_index());
         return true;
     }
 
     void cannot_write(entry_id entry, const std::string& path, error_code why) {
         if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
-            host_.callbacks().observe(std::move(*said));
+            callbacks_.observe(std::move(*said));
         backlog_.suspend(entry);
         write_again_later();
     }
@@ -464,7 +447,6 @@ private:
         retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
     }
 
-    Host& host_;
     Runtime& rt_;
     FileSystem& fs_;
     std::shared_ptr<Journal> journal_;
@@ -473,13 +455,15 @@ private:
     const folder::tree& committed_;
     sync::edit_tracker& tracker_;
     Large& large_;
+    unconfirmed_edits& unconfirmed_;
+    step_scans& scans_;
+    folder_writer_callbacks callbacks_;
 
     /// If no step succeeds for this long, delayed symlinks and directory renames stop waiting for their files.
     static constexpr duration publication_wait_max = std::chrono::seconds(10);
 
     sync::backlog backlog_;
     sync::publications publications_;
-    unconfirmed_edits unconfirmed_;
     std::vector<entry_id> lost_;
     unwritable_paths unwritable_;
     taken_names names_;

@@ -20,7 +20,7 @@ struct mirror_options {
     // files that programs have open
     duration open_file_interval{};
     std::uint64_t open_file_rate = 0;
-    unsigned unsettled_looks_max = 0;
+    unsigned changing_scans_max = 0;
     std::uint64_t kept_bytes_max = 0;
     duration kept_for{};
 

@@ -22,8 +22,9 @@ template <runtime Runtime, class Journal>
 class scan_records {
 public:
     /// `failed` is called if the journal cannot be written, and the node must stop.
-    scan_records(Runtime& rt, std::shared_ptr<Journal> journal, unique_function<void(std::string)> failed)
-        : rt_(rt), journal_(std::move(journal)), failed_(std::move(failed)) {}
+    scan_records(Runtime& rt, std::shared_ptr<Journal> journal, const unconfirmed_edits& unconfirmed,
+                 unique_function<void(std::string)> failed)
+        : rt_(rt), journal_(std::move(journal)), unconfirmed_(unconfirmed), failed_(std::move(failed)) {}
     scan_records(const scan_records&) = delete;
     scan_records& operator=(const scan_records&) = delete;
 
@@ -32,22 +33,22 @@ public:
     ///
     /// `all_seen` is false during the first full scan of a node that started without local records. Listings are not
     /// written then, because the next start would take the root's listing as proof that this scan had finished.
-    void write(sync::edit_tracker& tracker, const unconfirmed_edits& unconfirmed, bool all_seen) {
+    void write(sync::edit_tracker& tracker, bool all_seen) {
         std::vector<byte_buffer> records;
         const auto add = [&](entry_id id, bool listed) {
             const auto* record = tracker.local().find(id);
             const bool still =
                 record && !record->parked && (record->stamps_trusted || record->held != sync::hold::none);
-            if (!still || !tracker.may_be_recorded(id) || unconfirmed.contains(id)) return;
+            if (!still || !tracker.may_be_recorded(id) || unconfirmed_.contains(id)) return;
             sync::local_record known = *record;
             if (!listed) known.listed_ns = 0;
             records.push_back(sync::encode_record(known));
         };
-        for (entry_id id : tracker.take_rerecorded()) add(id, false);
-        if (tracker.proposals().empty() && tracker.delayed().empty() && unconfirmed.empty() && all_seen) {
+        for (entry_id id : tracker.take_rerecorded()) add(id, /*listed=*/false);
+        if (tracker.proposals().empty() && tracker.delayed().empty() && unconfirmed_.empty() && all_seen) {
             for (entry_id id : tracker.take_listed()) {
                 if (id == root_entry) records.push_back(sync::encode_record(tracker.local().root()));
-                else add(id, true);
+                else add(id, /*listed=*/true);
             }
         }
         if (records.empty()) return;
@@ -63,6 +64,7 @@ public:
 private:
     Runtime& rt_;
     std::shared_ptr<Journal> journal_;
+    const unconfirmed_edits& unconfirmed_;
     unique_function<void(std::string)> failed_;
     lifetime alive_;
 };

@@ -20,7 +20,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -44,11 +43,12 @@ public:
         : options_(std::move(options)), rt_(rt), fs_(fs), observer_(observer),
           member_(member_options_of(options_), rt, fs, streams, observer, callbacks_for_member()),
           tree_(member_, rt, fs, tree_options_of(options_), callbacks_for_tree()),
-          watcher_(rt, fs, kernel, options_.watcher),
-          session_(member_, rt, fs, tree_.committed(),
-                   {options_.resend_after, options_.formation_interval, options_.log_format}),
+          watcher_(rt, fs, kernel, options_.watcher), session_(member_, rt, fs, tree_.committed(),
+                                                               {.resend_after = options_.resend_after,
+                                                                .resend_lost_after = options_.formation_interval,
+                                                                .log_format = options_.log_format}),
           recovery_(rt, fs, state_path(options_), options_.retry_after, callbacks_for_recovery()),
-          renewal_(member_, rt), barriers_(barrier_host_, options_.formation_interval) {}
+          renewal_(member_, rt), barriers_(options_.id, options_.formation_interval, callbacks_for_barriers()) {}
     folder_node(const folder_node&) = delete;
     folder_node& operator=(const folder_node&) = delete;
     ~folder_node() { stop(); }
@@ -96,11 +96,6 @@ public:
     /// empty. Returns the number of paths affected.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
         return mirror_running_ ? mirror_->decide_removals(path, choice) : 0;
-    }
-
-    /// An older name of decide_removals().
-    std::size_t settle_removals(const std::string& path, removal_choice choice) {
-        return decide_removals(path, choice);
     }
 
     /// Asks each peer up to which log index its directory is up to date. status() includes the latest answers.
@@ -201,6 +196,31 @@ private:
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.fatal = [this](std::string why) { member_.fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };
+        return callbacks;
+    }
+
+    barriers_callbacks callbacks_for_barriers() {
+        barriers_callbacks callbacks;
+        callbacks.now = [this] { return rt_.now(); };
+        callbacks.later = [this](unique_function<void()> f) { rt_.post(alive_.guard(std::move(f))); };
+        callbacks.turn_soon = [this] { member_.turn_soon(); };
+        callbacks.leader = [this] { return member_.leader(); };
+        callbacks.is_leader = [this] { return member_.is_leader(); };
+        callbacks.peers = [this] { return member_.members().peers(); };
+        callbacks.reachable = [this] { return member_.reachable(); };
+        callbacks.send = [this](node_id to, const envelope_body& message) { member_.send(to, message); };
+        callbacks.confirm_committed = [this](auto done) { member_.read_barrier(std::move(done)); };
+        callbacks.can_sync = [this] { return mirror_running_; };
+        callbacks.flush_edits = [this](auto until, auto done) { mirror_->flush(std::move(done), std::move(until)); };
+        callbacks.edits_left_out = [this] { return mirror_->edits_left_out(); };
+        callbacks.undecided = [this] { return condition().undecided(); };
+        callbacks.waiting_for = [this] { return condition().waiting_for(); };
+        callbacks.synced_index = [this] { return condition().synced_index(); };
+        callbacks.unwritable_at = [this](log_index index) { return condition().unwritable_at(index); };
+        callbacks.finally_unwritable_at = [this](log_index index) { return condition().finally_unwritable_at(index); };
+        callbacks.retry_writes = [this] {
+            if (mirror_running_) mirror_->retry_writes();
+        };
         return callbacks;
     }
 
@@ -356,39 +376,6 @@ private:
         return node_condition{options_, member_, tree_, recovery_, mirror_running_ ? mirror_.get() : nullptr};
     }
 
-    /// The interface through which `barriers_` calls the node.
-    struct barrier_host {
-        folder_node& node;
-
-        void flush_edits(std::shared_ptr<const time_point> until, unique_function<void()> done) {
-            node.mirror_->flush(std::move(done), std::move(until));
-        }
-        void confirm_committed(unique_function<void(bool, log_index)> done) {
-            node.member_.read_barrier(std::move(done));
-        }
-        void send(node_id to, const envelope_body& message) { node.member_.send(to, message); }
-        void later(unique_function<void()> f) { node.rt_.post(node.alive_.guard(std::move(f))); }
-        void tick_soon() { node.member_.turn_soon(); }
-        time_point now() const { return node.rt_.now(); }
-        node_id self() const { return node.options_.id; }
-        node_id leader() const { return node.member_.leader(); }
-        bool is_leader() const { return node.member_.is_leader(); }
-        std::set<node_id> reachable() const { return node.member_.reachable(); }
-        const std::set<node_id>& peers() const { return node.member_.members().peers(); }
-        bool can_sync() const { return node.mirror_running_; }
-        log_index synced_index() const { return node.condition().synced_index(); }
-        std::string waiting_for() const { return node.condition().waiting_for(); }
-        std::string undecided() const { return node.condition().undecided(); }
-        std::string unwritable_at(log_index index) const { return node.condition().unwritable_at(index); }
-        std::string finally_unwritable_at(log_index index) const {
-            return node.condition().finally_unwritable_at(index);
-        }
-        void retry_writes() {
-            if (node.mirror_running_) node.mirror_->retry_writes();
-        }
-        left_out edits_left_out() const { return node.mirror_->edits_left_out(); }
-    };
-
     node_options options_;
     mirror_options mirror_options_ = mirror_options_of(options_);
     runtime_type& rt_;
@@ -404,8 +391,7 @@ private:
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     std::unique_ptr<mirror_type> mirror_;
     bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory
-    barrier_host barrier_host_{*this};
-    barriers<barrier_host> barriers_;
+    barriers barriers_;
 
     conflict_copies conflict_copies_;
     peer_disks peer_disks_;

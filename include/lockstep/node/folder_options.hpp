@@ -54,7 +54,7 @@ inline mirror_options mirror_options_of(const node_options& o) {
     m.barrier_files_max = o.barrier_files_max;
     m.open_file_interval = o.open_file_interval;
     m.open_file_rate = o.open_file_rate;
-    m.unsettled_looks_max = o.unsettled_looks_max;
+    m.changing_scans_max = o.unsettled_looks_max;
     m.kept_bytes_max = o.kept_bytes_max;
     m.kept_for = o.kept_for;
     m.inline_max = o.inline_max;

@@ -37,7 +37,7 @@ struct tracker_options {
     duration racy = std::chrono::milliseconds(60);   ///< minimum age of a trusted timestamp
     duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
     /// After this number of scans, a file that is still being written is read as it is.
-    unsigned unsettled_looks_max = 5;
+    unsigned changing_scans_max = 5;
     std::uint64_t inline_max = 64 << 10;             ///< bytes; larger files take noticeable time to read
     duration absent_disk = std::chrono::seconds(1);  ///< pause between checks for an unmounted volume
 };

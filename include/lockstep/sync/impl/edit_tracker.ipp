@@ -100,7 +100,7 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
                        .changing_since = known ? known->hash : content_hash{}};
     // Continue the count only if no new content was read in between. Otherwise the file is merely saved often.
     if (target.changing_since == found.changing_since) target.changing += found.changing;
-    if (target.changing >= options_.unsettled_looks_max) {
+    if (target.changing >= options_.changing_scans_max) {
         sometimes(probe::open_file_taken_as_it_is);
         target.written = open_file::take;
     }
@@ -108,9 +108,9 @@ LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::
     scan_again(std::move(target), options_.open_file_interval, generation);
 }
 
-/// At `unsettled_looks_max` the file is read despite its writer. A higher count means that this read failed too.
+/// At `changing_scans_max` the file is read despite its writer. A higher count means that this read failed too.
 LOCKSTEP_DECL void edit_tracker::skip_if_always_changing(const std::string& path, unsigned changing) {
-    if (changing > options_.unsettled_looks_max) skipped_[path] = skip_reason::always_changing;
+    if (changing > options_.changing_scans_max) skipped_[path] = skip_reason::always_changing;
 }
 
 LOCKSTEP_DECL std::string edit_tracker::written_without_end() const {
