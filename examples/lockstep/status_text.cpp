@@ -318,7 +318,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
                details_of(status);
     add_paths(problems, status, "held", paths_shown_max);
     add_paths(problems, status, "unwritable", paths_shown_max);
-    add_paths(problems, status, "skipped", paths_shown_max, false);
+    add_paths(problems, status, "skipped", paths_shown_max, /*with_held=*/false);
     if (number_of(group_of(status, "queue_depths"), "large_edits") != 0) add_transfers(problems, status);
     if (!problems.empty()) text += "\n" + problems;
     return text + "\n" + node_lines(all, now);

@@ -190,8 +190,8 @@ private:
         std::uint64_t owner = user;
         bool writable = false;
         bool lock = false;
-        inode_ptr directory;  ///< the directory in which the file was opened; updated by renames
-        std::string name;
+        inode_ptr directory{};  ///< the directory in which the file was opened; updated by renames
+        std::string name{};
     };
     struct name_edit {
         inode_ptr directory;

@@ -65,7 +65,6 @@ class sim_file_system {
 
     protected:
         friend class sim_file_system;
-        friend class sim_kernel_events;
         handle(sim_disk& disk, life who, sim_disk::fd f) : disk_(&disk), who_(std::move(who)), fd_(f) {}
         void close() noexcept {
             if (fd_ != 0 && who_->alive) {

@@ -74,7 +74,7 @@ public:
 
     result<watch_id> add(const sim_file_system::directory& dir) {
         if (!who_->alive || !started_) return make_error_code(errc::halted);
-        const inode_ptr inode = disk_.inode_of(dir.fd_);
+        const inode_ptr inode = disk_.inode_of(dir.native_handle());
         if (!inode || inode->links == 0) return make_error_code(errc::not_found);
         const auto known = watches_.find(inode->serial);
         if (known != watches_.end()) return known->second;
@@ -89,7 +89,7 @@ public:
     /// Watches a file for a single event, like inotify with IN_ONESHOT.
     result<watch_id> add_file(const sim_file_system::directory& dir, std::string_view name) {
         if (!who_->alive || !started_) return make_error_code(errc::halted);
-        const inode_ptr parent = disk_.inode_of(dir.fd_);
+        const inode_ptr parent = disk_.inode_of(dir.native_handle());
         const auto at = parent ? parent->entries.find(std::string(name)) : decltype(parent->entries.end()){};
         if (!parent || at == parent->entries.end() || at->second->type != file_type::regular)
             return make_error_code(errc::not_found);

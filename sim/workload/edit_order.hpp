@@ -49,22 +49,22 @@ struct edit_grammar {
     bool opens = false;  ///< the edit opens the path, so it accepts "held DURATION"
 };
 inline constexpr edit_grammar edit_grammars[] = {
-    {""},
-    {"write", false, edit_number::bytes, true, true},
-    {"overwrite", false, edit_number::bytes, true, true},
-    {"save", false, edit_number::bytes, true, true},
-    {"append", false, edit_number::bytes, false, true},
-    {"truncate", false, edit_number::bytes, false, true},
-    {"rewrite"},
-    {"patch"},
-    {"remove"},
-    {"remove-tree"},
-    {"mkdir"},
-    {"move", true},
-    {"symlink", true},
-    {"link", true},
-    {"chmod", false, edit_number::mode, false, true},
-    {"touch", false, edit_number::none, false, true},
+    {.name = ""},
+    {.name = "write", .number = edit_number::bytes, .may_sync = true, .opens = true},
+    {.name = "overwrite", .number = edit_number::bytes, .may_sync = true, .opens = true},
+    {.name = "save", .number = edit_number::bytes, .may_sync = true, .opens = true},
+    {.name = "append", .number = edit_number::bytes, .opens = true},
+    {.name = "truncate", .number = edit_number::bytes, .opens = true},
+    {.name = "rewrite"},
+    {.name = "patch"},
+    {.name = "remove"},
+    {.name = "remove-tree"},
+    {.name = "mkdir"},
+    {.name = "move", .to = true},
+    {.name = "symlink", .to = true},
+    {.name = "link", .to = true},
+    {.name = "chmod", .number = edit_number::mode, .opens = true},
+    {.name = "touch", .opens = true},
 };
 inline constexpr std::uint64_t ordered_bytes_max = 1'000'000;
 

@@ -89,7 +89,7 @@ public:
     /// Reads committed entries from the start of the range, up to about `bytes_max` bytes.
     void read_log(log_index from, log_index to, std::size_t bytes_max,
                   unique_function<void(std::vector<raft::entry>)> done) {
-        read({from, to, bytes_max}, false, std::move(done));
+        read({from, to, bytes_max}, /*again=*/false, std::move(done));
     }
 
 private:
@@ -158,7 +158,7 @@ private:
     }
 
     void fetch(const raft::fetch_request& wanted) {
-        read({wanted.from, wanted.to, wanted.bytes_max}, false,
+        read({wanted.from, wanted.to, wanted.bytes_max}, /*again=*/false,
              [this](std::vector<raft::entry> entries) { step(raft::input::fetched{std::move(entries)}); });
     }
 
@@ -175,7 +175,7 @@ private:
                                                                       const storage_error& error) mutable {
             if (stopped_) return;
             if (records.empty() && is_damage(error.code)) {
-                if (!again) return read(wanted, true, std::move(done));
+                if (!again) return read(wanted, /*again=*/true, std::move(done));
                 sometimes(probe::log_could_not_be_read);
                 stopped_ = true;
                 return callbacks_.damaged ? callbacks_.damaged(error) : callbacks_.fatal(error);

@@ -267,8 +267,8 @@ private:
     }
     /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
     void remove(building& b) {
-        offload(
-            rt_, lane::large, [builder = b.builder] { return builder->remove(), 0; }, [](int) {});
+        rt_.offload(
+            lane::large, [builder = b.builder] { builder->remove(); }, [] {});
     }
     void drop(building_at at) {
         if (at->second.mending) exchange_.cancel(*at->second.mending);

@@ -56,8 +56,8 @@ public:
                                                 ", not to node " + std::to_string(self.value));
         state->identity_ = std::move(*identity);
         const bool is_copy = is_copied_state(fs, state->directory_, state->identity_);
-        const copied_state what =
-            adopt_copied_state(state->identity_, is_copy, options.state_moved, options.peers.empty(), fresh);
+        const state_origin origin{.is_copy = is_copy, .moved = options.state_moved, .alone = options.peers.empty()};
+        const copied_state what = adopt_copied_state(state->identity_, origin, fresh);
         // Also upgrade an identity file of format version 1: it lacks the birth time by which copies are detected.
         if (what != copied_state::none || state->identity_.written_to == identity_file{})
             if (auto written = state->write(state->identity_); !written)

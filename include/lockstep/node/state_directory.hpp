@@ -302,8 +302,8 @@ private:
 
     /// If the state directory is a copy, updates the identity file and the marker file, and sets `told` to a warning.
     start_result handle_copy(directory& root, const node_options& options, disk_id fresh, std::string& told) {
-        const copied_state what =
-            adopt_copied_state(identity_, is_copy_, options.state_moved, options.peers.empty(), fresh);
+        const state_origin origin{.is_copy = is_copy_, .moved = options.state_moved, .alone = options.peers.empty()};
+        const copied_state what = adopt_copied_state(identity_, origin, fresh);
         if (what == copied_state::none) return {};
         if (what == copied_state::older && !identity_.founding)
             identity_.marked = false;  // lets mark() overwrite the marker file, which has the old disk id

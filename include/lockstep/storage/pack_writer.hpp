@@ -157,10 +157,10 @@ private:
             return fail(failure(written.error(), name, "cannot write"), !is_temporary(written.error()));
         }
         if (auto synced = fs_.sync_file(*made); !synced) {
-            return fail(failure(synced.error(), name, "cannot sync"), true);
+            return fail(failure(synced.error(), name, "cannot sync"), /*final=*/true);
         }
         if (auto synced = fs_.sync_directory(dir_); !synced) {
-            return fail({synced.error(), "cannot sync " + path_}, true);
+            return fail({synced.error(), "cannot sync " + path_}, /*final=*/true);
         }
         sealing_.emplace();
         sealing_->pack = header;
@@ -184,7 +184,8 @@ private:
         if (unsynced_.empty()) return true;
         if (!flush()) return false;
         if (auto synced = fs_.sync_data(*file_); !synced) {
-            return fail(failure(synced.error(), pack_format::pack_name(sealing_->pack.number), "cannot sync"), true);
+            return fail(failure(synced.error(), pack_format::pack_name(sealing_->pack.number), "cannot sync"),
+                        /*final=*/true);
         }
         synced_ = offset_;
         sealing_->pack_bytes = synced_;
@@ -200,7 +201,7 @@ private:
 
     /// Precondition: commit() has succeeded, because an index may only contain durable records.
     bool seal() {
-        if (auto error = write_index(*sealing_); error.code) return fail(std::move(error), true);
+        if (auto error = write_index(*sealing_); error.code) return fail(std::move(error), /*final=*/true);
         file_.reset();
         sealing_.reset();
         return true;
@@ -213,7 +214,9 @@ private:
         if (!file_) return;
         offset_ = synced_;
         auto cut = fs_.resize(*file_, synced_);
-        if (!cut) fail(failure(cut.error(), pack_format::pack_name(sealing_->pack.number), "cannot truncate"), true);
+        if (!cut)
+            fail(failure(cut.error(), pack_format::pack_name(sealing_->pack.number), "cannot truncate"),
+                 /*final=*/true);
     }
 
     FileSystem& fs_;

@@ -316,7 +316,7 @@ public:
         if (!file_) {
             auto root = open_root(fs_, root_);
             if (!root) return root.error();
-            auto staging = open_staging(fs_, *root, volume_, true);
+            auto staging = open_staging(fs_, *root, volume_, /*make=*/true);
             if (!staging) return staging.error();
             (void)fs_.remove_file(*staging, name_);
             if (const auto room = fs_.available_bytes(*staging); room && *room < data_bytes_)

@@ -84,7 +84,7 @@ private:
             out_.root_error = root.error();
             return false;
         }
-        auto staging = open_staging(fs_, *root, request_.volume, true);
+        auto staging = open_staging(fs_, *root, request_.volume, /*make=*/true);
         const bool is_read_only = !staging && !request_.volume.empty() &&
                                   (staging.error() == errc::read_only || staging.error() == errc::permission_denied);
         if (!staging && !is_read_only) {

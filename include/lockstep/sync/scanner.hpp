@@ -253,14 +253,15 @@ private:
             if (there != name) {
                 // The file system ignores case, and the stat of `a` found the file `A`. So `a` itself does not exist.
                 if (known) vanished(parent, path, known->id, how);
-                return scan_name(parent, parent_path, there, how, true);
+                return scan_name(parent, parent_path, there, how, /*listed=*/true);
             }
         }
         const std::size_t told = out_.findings.size();
         if (status->type == file_type::directory) scan_directory(std::move(found), known, how.deep);
         else {
             check_time_grain(path, found.disk);
-            if (found.disk.links > 1 && needs_own_watch(found.disk, false, {})) watch(path, name, found.disk.inode);
+            if (found.disk.links > 1 && needs_own_watch(found.disk, /*by_other_name=*/false, {}))
+                watch(path, name, found.disk.inode);
             scan_content(parent, name, std::move(found), known, how);
         }
         if (parent_path.empty() || out_.findings.size() == told) return;
@@ -301,7 +302,7 @@ private:
             const bool is_mount_now = (is_mount && !was_mount) || is_other_disk;
             // Even without a chmod since the last scan, `known->mode` may differ from the disk. Report that too.
             if (is_back || is_mount_now || changed != 0 || known->mode != (found.disk.mode & 0777))
-                add_change(std::move(found), *known, false);
+                add_change(std::move(found), *known, /*content=*/false);
         } else if (const local_record* from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
                    from && from->type == folder::entry_type::directory && renames_.has_left(*from, found)) {
             found.what = finding::kind::moved;
@@ -369,7 +370,7 @@ private:
         const bool is_held = known && known->held != hold::none;
         if (known && known->type == type && known->stamps_trusted && !is_held && same_state(known->disk, found.disk)) {
             if (how.by_other_name && found.disk.links <= 1 &&
-                needs_own_watch(found.disk, true, writers_of(parent, name)))
+                needs_own_watch(found.disk, /*by_other_name=*/true, writers_of(parent, name)))
                 watch(found.path, name, found.disk.inode);
             return;
         }

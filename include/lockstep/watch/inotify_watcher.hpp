@@ -118,7 +118,7 @@ public:
         if (made) (void)fs_.remove_file(*marks_, name);
         auto [at, fresh] = flushes_.emplace(number, pending_flush{std::move(done), 0});
         const time_point until = rt_.now() + (made && !counters_.polling ? options_.flush_deadline : duration{});
-        at->second.timer = rt_.schedule(until, guarded([this, number] { finish(number, true); }));
+        at->second.timer = rt_.schedule(until, guarded([this, number] { finish(number, /*late=*/true); }));
     }
 
     watcher_counters counters() const {
@@ -231,7 +231,7 @@ private:
             }
         }
         if (!hints.empty()) callbacks_.hints(std::move(hints));
-        for (std::uint64_t number : reached) finish(number, false);
+        for (std::uint64_t number : reached) finish(number, /*late=*/false);
     }
 
     /// The hint for a file whose own watch has ended, normally by reporting its single event.

@@ -111,7 +111,7 @@ LOCKSTEP_DECL result<sim_disk::fd> sim_disk::open_directory(std::uint64_t owner,
     }
     if (!at->is_directory()) return make_error_code(errc::not_a_directory);
     if (!may(*at, may_read)) return make_error_code(errc::permission_denied);
-    return add_descriptor({at, owner, false, false, nullptr, {}});
+    return add_descriptor({.inode = at, .owner = owner});
 }
 
 LOCKSTEP_DECL result<sim_disk::fd> sim_disk::open_directory_at(std::uint64_t owner, fd dir, std::string_view path) {
@@ -139,7 +139,7 @@ LOCKSTEP_DECL result<sim_disk::fd> sim_disk::open_directory_at(std::uint64_t own
         at = entry->second;
     }
     if (!may(*at, may_read)) return make_error_code(errc::permission_denied);
-    return add_descriptor({at, owner, false, false, nullptr, {}});
+    return add_descriptor({.inode = at, .owner = owner});
 }
 
 LOCKSTEP_DECL result<sim_disk::fd> sim_disk::open_file(std::uint64_t owner, fd dir, std::string_view name, open_mode om,

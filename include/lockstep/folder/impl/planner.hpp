@@ -136,7 +136,7 @@ private:
 
     verdict create_entry(const entry& wanted) {
         local_entry result = as_wanted(wanted);
-        grant_access(wanted.where.parent, true);
+        grant_access(wanted.where.parent, /*write=*/true);
         const std::string path = *disk_.path_of(wanted.where);
         if (wanted.type == entry_type::directory) {
             result.mode |= 0300u;  // u+wx, to create the children; set_final_modes() sets the final mode
@@ -157,7 +157,7 @@ private:
         const bool directory = wanted.type == entry_type::directory;
         const bool same_attributes = there.mode == result.mode && there.mtime_ns == result.mtime_ns;
         if (!directory && (there.hash != wanted.hash || there.size != wanted.size)) {
-            grant_access(wanted.where.parent, true);
+            grant_access(wanted.where.parent, /*write=*/true);
             bytes_ += wanted.size;
             emit(kind::write_content, *disk_.path_of(wanted.id), {}, result);
         } else if (same_attributes) {
@@ -165,7 +165,7 @@ private:
         } else if (directory) {
             opened_.insert(wanted.id);
         } else {
-            grant_access(wanted.where.parent, false);
+            grant_access(wanted.where.parent, /*write=*/false);
             emit(kind::set_attributes, *disk_.path_of(wanted.id), {}, result);
         }
         return verdict::done;
@@ -230,8 +230,8 @@ private:
     }
 
     void park_one(local_entry there) {
-        grant_access(there.where.parent, true);
-        if (there.type == entry_type::directory) grant_access(there.id, true);
+        grant_access(there.where.parent, /*write=*/true);
+        if (there.type == entry_type::directory) grant_access(there.id, /*write=*/true);
         const std::string path = *disk_.path_of(there.id);
         there = *disk_.find(there.id);
         there.parked = true;
@@ -249,7 +249,7 @@ private:
             if (const verdict v = empty_directory(id); v != verdict::done) return v;
         }
         const local_entry there = *disk_.find(id);
-        if (!there.parked) grant_access(there.where.parent, true);
+        if (!there.parked) grant_access(there.where.parent, /*write=*/true);
         const auto path = there.parked ? std::string{} : *disk_.path_of(id);
         emit(there.type == entry_type::directory ? kind::remove_directory : kind::remove_file, path, {}, there);
         return verdict::done;
@@ -306,11 +306,11 @@ private:
 
     void move_to(const local_entry& from, const placement& where, version placement_version) {
         const entry_id id = from.id;
-        if (!from.parked) grant_access(from.where.parent, true);
-        grant_access(where.parent, true);
+        if (!from.parked) grant_access(from.where.parent, /*write=*/true);
+        grant_access(where.parent, /*write=*/true);
         // Moving a directory to another parent changes its `..` entry, so the directory must be writable.
         if (from.type == entry_type::directory && !from.parked && from.where.parent != where.parent)
-            grant_access(id, true);
+            grant_access(id, /*write=*/true);
         local_entry result = *disk_.find(id);
         const std::string path = result.parked ? std::string{} : *disk_.path_of(id);
         result.where = where;
@@ -348,7 +348,7 @@ private:
         std::vector<entry_id> ids(opened_.begin(), opened_.end());
         for (const entry_id id : ids) {
             const local_entry* there = disk_.find(id);
-            if (there && !there->parked) grant_access(there->where.parent, false);
+            if (there && !there->parked) grant_access(there->where.parent, /*write=*/false);
         }
         ids.assign(opened_.begin(), opened_.end());
         deepest_first(ids);

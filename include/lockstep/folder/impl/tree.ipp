@@ -113,10 +113,10 @@ LOCKSTEP_DECL void tree::put(const entry& e) {
     // Copy `e` before releasing the old entry, because `e` may refer to the old entry.
     auto fresh = std::make_shared<const entry>(e);
     if (old) {
-        account(*old, false);
+        account(*old, /*in=*/false);
         if (!stays) by_place_.erase(old->where);
     }
-    account(*fresh, true);
+    account(*fresh, /*in=*/true);
     if (!stays) by_place_.assign(fresh->where, fresh->id);
     const entry_id id = fresh->id;
     by_id_.assign(id, std::move(fresh));
@@ -125,7 +125,7 @@ LOCKSTEP_DECL void tree::put(const entry& e) {
 LOCKSTEP_DECL void tree::erase(entry_id id) {
     const entry* old = find(id);
     LOCKSTEP_ASSERT(old);
-    account(*old, false);
+    account(*old, /*in=*/false);
     by_place_.erase(old->where);
     by_id_.erase(id);
 }
@@ -133,7 +133,7 @@ LOCKSTEP_DECL void tree::erase(entry_id id) {
 LOCKSTEP_DECL tree tree::from_sorted(const std::vector<std::shared_ptr<const entry>>& by_id,
                                      const std::vector<std::size_t>& by_place) {
     tree t;
-    for (const auto& e : by_id) t.account(*e, true);
+    for (const auto& e : by_id) t.account(*e, /*in=*/true);
     t.by_id_ =
         decltype(t.by_id_)::from_sorted(by_id.size(), [&](std::size_t i) { return std::pair(by_id[i]->id, by_id[i]); });
     t.by_place_ = decltype(t.by_place_)::from_sorted(by_place.size(), [&](std::size_t i) {
@@ -145,8 +145,8 @@ LOCKSTEP_DECL tree tree::from_sorted(const std::vector<std::shared_ptr<const ent
 
 LOCKSTEP_DECL void tree::set_session(node_id node, session_state state) {
     if (const session_state* old = sessions_.find(node))
-        detail::add_to_sum(sum_, detail::digest_bytes(node, *old), false);
-    detail::add_to_sum(sum_, detail::digest_bytes(node, state), true);
+        detail::add_to_sum(sum_, detail::digest_bytes(node, *old), /*in=*/false);
+    detail::add_to_sum(sum_, detail::digest_bytes(node, state), /*in=*/true);
     sessions_.assign(node, state);
 }
 

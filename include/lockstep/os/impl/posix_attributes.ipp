@@ -190,7 +190,7 @@ posix_file_system::inherit_attributes(const directory& parent, const directory& 
 
     const bool hands_on_group = (above->status.st_mode & S_ISGID) != 0;
     const bool gets_bit = hands_on_group && is_directory;
-    if (given.changed || gets_bit) LOCKSTEP_TRY(detail::restore_mode(*fresh, gets_bit ? S_ISGID : 0, true));
+    if (given.changed || gets_bit) LOCKSTEP_TRY(detail::restore_mode(*fresh, gets_bit ? S_ISGID : 0, /*is_new=*/true));
     given.changed = given.changed || gets_bit;
     if (!hands_on_group || detail::has_owner(*fresh, fresh->status.st_uid, above->status.st_gid)) return given;
     // If this node is not a member of the group, the file keeps the node's own group.

@@ -51,7 +51,7 @@ LOCKSTEP_DECL void core::become_follower(lockstep::term t, node_id leader) {
 LOCKSTEP_DECL void core::become_pre_candidate() {
     set_role(role::pre_candidate);
     own_vote_counts_ = true;  // a pre-vote is no promise, so it need not be durable
-    start_vote(true);
+    start_vote(/*pre=*/true);
     count_ballots();
 }
 
@@ -63,7 +63,7 @@ LOCKSTEP_DECL void core::become_candidate() {
     set_role(role::candidate);
     own_vote_counts_ = false;
     rearm_election();
-    start_vote(false);
+    start_vote(/*pre=*/false);
 }
 
 LOCKSTEP_DECL void core::start_vote(bool pre) {

@@ -98,7 +98,7 @@ LOCKSTEP_DECL bool edit_tracker::clear_the_place(const finding& found, const fol
     put(other);
     if (other.where.parent != root_entry) rerecorded_.push_back(other.where.parent);
     scan_when_decided(other.id, whole_directory(), generation);
-    if (delay) delayed_.add(other.id, before, generation, false);
+    if (delay) delayed_.add(other.id, before, generation, /*incomplete=*/false);
     else propose(move_to(other.where, other), generation);
     return true;
 }

@@ -77,7 +77,8 @@ private:
     /// checked as soon as the volume is back. Other intents are completed at the next start that finds the volume.
     void wait_for_disk(intent_record intent, const std::string& volume) {
         if (is_displaced_intent(intent)) {
-            displaced_item item{intent.staged, intent.path, *intent.expected, false, volume};
+            displaced_item item{
+                .staged = intent.staged, .path = intent.path, .expected = *intent.expected, .volume = volume};
             item.volume_number = number_of(volume);
             disk_.out.displaced.push_back(std::move(item));
         }

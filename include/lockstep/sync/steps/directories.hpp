@@ -57,7 +57,7 @@ void remove_parked_directory(disk_batch<FileSystem, Journal>& batch, disk_step& 
 /// Writes `.lockstep/volume` again after clear_volume(). Without that file, the volume would look like a different one.
 template <file_system FileSystem>
 void restore_volume(FileSystem& fs, typename FileSystem::directory& top, const local_record& known) {
-    if (known.volume != 0 && detail::subdirectory(fs, top, control_directory, true))
+    if (known.volume != 0 && detail::subdirectory(fs, top, control_directory, /*make=*/true))
         (void)give_volume_identity(fs, top, known.volume);
 }
 
