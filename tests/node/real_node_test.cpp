@@ -186,7 +186,7 @@ TEST_CASE("a real node stops at an entry of a newer format, names it, and contin
     CAPTURE(why);
     CHECK(why.starts_with("entry "));
     CHECK(why.find("newer format") != std::string::npos);
-    CHECK(why.find("Upgrade lockstep on this node") != std::string::npos);
+    CHECK(why.find("Upgrade the program on this node") != std::string::npos);
 
     cluster.kill(3);
     cluster.options(3).log_format = lockstep::newest_log_format;

@@ -158,8 +158,8 @@ concept lists_mounts = requires(F& fs, const typename F::directory& dir) {
     { fs.mounts_below(dir) } -> std::same_as<std::vector<std::string>>;
 };
 
-/// Optional: a `file_system` may say whether an open directory is a Btrfs subvolume that belongs to the file system
-/// around it. Nobody can unmount such a subvolume, so one that is missing was deleted.
+/// Optional: a `file_system` may say whether an open directory is a Btrfs subvolume that is not a mount point. Such a
+/// subvolume cannot be unmounted, so if it is missing, it was deleted.
 template <class F>
 concept tells_subvolumes = requires(F& fs, const typename F::directory& dir) {
     { fs.is_subvolume(dir) } -> std::same_as<bool>;

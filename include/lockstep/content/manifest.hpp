@@ -33,8 +33,9 @@ inline constexpr std::size_t encoded_ref_bytes = 36;
 inline constexpr std::uint8_t manifest_version = 1;
 inline constexpr std::size_t encoded_manifest_head_bytes = 14;
 inline constexpr std::size_t encoded_manifest_bytes_max = encoded_manifest_head_bytes + pieces_max * encoded_ref_bytes;
-static_assert(encoded_manifest_bytes_max <= chunk_bytes_max, "a manifest can be stored as a chunk");
-static_assert(piece_refs_max * encoded_ref_bytes <= chunk_bytes_max, "a piece of a list can be stored as a chunk");
+static_assert(encoded_manifest_bytes_max <= chunk_bytes_max, "the largest manifest must fit into one chunk");
+static_assert(piece_refs_max * encoded_ref_bytes <= chunk_bytes_max,
+              "the largest piece of a list must fit into one chunk");
 
 /// A piece of a long chunk list. The caller must store it as a chunk.
 struct list_piece {

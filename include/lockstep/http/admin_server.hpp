@@ -102,7 +102,7 @@ private:
             self->acceptor.async_accept([self](boost::system::error_code error, boost::asio::ip::tcp::socket socket) {
                 if (self->stopped) return;
                 if (error) {
-                    // Usually there are too many open files, so retry after a delay.
+                    // The usual cause is too many open files, so retry after a delay.
                     self->retry.expires_after(std::chrono::milliseconds(100));
                     self->retry.async_wait([self](boost::system::error_code cancelled) {
                         if (!cancelled && !self->stopped) accept(self);

@@ -10,8 +10,8 @@ namespace lockstep {
 
 /// The message for data in a newer format. `what` names the data, for example "entry 7 of the Raft log".
 inline std::string newer_format_text(const std::string& what) {
-    return what + " has a newer format than this program supports: this node stops. Upgrade lockstep on this node and "
-                  "start it again; nothing is lost";
+    return what + " has a newer format than this program supports: this node stops. Upgrade the program on this node "
+                  "and start it again; nothing is lost";
 }
 
 /// The message of a node that stops because it cannot read a log entry.

@@ -59,8 +59,6 @@ public:
     const log_position& base() const noexcept { return log_.base(); }
     /// The position of the newest durable snapshot; never after applied_index().
     const log_position& snapshot() const noexcept { return snapshot_; }
-    /// The snapshot that this node is fetching from others, if any.
-    const std::optional<install_request>& installing() const noexcept { return installing_; }
     std::optional<lockstep::term> term_at(log_index index) const { return log_.term_at(index); }
     const std::set<node_id>& voters() const noexcept { return voters_; }
     /// The other members, in ascending order of id. Only valid on the leader.

@@ -79,7 +79,7 @@ public:
     std::optional<std::uint64_t> checksum() const noexcept {
         return found_holes_bytes_ >= large_holes_min ? std::optional(checksum_) : std::nullopt;
     }
-    /// Bytes that were read to cut or compare the file.
+    /// The position of the current read, including holes. During the verifying read, the size of the file.
     std::uint64_t bytes_read() const noexcept { return verifying_ ? found_.disk.size : read_; }
 
 private:

@@ -19,7 +19,8 @@ inline constexpr std::string_view stray_prefix = "kept-";     ///< files of unkn
 inline constexpr std::string_view parked_prefix = "parked-";  ///< an entry that was moved aside to free its path
 
 /// The mode for renaming a file into staging. The new name is unique, so nothing is ever replaced. no_replace would be
-/// unsafe: without RENAME_NOREPLACE it uses link and unlink, and the unlink could delete a file saved in between.
+/// unsafe on file systems that lack RENAME_NOREPLACE. It uses link and unlink there, and the unlink could delete a file
+/// that was saved in between.
 inline constexpr rename_mode to_staged_name = rename_mode::replace;
 
 /// The permissions that the owner of a directory needs to add or remove names in it.

@@ -307,7 +307,8 @@ private:
         // After set_cluster(), new handshakes use the new cluster.
         b.link->set_cluster(identity(2, 4).cluster);
         if (!connected(1, 2) || !connected(2, 1)) return;
-        expect(a.hellos.front().cluster == identity(2, 4).cluster, "the hello has the old cluster");
+        expect(a.hellos.front().cluster == identity(2, 4).cluster,
+               "after the peer's set_cluster(), `connected` did not report its new cluster id");
     }
 
     void not_a_peer() {

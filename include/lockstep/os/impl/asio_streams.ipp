@@ -177,7 +177,7 @@ LOCKSTEP_DECL void asio_streams::accept_next(std::shared_ptr<listener> l) {
         } else if (error == boost::asio::error::connection_aborted) {
             accept_next(std::move(l));
         } else {
-            // Usually there are too many open files. The connection stays in the kernel's queue, so retrying at once
+            // The usual cause is too many open files. The connection stays in the kernel's queue, so retrying at once
             // would loop until a file is closed.
             auto& pause = l->pause;
             pause.expires_after(l->options.accept_pause);

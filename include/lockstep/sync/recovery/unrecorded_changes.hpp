@@ -116,8 +116,10 @@ private:
             const bool may_be_edit =
                 now && now->type != folder::entry_type::directory && now->type == entry_type_of(status->type);
             if (may_be_edit)
-                disk_.out.displaced.push_back({item.name, changes_.now.path_of(*id).value_or(""), unseen(*now, *status),
-                                               false, disk_.staging_volume});
+                disk_.out.displaced.push_back({.staged = item.name,
+                                               .path = changes_.now.path_of(*id).value_or(""),
+                                               .expected = unseen(*now, *status),
+                                               .volume = disk_.staging_volume});
             else if (auto top = fs_.open_directory_at(*disk_.root, disk_.staging_volume))
                 (void)return_to_root(fs_, *disk_.staging, *top, item.name);
         }
