@@ -1,0 +1,1 @@
+#include <lockstep/member/command_origin.hpp>  // the header has moved
