@@ -153,6 +153,23 @@ TEST_CASE("a node stops when a write or sync of its state fails, and has lost no
     }
 }
 
+TEST_CASE("a failed sync of the replicated directory during recovery names that directory") {
+    failing_cluster nodes;
+    nodes.state[3] = nodes.host.path / "state3";
+    fs::create_directory(nodes.dir[1] / "below");
+    nodes.start();
+    nodes.settle();
+    nodes.node[3]->end(SIGTERM);
+    nodes.arm(3, "kill:sync:/below:1");
+    nodes.start_armed(3);
+    nodes.write(1, "below/file", "text");
+    REQUIRE(nodes.node[3]->wait().code == 128 + SIGKILL);
+
+    nodes.arm(3, "eio:sync:/below:1");
+    nodes.start_armed(3);
+    check_refused(nodes.node[3]->wait(), {nodes.dir[3].string(), "input/output error"});
+}
+
 TEST_CASE("a node completes short writes") {
     failing_cluster nodes;
     nodes.arm(3, "short:write::0");

@@ -31,10 +31,11 @@ class folder_recovery {
     using state_type = state_directory<FileSystem>;
 
 public:
-    /// `where` is the state directory, for messages.
-    folder_recovery(Runtime& rt, FileSystem& fs, std::string where, duration retry_after,
+    /// `state_path` is the state directory, for messages.
+    folder_recovery(Runtime& rt, FileSystem& fs, std::string state_path, duration retry_after,
                     folder_recovery_callbacks callbacks)
-        : rt_(rt), fs_(fs), where_(std::move(where)), retry_after_(retry_after), callbacks_(std::move(callbacks)) {}
+        : rt_(rt), fs_(fs), state_path_(std::move(state_path)), retry_after_(retry_after),
+          callbacks_(std::move(callbacks)) {}
 
     /// Sets the input of recovery. `recorded` is the replayed journal. `proposed` lists edits that earlier runs
     /// proposed, but whose results are not in the journal.
@@ -76,7 +77,8 @@ public:
             if (const auto* record = known.local.find(entry); record && record->content_version < index)
                 changes.own_edits.insert(entry);
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known),
-                    changes = std::move(changes), older = records_are_older_, seen = seen_]() mutable {
+                    changes = std::move(changes), older = records_are_older_, seen = seen_,
+                    state_path = state_path_]() mutable {
             if (older)
                 if (auto opened = sync::open_root(fs, root)) {
                     known.local =
@@ -85,16 +87,15 @@ public:
                 }
             const auto synced = std::exchange(disk.synced, known.local);
             auto recovered = sync::disk_recovery<FileSystem>(fs, root, std::move(disk), std::move(changes)).run();
-            if (recovered.root_error) return recovered;
+            if (recovered.root_error) return attempt{std::move(recovered), root.native_path};
             auto written = state->record(recovered, synced, std::move(known));
             if (!written) {
                 recovered.root_error = written.error();
                 recovered.final = bool(state->journal()->failed());
             }
-            return recovered;
+            return attempt{std::move(recovered), state_path};
         };
-        offload(rt_, lane::files, std::move(job),
-                alive_.guard([this](sync::recovered_disk recovered) { ended(std::move(recovered)); }));
+        offload(rt_, lane::files, std::move(job), alive_.guard([this](attempt made) { ended(std::move(made)); }));
     }
     /// Whether it is time to call begin() again.
     bool is_due(time_point now) {
@@ -105,25 +106,30 @@ public:
 
     /// Why the last attempt failed, if it did.
     error_code error() const noexcept { return error_; }
+    /// The directory in which error() occurred: the replicated directory or the state directory.
+    const std::string& failed_path() const noexcept { return failed_path_; }
     /// Returns error() as text for a message. Precondition: there is an error.
-    std::string explain() const { return explain(error_); }
-
-private:
-    /// Names the cause of an error. A full or failing disk is attributed to the state directory, because recovery
-    /// writes the journal there.
-    std::string explain(const error_code& why) const {
-        return (is_disk_trouble(why) ? "the disk of " + where_ : "its directory") + ": " + why.message();
+    std::string explain() const {
+        return (is_disk_trouble(error_) ? "the disk of " + failed_path_ : "its directory") + ": " + error_.message();
     }
 
-    void ended(sync::recovered_disk recovered) {
+private:
+    struct attempt {
+        sync::recovered_disk recovered;
+        std::string path;  ///< the directory that the attempt worked on last
+    };
+
+    void ended(attempt made) {
+        sync::recovered_disk& recovered = made.recovered;
         const error_code why = recovered.root_error;
         if (recovered.final && why != errc::halted)
-            return callbacks_.fail("writing " + where_ + " failed, this node stops (" + why.message() + ")");
+            return callbacks_.fail("writing to " + made.path + " failed, this node stops (" + why.message() + ")");
         if (why) {
-            if (error_ != why && why != errc::halted)
+            const bool is_new = std::exchange(error_, why) != why;
+            failed_path_ = std::move(made.path);
+            if (is_new && why != errc::halted)
                 callbacks_.observe(
-                    {report::level::error, "replication cannot start: this node waits for " + explain(why)});
-            error_ = why;
+                    {report::level::error, "replication cannot start: this node waits for " + explain()});
             again_at_ = rt_.now() + retry_after_;
             return;
         }
@@ -140,7 +146,7 @@ private:
 
     Runtime& rt_;
     FileSystem& fs_;
-    const std::string where_;
+    const std::string state_path_;
     const duration retry_after_;
     folder_recovery_callbacks callbacks_;
     std::shared_ptr<state_type> state_;
@@ -153,6 +159,7 @@ private:
     bool records_are_older_ = false;           ///< the journal comes from a backup, and may be older than the files
     bool is_done_ = false;
     error_code error_;
+    std::string failed_path_;
     time_point again_at_ = never;
     lifetime alive_;
 };

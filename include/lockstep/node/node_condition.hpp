@@ -73,7 +73,7 @@ struct node_condition {
         if (mirror) return mirror->unwritable_at(index);
         if (member.waits_for_room()) return full_state();
         const error_code why = recovery.error();
-        return is_disk_trouble(why) ? state_path(options) + ": " + why.message() : std::string{};
+        return is_disk_trouble(why) ? recovery.failed_path() + ": " + why.message() : std::string{};
     }
     /// Names the paths that remain unwritable once all other edits up to `index` are written. Empty until then.
     std::string finally_unwritable_at(log_index index) const {

@@ -72,7 +72,7 @@ private:
         const auto failed = [this](const result<>& synced) {
             if (synced) return false;
             disk_.out.root_error = synced.error();
-            disk_.out.final = true;
+            disk_.out.final = synced.error() != errc::too_many_open_files;  // then no fsync was tried
             return true;
         };
         for (const std::string& path : disk_.unsynced)
