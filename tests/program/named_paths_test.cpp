@@ -63,5 +63,5 @@ TEST_CASE("a directory move that makes paths too deep is undone and logged") {
     n.settle();
     const outcome ended = n.node[1]->end(SIGTERM);
     INFO(ended.out);
-    CHECK((ended.out + ended.err).find("d/low: moved back to low: ") != std::string::npos);
+    CHECK((ended.out + ended.err).find("d/low: moved back to low, because") != std::string::npos);
 }
