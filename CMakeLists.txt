@@ -119,9 +119,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
     target_compile_options(lockstep_warnings INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 endif()
 
-# -O1 for programs that run only briefly, and for the simulator, which is no slower with it.
+# -O1 for the simulator, which is no slower with it.
 add_library(lockstep_quick_build INTERFACE)
 target_compile_options(lockstep_quick_build INTERFACE $<$<CONFIG:Release>:-O1>)
+
+# -Og for tests and small examples. g++ compiles it faster than both -O0 and -O1.
+add_library(lockstep_quickest_build INTERFACE)
+target_compile_options(lockstep_quickest_build INTERFACE $<$<CONFIG:Release>:-Og>)
 
 add_library(lockstep_catch INTERFACE)
 target_include_directories(lockstep_catch SYSTEM INTERFACE ${CATCH_INCLUDE_DIR})

@@ -4,7 +4,7 @@ include(batch.cmake)
 
 add_library(lockstep_test_main STATIC main.cpp)
 target_include_directories(lockstep_test_main PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(lockstep_test_main PUBLIC lockstep_compiled lockstep_catch lockstep_quick_build PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_test_main PUBLIC lockstep_compiled lockstep_catch lockstep_quickest_build PRIVATE lockstep_warnings)
 
 # Extra libraries that each area links; absent targets are skipped. The real node and the simulated node are each
 # instantiated once, in the libraries of their programs.
