@@ -165,6 +165,7 @@ target_compile_definitions(lockstep_compiled PUBLIC LOCKSTEP_SEPARATE_COMPILATIO
 target_link_libraries(lockstep_compiled PUBLIC lockstep::lockstep lockstep_boost PRIVATE lockstep_warnings)
 
 enable_testing()
+include(tests/long.cmake)
 add_subdirectory(examples)
 add_subdirectory(tests)
 if(LOCKSTEP_BENCHMARKS)

@@ -12,6 +12,7 @@ target_link_libraries(lockstep-simulate-your-storage PRIVATE lockstep_sim_compil
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/storage)
 add_test(NAME example_simulate_your_storage COMMAND lockstep-simulate-your-storage ${CMAKE_CURRENT_BINARY_DIR}/storage 200)
 set_tests_properties(example_simulate_yours example_simulate_your_storage PROPERTIES TIMEOUT 300 LABELS sim)
+long_tests(example_simulate_yours example_simulate_your_storage)
 
 # The program `lockstep`. Everything but its main() is a library too, so that tests use the one
 # translation unit that instantiates the real node.

@@ -17,7 +17,7 @@ set(lockstep_test_timeout 300)
 set(lockstep_test_timeout_layers 120)
 set(lockstep_test_timeout_program 900)   # many real nodes, one test after the other
 # These test files get their own ctest entries, so that they run in parallel. Their tests mostly wait.
-set(lockstep_test_parts_program barrier file_systems full_disk mounts restored_state)
+set(lockstep_test_parts_program barrier embed file_systems full_disk mounts restored_state)
 # Some tests in traps/ limit the latency of an edit, so they must not overlap with the write-heavy live_replication.
 set(lockstep_test_properties_traps RESOURCE_LOCK much_written COST 2500)
 set(lockstep_test_properties_program COST 1900)
@@ -61,7 +61,13 @@ foreach(area IN LISTS areas)
     endforeach()
     add_test(NAME ${area} COMMAND ${command} ${others})
     set_tests_properties(${entries} PROPERTIES TIMEOUT ${timeout} LABELS ${area} ${lockstep_test_properties_${area}})
+    if(area STREQUAL "sim")   # the simulator's own tests take minutes to compile
+        long_tests(sim)
+    else()
+        add_dependencies(everyday_tests test_${area})
+    endif()
 endforeach()
+long_tests(program_embed)   # so does the example that it runs
 
 # The thread sanitizer preset builds this target: the areas whose tests use several threads.
 add_custom_target(tests_with_threads)

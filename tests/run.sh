@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds everything except the benchmarks with g++, and runs all tests except those of `ctest --preset thorough`. Works
-# on a fresh Debian 12; later runs build incrementally. Prints ctest's summary last and exits with its status.
+# Builds the programs and the everyday tests with g++, and runs these tests. `ctest --preset thorough` runs the others.
+# Works on a fresh Debian 12; later runs build incrementally. Prints ctest's summary last and exits with its status.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 
@@ -15,5 +15,5 @@ if [ -z "${LOCKSTEP_CONFORMANCE_DIR:-}" ] && [ -d ../shared/conformance ]; then
 fi
 
 cmake --preset default
-cmake --build --preset default --parallel "${LOCKSTEP_JOBS:-2}"
+cmake --build --preset default --target everyday_tests --parallel "${LOCKSTEP_JOBS:-2}"
 exec ctest --preset default

@@ -4,7 +4,7 @@ if(NOT TARGET test_program)
     return()
 endif()
 
-add_dependencies(test_program lockstep_main lockstep-embed)
+add_dependencies(test_program lockstep_main)
 target_compile_definitions(test_program PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_EMBED="$<TARGET_FILE:lockstep-embed>"
     LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
@@ -17,6 +17,7 @@ add_test(NAME live_replication
 set_tests_properties(live_replication PROPERTIES TIMEOUT 600 LABELS program COST 3000 RESOURCE_LOCK much_written ENVIRONMENT
     "LOCKSTEP_DEMO_PROGRAM=$<TARGET_FILE:lockstep_main>;LOCKSTEP_DEMO_DATA=${PROJECT_BINARY_DIR}/live_replication;\
 LOCKSTEP_DEMO_RAFT_PORT=8050;LOCKSTEP_DEMO_ADMIN_PORT=9050;LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
+long_tests(live_replication)
 
 # The same on other file systems; skipped where they cannot be mounted.
 set(port 8060)

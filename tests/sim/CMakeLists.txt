@@ -4,25 +4,26 @@ if(NOT TARGET lockstep-sim)
     return()
 endif()
 
+add_dependencies(everyday_tests lockstep-sim)
+
 set(LOCKSTEP_SIM_SEEDS "0..299" CACHE STRING "Seeds that the tests run, both included")
 # Schedules that are kept because they failed once, or are known to be hard.
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)
-# The optimised g++ build adds swarm seeds; together, its runs reach every probe. Each seed must give the same run
-# twice. In that build, a thorough test checks this.
-set(everything --seeds ${LOCKSTEP_SIM_SEEDS} --jobs 2)
+# Each seed must give the same run twice. The optimised g++ build checks this in a thorough test, which adds swarm seeds
+# and must reach every probe. Its everyday test runs a part of these seeds once.
+set(seeds --seeds ${LOCKSTEP_SIM_SEEDS} --check-determinism)
 set(consensus --seeds ${LOCKSTEP_SIM_SEEDS})
-set(twice --check-determinism)
 set(in_the_background ${lockstep_in_the_background} $<TARGET_FILE:lockstep-sim>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
-    list(APPEND everything --swarm-seeds 200..315 --scenarios ${scenarios} --all-probes)
+    add_test(NAME sim_determinism
+        COMMAND ${in_the_background} ${seeds} --swarm-seeds 200..315 --scenarios ${scenarios} --all-probes --jobs 2)
+    set_tests_properties(sim_determinism PROPERTIES TIMEOUT 1800 LABELS thorough PROCESSORS 2)
+    set(seeds --seeds 0..79 --swarm-seeds 200..219)
     list(APPEND consensus --swarm-seeds 0..39)
-    set(twice "")
-    add_test(NAME sim_determinism COMMAND ${in_the_background} ${everything} --check-determinism)
-    set_tests_properties(sim_determinism PROPERTIES TIMEOUT 1200 LABELS thorough PROCESSORS 2)
 endif()
-add_test(NAME sim_seeds COMMAND ${in_the_background} ${everything} ${twice})
+add_test(NAME sim_seeds COMMAND ${in_the_background} ${seeds} --jobs 2)
 add_test(NAME sim_consensus COMMAND ${in_the_background} consensus ${consensus} --jobs 2 --check-determinism)
-set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1200 LABELS sim COST 4000 PROCESSORS 2)
+set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1200 LABELS sim COST 1500)
 set_tests_properties(sim_consensus PROPERTIES TIMEOUT 1200 LABELS sim PROCESSORS 2)
 foreach(scenario IN LISTS scenarios)
     get_filename_component(name ${scenario} NAME_WE)
@@ -37,9 +38,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 add_test(NAME sim_porcupine COMMAND test_sim "[porcupine]")
 set_tests_properties(sim_porcupine PROPERTIES TIMEOUT 60 LABELS sim SKIP_REGULAR_EXPRESSION "skipped: ")
+long_tests(sim_porcupine)
 # Compares the simulated file system and inotify with the real kernel, in more and longer runs than the `sim` test.
 add_test(NAME sim_replay COMMAND test_sim "*as on the real kernel,*as inotify*,*as with inotify")
-set_tests_properties(sim_replay PROPERTIES TIMEOUT 600 LABELS thorough ENVIRONMENT LOCKSTEP_REPLAY_TIMES=4)
+set_tests_properties(sim_replay PROPERTIES TIMEOUT 600 LABELS thorough ENVIRONMENT LOCKSTEP_REPLAY_TIMES=4
+    FIXTURES_REQUIRED everything)
 # Tests the command line, including the messages for bad usage.
 add_test(NAME sim_commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
 set_tests_properties(sim_commands PROPERTIES TIMEOUT 300 LABELS sim)
@@ -60,6 +63,7 @@ set(mutants
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
     add_test(NAME mutants COMMAND ${lockstep_in_the_background} ${PROJECT_SOURCE_DIR}/sim/mutants/run --built --build ${PROJECT_BINARY_DIR} --seeds 0..399 ${mutants})
     set_tests_properties(mutants PROPERTIES TIMEOUT 1200 LABELS mutants PROCESSORS 2 COST 1800)
+    long_tests(mutants)
 endif()
 
 # Explores every interleaving of three Raft cores within these bounds.
