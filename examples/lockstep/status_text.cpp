@@ -78,7 +78,9 @@ standing standing_of(const object& peer) {
     if (!peer.contains("synced")) return standing::unknown;
     if (time_of(peer, "silent_ms") > silence_max) return standing::unreachable;
     if (!reason_of(peer, "waiting_for").empty()) return standing::waiting;
-    if (number_of(peer, "synced") == 0) return standing::catching_up;
+    // A node that lacks a file since its start has reached no log index yet.
+    if (number_of(peer, "synced") == 0)
+        return reason_of(peer, "unwritable").empty() ? standing::catching_up : standing::behind;
     const milliseconds behind = time_of(peer, "behind_ms");
     return behind > brief ? standing::behind : behind > milliseconds(0) ? standing::catching_up : standing::in_step;
 }
@@ -115,9 +117,10 @@ struct cluster {
 
 // --- the summary line ------------------------------------------------------------------------------------------------
 
-/// Returns a text such as "node 3 lacks 14 changes since 10:32".
+/// Returns a text such as "lacks 14 changes since 10:32". The number is unknown until the node has reached a log index.
 std::string lacks_text(const cluster& all, const object& node, wall_time now) {
-    return name_of(node) + " lacks " + counted(all.lacks(node), "change", "changes") + since(delay_of(node), now);
+    const bool is_known = number_of(node, "synced") != 0;
+    return "lacks " + (is_known ? counted(all.lacks(node), "change", "changes") : "files") + since(delay_of(node), now);
 }
 
 /// The problems of the node that answered.
@@ -131,7 +134,7 @@ void add_own_problems(const cluster& all, wall_time now, std::vector<std::string
     add(number_of(counters, "unwritable_files"), "file cannot be written on", "files cannot be written on");
     add(number_of(counters, "held_files"), "file is missing on", "files are missing on");
     if (!problems.empty()) return;
-    if (all.lacks(all.status) != 0) problems.push_back(lacks_text(all, all.status, now));
+    if (all.lacks(all.status) != 0) problems.push_back(here + " " + lacks_text(all, all.status, now));
     const object& queues = group_of(all.status, "queue_depths");
     const std::uint64_t undecided = number_of(queues, "proposals") + number_of(queues, "large_edits");
     if (undecided != 0)
@@ -150,8 +153,8 @@ void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::s
         if (how == standing::waiting)
             problems.push_back(name_of(*peer) + " waits for " + reason_of(*peer, "waiting_for"));
         if (how != standing::behind && how != standing::catching_up) continue;
-        problems.push_back(number_of(*peer, "synced") == 0 ? name_of(*peer) + " is starting"
-                                                           : lacks_text(all, *peer, now));
+        const bool starts = how == standing::catching_up && number_of(*peer, "synced") == 0;
+        problems.push_back(name_of(*peer) + " " + (starts ? "is starting" : lacks_text(all, *peer, now)));
     }
 }
 
@@ -250,8 +253,7 @@ std::string line_of(const cluster& all, const object& peer, wall_time now) {
         case standing::waiting: return "waits for " + reason_of(peer, "waiting_for");
         case standing::behind: {
             const std::string path = reason_of(peer, "unwritable");
-            return "lacks " + counted(all.lacks(peer), "change", "changes") + since(delay_of(peer), now) +
-                   (path.empty() ? "" : ": it cannot write " + path);
+            return lacks_text(all, peer, now) + (path.empty() ? "" : ": it cannot write " + path);
         }
         case standing::unreachable: break;
     }

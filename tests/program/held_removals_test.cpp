@@ -55,6 +55,17 @@ TEST_CASE("a barrier reports a file that is held on another node, even after a r
     nodes.settle();
 }
 
+TEST_CASE("the status on another node names a held file") {
+    with_lost_file nodes;
+    std::string status;
+    const bool named = within(seconds(20), [&] {
+        status = run(nodes.host, {"status", "--admin", nodes.admin[2]}).out;
+        return status.starts_with("Not in sync: node 1 lacks ") && status.find("docs/plan") != std::string::npos;
+    });
+    INFO(status);
+    CHECK(named);
+}
+
 TEST_CASE("accept-removals refuses an empty path") {
     with_lost_file nodes;
     for (const char* path : {"", "/"}) {
