@@ -49,10 +49,10 @@ std::string since(milliseconds age, wall_time now) {
     return {text, std::strftime(text, sizeof text, format, &local)};
 }
 
-/// How long a node has lacked a change; 0 if the delay is normal for an edit in transit.
+/// How long a node has lacked a change or has been blocked; 0 if the delay is normal for an edit in transit.
 milliseconds delay_of(const object& node) {
-    const milliseconds behind = time_of(node, "behind_ms");
-    return behind > brief ? behind : milliseconds(0);
+    const milliseconds delay = std::max(time_of(node, "behind_ms"), time_of(node, "blocked_ms"));
+    return delay > brief ? delay : milliseconds(0);
 }
 
 std::string name_of(const object& node) { return "node " + text_of(node, "id"); }
@@ -62,6 +62,11 @@ std::string name_of(const object& node) { return "node " + text_of(node, "id"); 
 /// The text under `key`. Empty if the key is missing, as in the status of a node of an earlier release.
 std::string reason_of(const object& peer, std::string_view key) {
     return peer.contains(key) ? text_of(peer, key) : std::string();
+}
+
+/// Returns a text such as "waits for a leader since 10:32".
+std::string waits_text(const object& node, wall_time now) {
+    return "waits for " + reason_of(node, "waiting_for") + since(delay_of(node), now);
 }
 
 enum class standing : std::uint8_t {
@@ -150,8 +155,7 @@ void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::s
     if (unreachable.size() > 1) problems.push_back(std::to_string(unreachable.size()) + " nodes are unreachable");
     for (const auto* peer : all.peers) {
         const standing how = standing_of(*peer);
-        if (how == standing::waiting)
-            problems.push_back(name_of(*peer) + " waits for " + reason_of(*peer, "waiting_for"));
+        if (how == standing::waiting) problems.push_back(name_of(*peer) + " " + waits_text(*peer, now));
         if (how != standing::behind && how != standing::catching_up) continue;
         const bool starts = how == standing::catching_up && number_of(*peer, "synced") == 0;
         problems.push_back(name_of(*peer) + " " + (starts ? "is starting" : lacks_text(all, *peer, now)));
@@ -171,7 +175,7 @@ std::string file_count_text(const cluster& all, std::size_t nodes) {
 
 std::string sentence(const cluster& all, wall_time now) {
     const std::string waiting_for = text_of(all.status, "waiting_for");
-    if (!all.works()) return "Not in sync: " + name_of(all.status) + " waits for " + waiting_for;
+    if (!all.works()) return "Not in sync: " + name_of(all.status) + " " + waits_text(all.status, now);
     if (!all.has_leader()) {
         if (all.reachable() <= all.size() / 2) {
             milliseconds lost = milliseconds::max();  // time since the majority was lost
@@ -181,7 +185,7 @@ std::string sentence(const cluster& all, wall_time now) {
                    ", so edits wait";
         }
         return "Not in sync: " + (waiting_for.empty() ? std::string("the nodes are electing a leader")
-                                                      : name_of(all.status) + " waits for " + waiting_for);
+                                                      : name_of(all.status) + " " + waits_text(all.status, now));
     }
     std::vector<std::string> problems;
     add_own_problems(all, now, problems);
@@ -250,7 +254,7 @@ std::string line_of(const cluster& all, const object& peer, wall_time now) {
         case standing::catching_up:
             return number_of(peer, "synced") == 0 ? "starting"
                                                   : "receiving " + counted(all.lacks(peer), "change", "changes");
-        case standing::waiting: return "waits for " + reason_of(peer, "waiting_for");
+        case standing::waiting: return waits_text(peer, now);
         case standing::behind: {
             const std::string path = reason_of(peer, "unwritable");
             return lacks_text(all, peer, now) + (path.empty() ? "" : ": it cannot write " + path);
@@ -262,7 +266,7 @@ std::string line_of(const cluster& all, const object& peer, wall_time now) {
 
 std::string own_line(const cluster& all, wall_time now) {
     const std::string waiting_for = text_of(all.status, "waiting_for");
-    if (!all.works() || !waiting_for.empty()) return "waits for " + waiting_for;
+    if (!all.works() || !waiting_for.empty()) return waits_text(all.status, now);
     if (!all.has_leader()) return "waits for a leader";
     std::vector<std::string> problems;
     add_own_problems(all, now, problems);

@@ -86,3 +86,12 @@ TEST_CASE("the reason why a peer waits is reported until it works again") {
     is_at(disks, 9, start);
     CHECK(disks.waiting_for(peer).empty());
 }
+
+TEST_CASE("a node is blocked since its first report of a reason, even if the reason changes") {
+    peer_disks disks;
+    disks.answered(peer, {peer_disks::progress_query, log_index(1), "a leader"}, start);
+    disks.answered(peer, {peer_disks::progress_query, log_index(1), "its directory"}, start + 1s);
+    CHECK(disks.blocked(peer, start + 5s) == 5s);
+    is_at(disks, 1, start + 6s);
+    CHECK(disks.blocked(peer, start + 7s) == 0s);
+}

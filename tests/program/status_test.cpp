@@ -81,11 +81,19 @@ TEST_CASE("the status says which node is out of sync, why, and since when") {
         CHECK(sentence(status) ==
               "Not in sync: node 3 waits for its directory, which is gone; 2 of 3 nodes hold 12,408 files");
         CHECK(text(status).ends_with("node 3: waits for its directory, which is gone\n"));
+        node3(status)["blocked_ms"] = 600'000;
+        CHECK(sentence(status).starts_with("Not in sync: node 3 waits for its directory, which is gone since HH:MM;"));
         return;
     }
     SECTION("unwritable files on the queried node") {
         status["counters"].as_object()["unwritable_files"] = 2;
         CHECK(sentence(status).starts_with("Not in sync: 2 files cannot be written on node 1;"));
+    }
+    SECTION("an unreadable file on the queried node") {
+        status["counters"].as_object()["unreadable_files"] = 1;
+        status["blocked_ms"] = 600'000;
+        CHECK(sentence(status).starts_with("Not in sync: 1 file cannot be read on node 1 since HH:MM;"));
+        return;
     }
     SECTION("no majority") {
         status["leader"] = 0;
@@ -148,7 +156,7 @@ TEST_CASE("a node whose directory was moved away is not in sync, whichever node 
     for (const std::size_t id : {1u, 2u}) {
         const auto is_told = [&] {
             return run(nodes.host, {"status", "--admin", nodes.admin[id]})
-                .out.starts_with("Not in sync: node 2 waits for its directory, which is gone");
+                .out.starts_with("Not in sync: node 2 waits for its directory, which is gone since ");
         };
         CHECK(within(seconds(20), is_told));
     }

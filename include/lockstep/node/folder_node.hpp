@@ -99,11 +99,13 @@ public:
     }
 
     /// Asks each peer up to which log index its directory is up to date. status() includes the latest answers.
+    /// Call it about once a second, since the durations in the status are measured from these calls.
     void ask_peers() {
         if (!member_.core()) return;
         peer_disks_.ask(options_.peers, member_.commit_index(), rt_.now(),
                         [this](node_id to, const synced_query& query) { member_.send(to, query); });
-        peer_disks_.answered(options_.id, {peer_disks::progress_query, condition().synced_index(), {}}, rt_.now());
+        peer_disks_.answered(
+            options_.id, {peer_disks::progress_query, condition().synced_index(), condition().blocked_by()}, rt_.now());
     }
 
     node_status status() const {
@@ -112,6 +114,7 @@ public:
         s.waiting_for = condition().waiting_for();
         s.synced = condition().synced_index();
         s.behind = peer_disks_.behind(options_.id, rt_.now());
+        s.blocked = peer_disks_.blocked(options_.id, rt_.now());
         s.commands = commands_;
         s.conflicts = conflicts_;
         fill_status(s, tree_);

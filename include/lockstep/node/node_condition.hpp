@@ -58,6 +58,12 @@ struct node_condition {
         return {};
     }
 
+    /// Like waiting_for(), but also names the files that the node cannot read or that are held.
+    std::string blocked_by() const {
+        std::string why = waiting_for();
+        return why.empty() && mirror ? mirror->edits_left_out().text() : why;
+    }
+
     /// The log index up to which all edits have been written to this node's directory.
     log_index synced_index() const {
         if (!mirror) return {};

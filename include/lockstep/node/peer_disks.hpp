@@ -51,6 +51,8 @@ public:
         known.synced = answer.synced;
         if (moments_.empty() || moments_.back().commit <= answer.synced) known.in_step_at = now;
         (answer.id == trouble_query ? known.unwritable : known.waiting_for) = answer.unwritable;
+        if (known.waiting_for.empty()) known.blocked_at.reset();
+        else if (!known.blocked_at) known.blocked_at = now;
         return true;
     }
 
@@ -63,6 +65,11 @@ public:
     std::string waiting_for(node_id peer) const {
         const auto at = disks_.find(peer);
         return at == disks_.end() ? std::string() : at->second.waiting_for;
+    }
+    /// For how long waiting_for() has not been empty.
+    duration blocked(node_id peer, time_point now) const {
+        const auto at = disks_.find(peer);
+        return at == disks_.end() ? duration{} : now - at->second.blocked_at.value_or(now);
     }
     /// A path that the peer cannot write, and the reason. Empty if there is none.
     std::string unwritable(node_id peer) const {
@@ -92,6 +99,7 @@ private:
         time_point in_step_at{};  ///< when the node's directory was last known to be up to date
         std::string unwritable;
         std::string waiting_for;
+        std::optional<time_point> blocked_at;
     };
     struct moment {
         log_index commit;

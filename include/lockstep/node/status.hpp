@@ -26,6 +26,7 @@ struct peer_status {
     duration silent{};        ///< time since this node last received something from the peer
     std::string unwritable;   ///< a path that the peer cannot write, and the reason; empty if there is none
     std::string waiting_for;  ///< what keeps the peer from replicating, such as a missing directory; or empty
+    duration blocked{};       ///< how long `waiting_for` has been set
 };
 
 /// A file that two nodes edited at the same time. The later edit was kept under another name.
@@ -71,6 +72,8 @@ struct node_status : mirror_status {
     std::uint64_t tree_bytes = 0;   ///< total size of all committed files, even if not yet written on this node
     /// Conflict copies of the last 24 hours that no user has renamed or removed, newest first.
     std::vector<conflict_copy> conflict_copies;
+    /// How long the node has been waiting, or has had files that it cannot read or that are held. See ask_peers().
+    duration blocked{};
 
     /// Whether the node reads and writes its directory.
     bool works() const { return state == "ready" || state == "following"; }

@@ -33,6 +33,7 @@ peer_status status_of_peer(const Member& member, const peer_address& peer, const
     s.behind = disks.behind(peer.node, now);
     s.unwritable = disks.unwritable(peer.node);
     s.waiting_for = disks.waiting_for(peer.node);
+    s.blocked = disks.blocked(peer.node, now);
     if (const raft::progress* known = member.progress_of(peer.node)) s.match = known->match;
     return s;
 }

@@ -90,6 +90,7 @@ LOCKSTEP_DECL std::string to_json(const node_status& s) {
                                             {"queued_bytes", peer.queued_bytes},
                                             {"synced", peer.synced.value},
                                             {"behind_ms", detail::milliseconds(peer.behind)},
+                                            {"blocked_ms", detail::milliseconds(peer.blocked)},
                                             {"silent_ms", detail::milliseconds(peer.silent)},
                                             {"unwritable", detail::json_text(peer.unwritable)},
                                             {"waiting_for", detail::json_text(peer.waiting_for)}});
@@ -108,6 +109,7 @@ LOCKSTEP_DECL std::string to_json(const node_status& s) {
         {"applied", s.applied.value},
         {"synced", s.synced.value},
         {"behind_ms", detail::milliseconds(s.behind)},
+        {"blocked_ms", detail::milliseconds(s.blocked)},
         {"files", s.files},
         {"bytes", s.bytes},
         {"log_bytes", s.log_bytes},
