@@ -118,3 +118,23 @@ TEST_CASE("the end of a short failure to write is logged, because the node has l
     node.status.unwritable = {};
     CHECK(node.pass(10) == lines{"a is no longer unwritable: it was written or removed"});
 }
+
+TEST_CASE("the end of a conflict is logged when its copy is gone, but not when it only moves or gets old") {
+    log_of_a_node node;
+    node.status.conflict_copies = {{"d/a.conflict-n2-7", node_id(2), log_index(7), 1s}};
+    CHECK(node.pass(10).empty());
+    SECTION("removed") {
+        node.status.conflict_copies.clear();
+        CHECK(node.pass(10) == lines{"the conflict copy d/a.conflict-n2-7 was renamed or removed"});
+    }
+    SECTION("its directory is moved") {
+        node.status.conflict_copies[0].path = "e/a.conflict-n2-7";
+        CHECK(node.pass(10).empty());
+    }
+    SECTION("a day old") {
+        node.status.conflict_copies[0].age = 24h - 1s;
+        CHECK(node.pass(1).empty());
+        node.status.conflict_copies.clear();
+        CHECK(node.pass(10).empty());
+    }
+}

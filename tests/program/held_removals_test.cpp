@@ -53,6 +53,7 @@ TEST_CASE("a barrier reports a file that is held on another node, even after a r
     }));
     REQUIRE(run(nodes.host, {"restore-removals", "--admin", nodes.admin[1]}).code == 0);
     nodes.settle();
+    CHECK(nodes.node[1]->end(SIGTERM).out.find("held files are restored on this node") != std::string::npos);
 }
 
 TEST_CASE("the status on another node names a held file") {

@@ -95,7 +95,12 @@ public:
     /// removes them from the cluster or restores them here. Applies at and below `path`, or everywhere if `path` is
     /// empty. Returns the number of paths affected.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
-        return mirror_running_ ? mirror_->decide_removals(path, choice) : 0;
+        const std::size_t paths = mirror_running_ ? mirror_->decide_removals(path, choice) : 0;
+        if (paths != 0)
+            observe(report::level::info,
+                    "as requested, the held files" + (path.empty() ? "" : " at " + path) + " are " +
+                        (choice == removal_choice::accept ? "removed from all nodes" : "restored on this node"));
+        return paths;
     }
 
     /// Asks each peer up to which log index its directory is up to date. status() includes the latest answers.

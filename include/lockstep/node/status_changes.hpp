@@ -4,6 +4,7 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/status.hpp>
 
 #include <map>
@@ -13,8 +14,8 @@
 
 namespace lockstep {
 
-/// Omits problems that the node reports itself: unwritable files, files that are missing without evidence of a removal,
-/// conflict copies and disk errors.
+/// Omits what the node reports itself: disk errors, files that are missing without evidence of a removal, and the
+/// beginning of unwritable files and conflict copies.
 class status_changes {
 public:
     static constexpr duration begins_after = std::chrono::seconds(2);  ///< shorter problems are not reported
@@ -27,6 +28,7 @@ public:
     std::vector<report> update(const node_status& status, time_point now) {
         for (const peer_status& peer : status.peers) see_peer(peer, now);
         see_paths(status, now);
+        see_conflicts(status, now);
         if (status.barrier && status.barrier->age >= begins_after)
             see("barrier", now, {report::level::info, "a barrier is still waiting: " + status.barrier->missing},
                 "the waiting barrier has ended");
@@ -62,6 +64,17 @@ private:
         for (const skipped_path& waiting : status.unwritable.first)
             see("unwritable " + waiting.path, now, {},
                 waiting.path + " is no longer unwritable: it was written or removed");
+    }
+
+    void see_conflicts(const node_status& status, time_point now) {
+        // Copies also leave the status when they get old, or when the list is full. That is not the end of a conflict.
+        const bool is_full = status.conflict_copies.size() >= conflict_copies::kept_max;
+        for (const conflict_copy& copy : status.conflict_copies) {
+            // The key has no directory, since the conflict stays when its directory is moved.
+            const std::string key = "conflict " + copy.path.substr(copy.path.rfind('/') + 1);
+            if (is_full || copy.age > conflict_copies::kept_for - std::chrono::minutes(1)) problems_.erase(key);
+            else see(key, now, {}, "the conflict copy " + copy.path + " was renamed or removed");
+        }
     }
 
     static bool is_held(const node_status& status, const std::string& path) {
