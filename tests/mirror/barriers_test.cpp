@@ -254,8 +254,8 @@ TEST_CASE("a leader's answer ends an older node's barrier only once the other no
     leads.turn();
     CHECK(answer() == barrier_answer{7, false, "node 3 cannot write f: permission denied"});
     const auto& verdict = host.sent.at(host.sent.size() - 2);
-    CHECK(verdict == std::pair(node_id(2), message(barrier_verdict{7, barrier_state::unwritable,
-                                                                   "node 3 cannot write f: permission denied"})));
+    CHECK(verdict == std::pair(node_id(2), envelope_body(barrier_verdict{7, barrier_state::unwritable,
+                                                                         "node 3 cannot write f: permission denied"})));
 }
 
 TEST_CASE("a node that is asked for its progress answers at once, with what it waits for") {
@@ -265,7 +265,7 @@ TEST_CASE("a node that is asked for its progress answers at once, with what it w
     barriers answers = host.make_barriers();
     answers.handle(node_id(2), synced_query{7, {}});
     REQUIRE(host.sent.size() == 1);
-    CHECK(host.sent[0] == std::pair(node_id(2), message(synced_report{7, log_index(3), host.waits})));
+    CHECK(host.sent[0] == std::pair(node_id(2), envelope_body(synced_report{7, log_index(3), host.waits})));
 }
 
 TEST_CASE("a node tries an unwritable path once more before it names the path to a barrier") {

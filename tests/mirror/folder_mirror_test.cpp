@@ -993,7 +993,7 @@ TEST_CASE("a write to a displaced large file becomes a conflict copy") {
 TEST_CASE("an open large file is read by each full scan, and is not scanned in between") {
     large_world w;
     w[1].options.racy = std::chrono::seconds(20);
-    w[1].options.unsettled_looks_max = 1;
+    w[1].options.changing_scans_max = 1;
     w.restart(1);
     w.write(1, "f", w.text);
     const int held = ::open(w.path(1, "f").c_str(), O_WRONLY | O_APPEND);
