@@ -10,9 +10,9 @@ target_link_libraries(lockstep_failpoints PRIVATE lockstep_warnings ${CMAKE_DL_L
 
 add_executable(test_failpoints failpoints_test.cpp)
 add_dependencies(test_failpoints lockstep_main lockstep_failpoints)
-add_dependencies(everyday_tests test_failpoints)
 target_link_libraries(test_failpoints PRIVATE lockstep_test_main lockstep_warnings)
 target_compile_definitions(test_failpoints PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_FAILPOINTS="$<TARGET_FILE:lockstep_failpoints>")
 add_test(NAME failpoints COMMAND test_failpoints)
 set_tests_properties(failpoints PROPERTIES TIMEOUT 300 LABELS program COST 2000)
+long_tests(failpoints)
