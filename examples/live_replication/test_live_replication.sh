@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Checks the README's promises on three running nodes. Prints one line per check, and fails if any check fails.
 #
-#   test_live_replication.sh [--large] [CHECK...]     runs all checks, or those named; --large adds checks of huge files
+#   test_live_replication.sh [--short | --large] [CHECK...]     runs all checks, or those named
+#
+# --short leaves out two slow checks of transfers between nodes. --large adds checks of huge files.
 #
 # The test nodes have their own data and ports, so the demonstration may run at the same time. They are stopped at the
 # end, and their data is removed unless a check failed.
@@ -33,13 +35,17 @@ checks=(
     git_clone_and_fsck_on_another_node an_idle_cluster_stays_still editing_while_the_leader_is_killed
     restart_of_the_killed_node edits_made_while_a_node_was_down edits_made_while_there_was_no_majority
     a_root_that_vanishes_deletes_nothing a_renamed_directory_of_a_thousand_files_is_one_command
-    a_node_away_is_caught_up_by_a_snapshot a_256_MiB_file_sends_what_changed small_edits_flow_during_a_large_transfer
-    kill_each_node_during_a_large_transfer
+    a_node_away_is_caught_up_by_a_snapshot a_256_MiB_file_sends_what_changed
 )
+transfer_checks=(small_edits_flow_during_a_large_transfer kill_each_node_during_a_large_transfer)
 large_checks=(a_2_GiB_file_sends_what_changed a_4_GiB_file_passes_in_little_memory)
 # Disk space that a check needs, in GiB: directory, chunk store and staging of three nodes.
 declare -A space_needed=([a_2_GiB_file_sends_what_changed]=28 [a_4_GiB_file_passes_in_little_memory]=40)
-[ "${1:-}" != --large ] || { shift; checks+=("${large_checks[@]}"); }
+case ${1:-} in
+    --short) shift ;;
+    --large) shift; checks+=("${transfer_checks[@]}" "${large_checks[@]}") ;;
+    *) checks+=("${transfer_checks[@]}") ;;
+esac
 [ $# -eq 0 ] || checks=("$@")
 
 stop_all() {

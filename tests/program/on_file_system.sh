@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# on_file_system.sh tmpfs|btrfs|xfs|overlay: runs test_live_replication.sh on a private mount of that file system. Exits
+# on_file_system.sh tmpfs|btrfs|xfs|overlay: runs test_live_replication.sh --short on a mount of that file system. Exits
 # with 77 (skipped) if mounting fails. Mounting needs root, kernel support, and btrfs-progs or xfsprogs.
 set -uo pipefail
 kind=$1 here=$(dirname "$(readlink -f "$0")")
@@ -28,4 +28,4 @@ prepare() {
 }
 prepare >"$place/why" 2>&1 || { echo "skipped: $kind cannot be mounted here: $(tail -n 1 "$place/why")"; exit 77; }
 export patience=120s transfer_seconds=300   # fsync is slow on a loop device
-LOCKSTEP_DEMO_DATA=$at/data "$here/../../examples/live_replication/test_live_replication.sh" "$@"
+LOCKSTEP_DEMO_DATA=$at/data "$here/../../examples/live_replication/test_live_replication.sh" --short "$@"
