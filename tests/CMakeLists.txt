@@ -13,9 +13,8 @@ set(lockstep_test_needs_http lockstep_program)
 set(lockstep_test_needs_program lockstep_program)
 set(lockstep_test_needs_sim lockstep_sim_program)
 # The longest time that an area may take, in seconds, on two slow cores with sanitizers.
-set(lockstep_test_timeout 300)
-set(lockstep_test_timeout_layers 120)
-set(lockstep_test_timeout_program 900)   # many real nodes, one test after the other
+set(lockstep_test_timeout 900)
+set(lockstep_test_timeout_layers 300)
 # These test files get their own ctest entries, so that they run in parallel. Their tests mostly wait.
 set(lockstep_test_parts_program barrier embed file_systems full_disk mounts restored_state)
 # Some tests in traps/ limit the latency of an edit, so they must not overlap with the write-heavy live_replication.

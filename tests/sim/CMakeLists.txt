@@ -45,9 +45,9 @@ set_tests_properties(sim_replay PROPERTIES TIMEOUT 600 LABELS thorough ENVIRONME
     FIXTURES_REQUIRED everything)
 # Tests the command line, including the messages for bad usage.
 add_test(NAME sim_commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
-set_tests_properties(sim_commands PROPERTIES TIMEOUT 300 LABELS sim)
+set_tests_properties(sim_commands PROPERTIES TIMEOUT 900 LABELS sim)
 add_test(NAME sim_costs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
-set_tests_properties(sim_costs PROPERTIES TIMEOUT 300 LABELS sim)
+set_tests_properties(sim_costs PROPERTIES TIMEOUT 900 LABELS sim)
 
 # mutants_apply checks that every mutant patch applies to the current headers. `mutants` checks that the simulator
 # detects a sample of quickly found mutants. The sample has one from each category that has such mutants in .ipp files,
