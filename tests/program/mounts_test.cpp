@@ -121,9 +121,12 @@ TEST_CASE("a disk whose mount point another node renames keeps its files until i
     CHECK(refused.code == 3);
     CHECK(text_of(n.dir[1] / "media/photo") == "a photo\n");
 
+    // A running node may remove the renamed mount point before the disk is mounted on it.
+    REQUIRE(n.node[1]->end(SIGTERM).code == 0);
     media.unmount();
     fs::rename(n.dir[1] / "media", n.dir[1] / "pictures");
     REQUIRE(media.mount(n.dir[1] / "pictures"));
+    n.start(1);
     CHECK(within(seconds(20), [&] { return n.barrier(2).code == 0; }));
     for (std::size_t id : {1u, 2u, 3u}) CHECK(text_of(n.dir[id] / "pictures/photo") == "a photo\n");
     CHECK(!fs::exists(n.dir[2] / "media"));
