@@ -4,6 +4,7 @@
 
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/sync/impl/journal_records.ipp>
 
