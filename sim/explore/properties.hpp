@@ -65,7 +65,7 @@ inline bool commits_agree(const cluster_view& v) {
 /// The name of the first property that does not hold, or nothing.
 inline const char* broken_property(const cluster_view& v) {
     if (!log_matching(v)) return "log matching: two disks have an entry in common, and differ before it";
-    if (!committed_on_majority(v)) return "what is committed is not on a majority of the disks";
+    if (!committed_on_majority(v)) return "a committed entry is not durable on a majority of the nodes";
     if (!commits_agree(v)) return "a node's commit index covers an entry that was not committed";
     if (!leader_completeness(v)) return "leader completeness: a leader lacks a previously committed entry";
     return nullptr;

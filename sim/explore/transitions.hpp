@@ -175,7 +175,7 @@ private:
             if (!send(to, m)) return reached::crowded;
         const member_facts& f = nodes_.facts(done.member);
         if (!know_leaders(node, f, done, to)) return violation("election safety: two nodes lead one term", node);
-        if (!know_commits(f, to)) return violation("what is committed is not on a majority of the disks", node);
+        if (!know_commits(f, to)) return violation("a committed entry is not durable on a majority of the nodes", node);
         if (!applies_committed(done, to))
             return violation("state-machine safety: an entry is applied that was not committed there", node);
         if (!acknowledges_what_agrees(node, done, to))

@@ -152,7 +152,7 @@ TEST_CASE("a disk that loses what it had is found to lose what was committed") {
     b.crashes = 1;
     const exploration e = explorer<lossy_driver>(b).run();
     REQUIRE(e.how == ended::violated);
-    CHECK(e.wrong.find("what is committed is not on a majority of the disks") == 0);
+    CHECK(e.wrong.find("a committed entry is not durable on a majority of the nodes") == 0);
 }
 
 TEST_CASE("a log whose tail is not cut is found to match no other") {
