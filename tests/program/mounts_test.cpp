@@ -121,15 +121,41 @@ TEST_CASE("a disk whose mount point another node renames keeps its files until i
     CHECK(refused.code == 3);
     CHECK(text_of(n.dir[1] / "media/photo") == "a photo\n");
 
-    // A running node may remove the renamed mount point before the disk is mounted on it.
-    REQUIRE(n.node[1]->end(SIGTERM).code == 0);
     media.unmount();
     fs::rename(n.dir[1] / "media", n.dir[1] / "pictures");
     REQUIRE(media.mount(n.dir[1] / "pictures"));
-    n.start(1);
     CHECK(within(seconds(20), [&] { return n.barrier(2).code == 0; }));
     for (std::size_t id : {1u, 2u, 3u}) CHECK(text_of(n.dir[id] / "pictures/photo") == "a photo\n");
     CHECK(!fs::exists(n.dir[2] / "media"));
+}
+
+TEST_CASE("the new mount point of a renamed disk stays until the disk is mounted on it") {
+    nodes n;
+    disk media(n.host.path / "media.image");
+    if (!n.start_with_photo(media)) return;
+    fs::rename(n.dir[2] / "media", n.dir[2] / "pictures");
+    REQUIRE(n.barrier(2).code == 3);
+
+    media.unmount();
+    fs::rename(n.dir[1] / "media", n.dir[1] / "pictures");
+    const std::string waits = "pictures: its disk is not mounted";
+    REQUIRE(within(seconds(20), [&] { return n.barrier(1).err.find(waits) != std::string::npos; }));
+    CHECK(n.status(1).find("unmount it first") == std::string::npos);
+    if (GENERATE(false, true)) {
+        REQUIRE(n.node[1]->end(SIGTERM).code == 0);
+        n.start(1);
+    }
+    n.write(2, "pictures/film", "a film\n");
+    CHECK(n.barrier(2).code == 3);
+    REQUIRE(fs::is_empty(n.dir[1] / "pictures"));
+
+    REQUIRE(media.mount(n.dir[1] / "pictures"));
+    REQUIRE(within(seconds(20), [&] { return n.barrier(2).code == 0; }));
+    for (std::size_t id : {1u, 2u, 3u}) {
+        CHECK(text_of(n.dir[id] / "pictures/photo") == "a photo\n");
+        CHECK(text_of(n.dir[id] / "pictures/film") == "a film\n");
+        CHECK(!fs::exists(n.dir[id] / "media"));
+    }
 }
 
 TEST_CASE("a disk whose mount point another node removes is reported until it is unmounted") {

@@ -1,5 +1,6 @@
 // The scanner counts a missing name as removed if its directory has changed. It reports any other missing name with the
 // reason for holding it.
+#include <tests/folder/origin.hpp>
 #include <tests/sync/disk_fixture.hpp>
 
 using namespace lockstep;
@@ -245,6 +246,33 @@ TEST_CASE("an empty disk that is unmounted is held, so that nothing is written b
     const auto found = w.scan(local, {{.path = "media"}}).findings;
     REQUIRE_FALSE(found.empty());
     for (const auto& missing : found) CHECK(missing.missing == sync::hold::disk_absent);
+}
+
+TEST_CASE("a new directory at the committed path of an unmounted disk is its mount point") {
+    folder::test::history log;
+    folder::test::origin peer(2);
+    log.add(peer.open());
+    log.add(peer.create(log.committed, "pictures", folder::entry_type::directory));
+    disk_world w;
+    w.make_directory("media");
+    const auto disk = w.disk().make_volume();
+    REQUIRE(w.disk().mount(disk, "/r/media"));
+    sync::local_record media = w.record_at("media", 1);
+    media.id = log.at("pictures").id;
+    sync::local_tree local;
+    local.put(media);
+    w.make_directory("pictures");
+    w.make_directory("other");
+    const auto found_at = [&](const std::string& path) {
+        const auto add_tree = [&](sync::scan_request& request) { request.committed = log.committed; };
+        return w.scan(local, {{.path = path}}, add_tree).findings.back();
+    };
+
+    CHECK(found_at("pictures").what == kind::appeared);
+    REQUIRE(w.disk().unmount(disk));
+    CHECK(found_at("pictures").what == kind::new_mount_point);
+    CHECK(found_at("pictures").entry == media.id);
+    CHECK(found_at("other").what == kind::appeared);
 }
 
 TEST_CASE("the control directory on a newly mounted disk is not replicated") {

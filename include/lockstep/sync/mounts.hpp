@@ -2,6 +2,7 @@
 // unmounted volume are missing, but must not count as removed. Also finds the mount points in old journals.
 #pragma once
 
+#include <lockstep/folder/tree.hpp>
 #include <lockstep/sync/local_tree.hpp>
 #include <lockstep/sync/staging.hpp>
 #include <lockstep/sync/volume_identity.hpp>
@@ -69,6 +70,20 @@ std::optional<file_status> bare_directory(FileSystem& fs, typename FileSystem::d
     const auto now = parent ? fs.status_at(*parent, at.name) : result<file_status>(parent.error());
     if (!now || now->type != file_type::directory || now->mount != mount_point::no) return {};
     return *now;
+}
+
+/// The unmounted volume that belongs at `path`, if the local tree still has it at another path. That happens when
+/// another node renames a volume's top directory, since a mount point cannot be renamed while it is in use.
+template <file_system FileSystem>
+std::optional<entry_id> volume_expected_at(FileSystem& fs, typename FileSystem::directory& root,
+                                           const local_tree& local, const folder::tree& committed,
+                                           const std::string& path) {
+    const auto id = local.has_mount_or_held() ? committed.resolve(path) : std::nullopt;
+    const local_record* const known = id ? local.find(*id) : nullptr;
+    if (!known || known->type != folder::entry_type::directory || known->disk.mount != mount_point::yes) return {};
+    const auto old_path = local.path_of(*id);
+    if (!old_path || lies_in(path, *old_path)) return {};
+    return mount_away(fs, root, *old_path, *known) == hold::disk_absent ? id : std::nullopt;
 }
 
 /// Sets `disk.mount` in local records from the first journal format, which did not store it. A directory counts as a

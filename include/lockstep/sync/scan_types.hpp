@@ -47,7 +47,7 @@ inline constexpr std::size_t open_directories_max = 64;
 struct scan_request {
     root_location root;
     local_tree local;
-    folder::tree committed;  ///< only to check whether the cluster has a reserved name, such as lost+found
+    folder::tree committed;  ///< only for reserved names, such as lost+found, and for renamed mount points
     std::vector<scan_target> targets;
     /// Bytes; a larger file is reported as finding::kind::large and not read.
     std::uint64_t inline_max = 0;
@@ -84,6 +84,8 @@ struct finding {
         of_file_system,  ///< belongs to the file system, such as lost+found
         of_node,         ///< a nested `.lockstep`, as in a copy of a replicated directory
         in_use_by_node,  ///< a directory that another running node replicates
+        /// `entry` is an unmounted volume that another node renamed to `path`, and a user has put a directory there
+        new_mount_point,
     };
     kind what = kind::appeared;
     std::string path;
