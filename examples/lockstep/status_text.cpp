@@ -105,6 +105,12 @@ struct cluster {
             if (standing_of(*peer) == standing::unreachable) nodes.push_back(peer);
         return nodes;
     }
+    /// The time since the last of the unreachable nodes fell silent. Requires at least one such node.
+    milliseconds shortest_silence() const {
+        milliseconds shortest = milliseconds::max();
+        for (const auto* peer : unreachable()) shortest = std::min(shortest, time_of(*peer, "silent_ms"));
+        return shortest;
+    }
     std::size_t reachable() const { return size() - count(standing::unreachable); }
     bool works() const {
         const std::string state = text_of(status, "state");
@@ -152,7 +158,9 @@ void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::s
     if (unreachable.size() == 1)
         problems.push_back(name_of(*unreachable[0]) + " is unreachable" +
                            since(time_of(*unreachable[0], "silent_ms"), now));
-    if (unreachable.size() > 1) problems.push_back(std::to_string(unreachable.size()) + " nodes are unreachable");
+    if (unreachable.size() > 1)
+        problems.push_back(std::to_string(unreachable.size()) + " nodes are unreachable" +
+                           since(all.shortest_silence(), now));
     for (const auto* peer : all.peers) {
         const standing how = standing_of(*peer);
         if (how == standing::waiting) problems.push_back(name_of(*peer) + " " + waits_text(*peer, now));
@@ -178,8 +186,7 @@ std::string sentence(const cluster& all, wall_time now) {
     if (!all.works()) return "Not in sync: " + name_of(all.status) + " " + waits_text(all.status, now);
     if (!all.has_leader()) {
         if (all.reachable() <= all.size() / 2) {
-            milliseconds lost = milliseconds::max();  // time since the majority was lost
-            for (const auto* peer : all.unreachable()) lost = std::min(lost, time_of(*peer, "silent_ms"));
+            const milliseconds lost = all.shortest_silence();
             return "Not in sync: only " + std::to_string(all.reachable()) + " of " + std::to_string(all.size()) +
                    " nodes " + (all.reachable() == 1 ? "is" : "are") + " reachable" + since(lost, now) +
                    ", so edits wait";

@@ -67,7 +67,8 @@ TEST_CASE("the status says which node is out of sync, why, and since when") {
         }
         node3(status)["connected"] = false;
         peers[2].as_object()["connected"] = false;
-        CHECK(sentence(status) == "Not in sync: 2 nodes are unreachable; 3 of 5 nodes hold 12,408 files");
+        node3(status)["silent_ms"] = peers[2].as_object()["silent_ms"] = 600'000;
+        CHECK(sentence(status) == "Not in sync: 2 nodes are unreachable since HH:MM; 3 of 5 nodes hold 12,408 files");
     }
     SECTION("a node that is behind") {
         node3(status)["synced"] = 26;
