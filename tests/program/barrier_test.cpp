@@ -174,12 +174,16 @@ TEST_CASE("a barrier reports a file that its node cannot read, after replicating
     check_refused(refused, {"secret"});
     CHECK(refused.code == 3);
     for (int i = 0; i < 100; ++i) REQUIRE(fs::file_size(n.dir[2] / ("f" + std::to_string(i))) == 50'000);
+    const auto summary = [&] { return run(n.host, {"status", "--admin", n.admin[2]}).out; };
+    CHECK(within(seconds(20),
+                 [&] { return summary().starts_with("Not in sync: node 1 waits for read access to secret"); }));
 
     REQUIRE(::chown((n.dir[1] / "secret").c_str(), 0, 0) == 0);
     const auto began = steady::now();
     CHECK(n.barrier(1).code == 0);
     CHECK(steady::now() - began < seconds(8));
     CHECK(text_of(n.dir[2] / "secret") == "newer text\n");
+    CHECK(within(seconds(20), [&] { return summary().starts_with("In sync"); }));
 }
 
 TEST_CASE("a barrier reports a path that another node cannot write, after replicating all other files") {

@@ -98,7 +98,7 @@ public:
 
     void handle(node_id from, const synced_query& q) {
         if (q.index == log_index{})
-            return callbacks_.send(from, synced_report{q.id, callbacks_.synced_index(), callbacks_.waiting_for()});
+            return callbacks_.send(from, synced_report{q.id, callbacks_.synced_index(), obstacle()});
         if (can_report(q.index)) report(from, q.id, q.index);
     }
     void handle(node_id from, const synced_report& r) {
@@ -170,6 +170,15 @@ private:
         time_point expires;  ///< the leader repeats its query for as long as the barrier is open
     };
     using report_key = std::pair<node_id, std::uint64_t>;  ///< the leader, and its number of the barrier
+
+    /// What this node waits for, for the status of other nodes. Includes an unreadable file: it may hold an edit, and
+    /// nothing else would tell them so.
+    std::string obstacle() {
+        std::string waits = callbacks_.waiting_for();
+        if (!waits.empty() || !callbacks_.can_sync()) return waits;
+        const auto path = callbacks_.edits_left_out().first_unreadable();
+        return path ? "read access to " + (path->empty() ? "its directory" : *path) : waits;
+    }
 
     /// Makes a sentence of the result of `waiting_for`, which is a phrase such as "a leader".
     static std::string waiting_text(const std::string& waiting_for) {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,12 @@ public:
 
     /// The reason for the first path. Precondition: not empty().
     barrier_failure why() const { return paths_.begin()->second.why; }
+    /// The first path that this node cannot read, if any.
+    std::optional<std::string> first_unreadable() const {
+        for (const auto& [path, left] : paths_)
+            if (left.why == barrier_failure::unreadable) return path;
+        return std::nullopt;
+    }
     std::string text() const {
         named_paths named;
         for (const auto& [path, left] : paths_) named.add(path, left.text);
