@@ -138,9 +138,9 @@ TEST_CASE("the new mount point of a renamed disk stays until the disk is mounted
 
     media.unmount();
     fs::rename(n.dir[1] / "media", n.dir[1] / "pictures");
-    const std::string waits = "pictures: its disk is not mounted";
-    REQUIRE(within(seconds(20), [&] { return n.barrier(1).err.find(waits) != std::string::npos; }));
-    CHECK(n.status(1).find("unmount it first") == std::string::npos);
+    REQUIRE(n.barrier(1).code == 3);
+    REQUIRE(fs::exists(n.dir[1] / "pictures"));
+    CHECK(n.status(1).find("mount it at its new path") != std::string::npos);
     if (GENERATE(false, true)) {
         REQUIRE(n.node[1]->end(SIGTERM).code == 0);
         n.start(1);
@@ -150,12 +150,29 @@ TEST_CASE("the new mount point of a renamed disk stays until the disk is mounted
     REQUIRE(fs::is_empty(n.dir[1] / "pictures"));
 
     REQUIRE(media.mount(n.dir[1] / "pictures"));
+    REQUIRE(within(seconds(20), [&] { return fs::exists(n.dir[1] / "pictures/film"); }));
     REQUIRE(within(seconds(20), [&] { return n.barrier(2).code == 0; }));
     for (std::size_t id : {1u, 2u, 3u}) {
         CHECK(text_of(n.dir[id] / "pictures/photo") == "a photo\n");
         CHECK(text_of(n.dir[id] / "pictures/film") == "a film\n");
         CHECK(!fs::exists(n.dir[id] / "media"));
     }
+}
+
+TEST_CASE("a directory that is moved to the new path of an unmounted disk keeps its files on the other nodes") {
+    nodes n;
+    disk media(n.host.path / "media.image");
+    n.write(1, "full/letter", "a letter\n");
+    if (!n.start_with_photo(media)) return;
+    fs::rename(n.dir[2] / "media", n.dir[2] / "pictures");
+    REQUIRE(n.barrier(2).code == 3);
+
+    media.unmount();
+    fs::rename(n.dir[1] / "full", n.dir[1] / "pictures");
+    REQUIRE(within(seconds(20), [&] { return !fs::exists(n.dir[2] / "full"); }));
+    CHECK(n.barrier(1).code == 3);
+    CHECK(n.has_text(2, "a letter"));
+    CHECK(n.has_text(2, "a photo"));
 }
 
 TEST_CASE("a disk whose mount point another node removes is reported until it is unmounted") {

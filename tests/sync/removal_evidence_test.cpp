@@ -248,7 +248,7 @@ TEST_CASE("an empty disk that is unmounted is held, so that nothing is written b
     for (const auto& missing : found) CHECK(missing.missing == sync::hold::disk_absent);
 }
 
-TEST_CASE("a new directory at the committed path of an unmounted disk is its mount point") {
+TEST_CASE("an empty directory at the committed path of an unmounted disk is its mount point") {
     folder::test::history log;
     folder::test::origin peer(2);
     log.add(peer.open());
@@ -271,8 +271,9 @@ TEST_CASE("a new directory at the committed path of an unmounted disk is its mou
     CHECK(found_at("pictures").what == kind::appeared);
     REQUIRE(w.disk().unmount(disk));
     CHECK(found_at("pictures").what == kind::new_mount_point);
-    CHECK(found_at("pictures").entry == media.id);
     CHECK(found_at("other").what == kind::appeared);
+    w.write("pictures/new", "text");
+    CHECK(found_at("pictures").what == kind::appeared);
 }
 
 TEST_CASE("the control directory on a newly mounted disk is not replicated") {

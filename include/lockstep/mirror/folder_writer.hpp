@@ -185,7 +185,6 @@ private:
                 continue;
             }
             backlog_.defer(id);
-            if (tracker_.held().contains(id)) unwritable_.erase_if_mounted(id);
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
         for (entry_id id : plan.rest) {

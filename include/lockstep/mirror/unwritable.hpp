@@ -50,10 +50,6 @@ public:
     }
     /// Call when an entry was written or is no longer wanted. Returns whether it was listed.
     bool erase(entry_id entry) { return items_.erase(entry) != 0; }
-    /// Call when an entry's volume is no longer at its path. The advice to unmount it is then out of date.
-    void erase_if_mounted(entry_id entry) {
-        if (const auto at = items_.find(entry); at != items_.end() && at->second.why == errc::mounted) items_.erase(at);
-    }
 
     /// Call after a batch of work. Returns a message if the disk accepts writes again.
     std::optional<report> batch_ended() {

@@ -100,8 +100,10 @@ public:
     }
 
     void fill(mirror_status& status) const {
-        for (const auto& [id, trouble] : unwritable_.items())
-            if (!status.unwritable.add(trouble.path, trouble.why.message())) break;
+        for (const auto& [id, trouble] : unwritable_.items()) {
+            const auto [path, why] = describe(id, trouble);
+            if (!status.unwritable.add(path, why)) break;
+        }
         status.unwritable.count = unwritable_.items().size();
         names_.for_each([&](entry_id id) {
             if (!unwritable_.items().contains(id)) (void)status.unwritable.add(committed_path(id), name_is_taken());
@@ -144,7 +146,8 @@ private:
     void name(entry_id id, named_paths& named) const {
         const auto path = committed_.path_of(id);
         if (const auto at = unwritable_.items().find(id); at != unwritable_.items().end()) {
-            named.add(at->second.path, at->second.why.message());
+            const skipped_path trouble = describe(id, at->second);
+            named.add(trouble.path, trouble.why);
         } else if (names_.contains(id)) {
             named.add(committed_path(id), name_is_taken());
         } else if (const auto blocked = tracker_.blocked().find(id); blocked != tracker_.blocked().end()) {
@@ -158,6 +161,16 @@ private:
             if (tracker_.skipped().contains(*path) || is_taken_by_left_over(id, *path))
                 named.add(*path, in_the_way(*path));
         }
+    }
+
+    /// The path and its error. Once the user has unmounted a volume that another node renamed, gives the next step.
+    skipped_path describe(entry_id id, const unwritable_paths::item& trouble) const {
+        const auto held = tracker_.held().find(id);
+        const bool is_unmounted = held != tracker_.held().end() && held->second.why == sync::hold::disk_absent;
+        if (trouble.why != errc::mounted || !is_unmounted || !committed_.find(id))
+            return {trouble.path, trouble.why.message()};
+        return {committed_path(id),
+                "the disk of " + held->second.path + " was renamed on another node: mount it at its new path"};
     }
 
     std::string committed_path(entry_id id) const { return committed_.path_of(id).value_or(""); }

@@ -256,7 +256,6 @@ private:
     LOCKSTEP_DECL void find_vanished(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL bool propose_removal(entry_id entry, const std::string& path, std::uint64_t generation);
     LOCKSTEP_DECL void hold_missing(const finding& found, std::uint64_t generation);
-    LOCKSTEP_DECL void move_mount_point(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void end_hold(entry_id entry);
     LOCKSTEP_DECL std::uint64_t files_below(entry_id entry) const;
     LOCKSTEP_DECL std::vector<entry_id> held_below(const std::string& path) const;

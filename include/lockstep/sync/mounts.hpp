@@ -72,18 +72,21 @@ std::optional<file_status> bare_directory(FileSystem& fs, typename FileSystem::d
     return *now;
 }
 
-/// The unmounted volume that belongs at `path`, if the local tree still has it at another path. That happens when
-/// another node renames a volume's top directory, since a mount point cannot be renamed while it is in use.
+/// Whether the unknown directory at `path` is the new mount point of an unmounted volume that another node has renamed.
+/// Only an empty directory counts: files in it must be replicated before a mount hides them.
 template <file_system FileSystem>
-std::optional<entry_id> volume_expected_at(FileSystem& fs, typename FileSystem::directory& root,
-                                           const local_tree& local, const folder::tree& committed,
-                                           const std::string& path) {
+bool is_new_mount_point(FileSystem& fs, typename FileSystem::directory& root, const local_tree& local,
+                        const folder::tree& committed, const std::string& path) {
     const auto id = local.has_mount_or_held() ? committed.resolve(path) : std::nullopt;
     const local_record* const known = id ? local.find(*id) : nullptr;
-    if (!known || known->type != folder::entry_type::directory || known->disk.mount != mount_point::yes) return {};
+    if (!known || known->type != folder::entry_type::directory || known->disk.mount != mount_point::yes) return false;
     const auto old_path = local.path_of(*id);
-    if (!old_path || lies_in(path, *old_path)) return {};
-    return mount_away(fs, root, *old_path, *known) == hold::disk_absent ? id : std::nullopt;
+    if (!old_path || mount_away(fs, root, *old_path, *known) != hold::disk_absent) return false;
+    if (!bare_directory(fs, root, path)) return false;
+    auto opened = fs.open_directory_at(root, path);
+    if (!opened) return false;
+    const auto items = fs.list(*opened);
+    return items && items->empty();
 }
 
 /// Sets `disk.mount` in local records from the first journal format, which did not store it. A directory counts as a

@@ -84,7 +84,7 @@ struct finding {
         of_file_system,  ///< belongs to the file system, such as lost+found
         of_node,         ///< a nested `.lockstep`, as in a copy of a replicated directory
         in_use_by_node,  ///< a directory that another running node replicates
-        /// `entry` is an unmounted volume that another node renamed to `path`, and a user has put a directory there
+        /// an empty directory at the committed path of an unmounted volume, which another node has renamed
         new_mount_point,
     };
     kind what = kind::appeared;

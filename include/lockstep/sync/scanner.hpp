@@ -285,9 +285,6 @@ private:
         const std::string path = found.path;
         if (is_used_by_node(fs_, *root_, path))
             return note(finding::kind::in_use_by_node, path, known ? known->id : root_entry);
-        if (!known && found.disk.mount == mount_point::no)
-            if (const auto volume = volume_expected_at(fs_, *root_, request_.local, request_.committed, path))
-                return note(finding::kind::new_mount_point, path, *volume);
         bool fresh = false;
         const bool same_place = known && known->type == folder::entry_type::directory;
         // After `mv new d`, `d` is reported as a new directory, and not as the known `d` with different files.
@@ -321,6 +318,8 @@ private:
             if (!evidence_.was_changed(known->id, found.disk)) found.missing = hold::unexplained;
             out_.findings.push_back(std::move(found));
             fresh = true;
+        } else if (!known && is_new_mount_point(fs_, *root_, request_.local, request_.committed, path)) {
+            return note(finding::kind::new_mount_point, path, root_entry);
         } else {
             found.what = known && !arrived ? finding::kind::changed : finding::kind::appeared;
             found.content_changed = known && !arrived;

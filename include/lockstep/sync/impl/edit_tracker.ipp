@@ -42,7 +42,10 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::refreshed: return refresh(found, generation);
         case kind::moved: return find_moved(found, generation);
         case kind::vanished: return find_vanished(found, generation);
-        case kind::new_mount_point: return move_mount_point(found, generation);
+        case kind::new_mount_point:
+            // Propose nothing. The cluster would merge the directory with the volume's entry, and this node would then
+            // remove it before the user can mount. Poll, since a mount causes no event.
+            return scan_again({.path = found.path}, options_.absent_disk, generation + 1);
         case kind::changing: return scan_between_writes(found, generation);
         case kind::large: return;  // the file is read first, and reported again with its content
         case kind::unreadable:

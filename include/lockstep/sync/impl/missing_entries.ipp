@@ -86,24 +86,6 @@ LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_
     stale_.insert(record.id);  // this disk lacks the entry
 }
 
-/// Waits for an unmounted volume at its committed path instead of its old one. Nothing is proposed. As a new directory,
-/// the mount point would be merged with the volume's entry, and this node would remove it before the user can mount.
-LOCKSTEP_DECL void edit_tracker::move_mount_point(const finding& found, std::uint64_t generation) {
-    const auto where = placement_of(found.path);
-    if (!where) return scan_when_parent_known(found.path, generation);
-    if (has_edit(found.entry)) return scan_when_decided(found.entry, found.path, generation);
-    const local_record* const known = local_.find(found.entry);
-    if (known && !local_.child(where->parent, where->name)) {
-        local_record record = *known;
-        record.where = *where;
-        put(record);
-        missing_.erase(record.id);
-        rerecorded_.push_back(record.id);
-    }
-    // The next scan finds the bare mount point at the entry's path, and holds the entry there.
-    scan_again({.path = found.path, .grace_over = true}, {}, generation);
-}
-
 LOCKSTEP_DECL void edit_tracker::adopt_mount_point(entry_id entry, const folder::tree& committed) {
     const auto at = held_.find(entry);
     if (at == held_.end() || at->second.why != hold::disk_absent || at->second.mount_point.inode == 0) return;
