@@ -58,8 +58,8 @@ struct cluster {
         for (std::size_t id : {1u, 2u, 3u}) REQUIRE(within(seconds(20), [&] { return is(id, "state", "ready"); }));
     }
 
-    outcome barrier(std::size_t id, const std::string& time = "20s") const {
-        return run(host, {"barrier", "--admin", admin[id], "--timeout", time});
+    outcome barrier(std::size_t id, const std::string& time = barrier_timeout) const {
+        return run_barrier(host, admin[id], time);
     }
     std::string status(std::size_t id) const { return run(host, {"status", "--admin", admin[id], "--json"}).out; }
     bool is(std::size_t id, const std::string& key, const std::string& value) const {

@@ -131,10 +131,10 @@ public:
         if (pid_ > 0) end(SIGKILL);
     }
 
-    /// Waits for the process to exit. After 30 seconds it is killed, and the outcome shows SIGKILL.
-    outcome wait() {
+    /// Waits for the process to exit. After `limit` it is killed, and the outcome shows SIGKILL.
+    outcome wait(std::chrono::seconds limit = std::chrono::seconds(30)) {
         REQUIRE(pid_ > 0);
-        const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+        const auto deadline = std::chrono::steady_clock::now() + limit;
         int status = 0;
         while (::waitpid(pid_, &status, WNOHANG) == 0) {
             if (std::chrono::steady_clock::now() > deadline) {
@@ -182,6 +182,15 @@ private:
 
 inline outcome run(const scratch& s, const arguments& given) { return process(s, given).wait(); }
 
+/// The timeout of a barrier that is expected to end. It detects only a node that is stuck: on a busy disk, the fsyncs
+/// for a few thousand files take half a minute.
+inline constexpr const char* barrier_timeout = "90s";
+
+/// Runs `lockstep barrier` on the node with this admin address. `timeout` must not exceed `barrier_timeout`.
+inline outcome run_barrier(const scratch& s, const std::string& admin, const std::string& timeout) {
+    return process(s, {"barrier", "--admin", admin, "--timeout", timeout}).wait(std::chrono::seconds(100));
+}
+
 /// Checks that the program failed with exactly one line on stderr, which contains all of `words`.
 inline void check_refused(const outcome& o, const std::vector<std::string>& words) {
     CAPTURE(o.code, o.out, o.err);
@@ -205,9 +214,7 @@ struct single {
         all.insert(all.end(), more.begin(), more.end());
         return all;
     }
-    outcome barrier(const std::string& time = "20s") const {
-        return run(host, {"barrier", "--admin", admin, "--timeout", time});
-    }
+    outcome barrier(const std::string& time = barrier_timeout) const { return run_barrier(host, admin, time); }
 
     std::string dir;
     std::string admin;

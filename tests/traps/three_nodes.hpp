@@ -164,8 +164,8 @@ public:
     program_test::outcome end(int id, int number) { return node_[index(id)]->end(number); }
 
     /// Runs `lockstep barrier`, which exits with 0 once all files closed on this node have reached the other nodes.
-    program_test::outcome barrier(int id, const std::string& time = "25s") const {
-        return program_test::run(host_, {"barrier", "--admin", admin_[index(id)], "--timeout", time});
+    program_test::outcome barrier(int id, const std::string& time = program_test::barrier_timeout) const {
+        return program_test::run_barrier(host_, admin_[index(id)], time);
     }
     std::string status(int id) const {
         return program_test::run(host_, {"status", "--admin", admin_[index(id)], "--json"}).out;
@@ -187,7 +187,7 @@ public:
     int leader() const { return static_cast<int>(number(1, "leader")); }
 
     /// Runs a barrier on each node, then checks that the three directories are equal.
-    void settle(const std::string& time = "25s") const {
+    void settle(const std::string& time = program_test::barrier_timeout) const {
         for (int id : {1, 2, 3}) {
             const auto reached = barrier(id, time);
             INFO("barrier on node " << id << ": " << reached.err << status(id));

@@ -288,14 +288,14 @@ TEST_CASE("continuous edits on one node block neither barriers nor other nodes' 
             if (k % 4 == 0) pause(milliseconds(2));
         }
     });
-    CHECK(within(seconds(20), [&] { return nodes.commands() > 2000; }));
+    CHECK(within(seconds(90), [&] { return nodes.commands() > 2000; }));
     CHECK(nodes.barrier(2).code == 0);
     CHECK(nodes.barrier(1).code == 0);
     // The delay depends on the disk, so limit the work instead. Only a few rounds of node 1's writes may overtake this
     // edit.
     const std::uint64_t before = nodes.number(3, "files_read");
     write(nodes.dir(2) / "mine", "x");
-    CHECK(within(seconds(25), [&] { return fs::exists(nodes.dir(3) / "mine"); }));
+    CHECK(within(seconds(90), [&] { return fs::exists(nodes.dir(3) / "mine"); }));
     CHECK(nodes.number(3, "files_read") - before < 5000);
     over = true;
     writer.join();
