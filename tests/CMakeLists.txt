@@ -16,7 +16,7 @@ set(lockstep_test_needs_sim lockstep_sim_program)
 set(lockstep_test_timeout 900)
 set(lockstep_test_timeout_layers 300)
 # These test files get their own ctest entries, so that they run in parallel. Their tests mostly wait.
-set(lockstep_test_parts_program barrier embed file_systems full_disk mounts restored_state)
+set(lockstep_test_parts_program barrier embed file_systems full_disk limits mounts publish restored_state status)
 # Some tests in traps/ limit the latency of an edit, so they must not overlap with the write-heavy live_replication.
 set(lockstep_test_properties_traps RESOURCE_LOCK much_written COST 2500)
 set(lockstep_test_properties_program COST 1900)
@@ -60,13 +60,13 @@ foreach(area IN LISTS areas)
     endforeach()
     add_test(NAME ${area} COMMAND ${command} ${others})
     set_tests_properties(${entries} PROPERTIES TIMEOUT ${timeout} LABELS ${area} ${lockstep_test_properties_${area}})
-    if(area STREQUAL "sim")   # the simulator's own tests take minutes to compile
-        long_tests(sim)
+    if(area MATCHES "^(sim|traps)$")   # one takes minutes to compile, the other to run
+        long_tests(${area})
     else()
         add_dependencies(everyday_tests test_${area})
     endif()
 endforeach()
-long_tests(program_embed)   # so does the example that it runs
+long_tests(program_embed program_file_systems program_full_disk program_mounts)
 
 # The thread sanitizer preset builds this target: the areas whose tests use several threads.
 add_custom_target(tests_with_threads)

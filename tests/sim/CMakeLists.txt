@@ -4,7 +4,6 @@ if(NOT TARGET lockstep-sim)
     return()
 endif()
 
-add_dependencies(everyday_tests lockstep-sim)
 
 set(LOCKSTEP_SIM_SEEDS "0..299" CACHE STRING "Seeds that the tests run, both included")
 # Schedules that are kept because they failed once, or are known to be hard.
@@ -17,7 +16,8 @@ set(in_the_background ${lockstep_in_the_background} $<TARGET_FILE:lockstep-sim>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
     add_test(NAME sim_determinism
         COMMAND ${in_the_background} ${seeds} --swarm-seeds 200..315 --scenarios ${scenarios} --all-probes --jobs 2)
-    set_tests_properties(sim_determinism PROPERTIES TIMEOUT 1800 LABELS thorough PROCESSORS 2)
+    set_tests_properties(sim_determinism PROPERTIES TIMEOUT 1800 LABELS thorough PROCESSORS 2
+        FIXTURES_REQUIRED everything)
     set(seeds --seeds 0..39 --swarm-seeds 200..209)
     list(APPEND consensus --swarm-seeds 0..39)
 endif()
@@ -29,12 +29,14 @@ foreach(scenario IN LISTS scenarios)
     get_filename_component(name ${scenario} NAME_WE)
     add_test(NAME scenario_${name} COMMAND lockstep-sim --scenario ${scenario} --check-determinism)
     set_tests_properties(scenario_${name} PROPERTIES TIMEOUT 120 LABELS sim)
+    long_tests(scenario_${name})
 endforeach()
 # Tests the trace viewer in a real browser. The page does not depend on the compiler, so one build is enough.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
     add_test(NAME sim_view COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/view/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/view)
     # This test measures load and drawing times, so it runs alone.
-    set_tests_properties(sim_view PROPERTIES TIMEOUT 300 LABELS thorough SKIP_RETURN_CODE 77 RUN_SERIAL ON)
+    set_tests_properties(sim_view PROPERTIES TIMEOUT 300 LABELS thorough SKIP_RETURN_CODE 77 RUN_SERIAL ON
+        FIXTURES_REQUIRED everything)
 endif()
 add_test(NAME sim_porcupine COMMAND test_sim "[porcupine]")
 set_tests_properties(sim_porcupine PROPERTIES TIMEOUT 60 LABELS sim SKIP_REGULAR_EXPRESSION "skipped: ")
@@ -48,6 +50,7 @@ add_test(NAME sim_commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $
 set_tests_properties(sim_commands PROPERTIES TIMEOUT 900 LABELS sim)
 add_test(NAME sim_costs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
 set_tests_properties(sim_costs PROPERTIES TIMEOUT 900 LABELS sim)
+long_tests(sim_seeds sim_consensus sim_commands sim_costs)   # lockstep-sim takes minutes to compile
 
 # mutants_apply checks that every mutant patch applies to the current headers. `mutants` checks that the simulator
 # detects a sample of quickly found mutants. The sample has one from each category that has such mutants in .ipp files,
@@ -73,5 +76,6 @@ set_tests_properties(explore_bounds PROPERTIES TIMEOUT 1200 LABELS explore COST 
 long_tests(explore_bounds)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
     add_test(NAME explore_more COMMAND lockstep-sim explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048 --quiet)
-    set_tests_properties(explore_more PROPERTIES TIMEOUT 600 LABELS thorough)
+    set_tests_properties(explore_more PROPERTIES TIMEOUT 600 LABELS thorough
+        FIXTURES_REQUIRED everything)
 endif()
