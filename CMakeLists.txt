@@ -43,6 +43,7 @@ file(GLOB_RECURSE lockstep_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/inclu
 file(GLOB_RECURSE lockstep_bodies CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.ipp)
 set(lockstep_source ${PROJECT_SOURCE_DIR}/include/lockstep/src.hpp)
 list(REMOVE_ITEM lockstep_headers ${lockstep_source})
+include(include/former_paths.cmake)
 
 add_library(lockstep INTERFACE)
 add_library(lockstep::lockstep ALIAS lockstep)
@@ -50,7 +51,8 @@ set_target_properties(lockstep PROPERTIES INTERFACE_HEADER_SETS_TO_VERIFY HEADER
 target_compile_features(lockstep INTERFACE cxx_std_20)
 target_sources(lockstep INTERFACE
     FILE_SET HEADERS BASE_DIRS include FILES ${lockstep_headers}
-    FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source})
+    FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source}
+    FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_headers})
 target_link_libraries(lockstep INTERFACE Boost::headers OpenSSL::Crypto Threads::Threads)
 # The installed package finds these headers itself.
 target_include_directories(lockstep SYSTEM INTERFACE
@@ -73,7 +75,8 @@ if(LOCKSTEP_INSTALL)
     set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/lockstep)
     install(TARGETS lockstep EXPORT lockstep
         FILE_SET HEADERS COMPONENT development
-        FILE_SET bodies DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
+        FILE_SET bodies DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development
+        FILE_SET former DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
     # The simulator's headers get their own include directory: `sim` is too generic a name for a shared one.
     set(sim_dir ${CMAKE_INSTALL_INCLUDEDIR}/lockstep-sim)
     install(TARGETS lockstep_sim EXPORT lockstep

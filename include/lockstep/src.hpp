@@ -18,6 +18,12 @@
 #include <lockstep/folder/impl/tree.ipp>
 #include <lockstep/folder/impl/tree_builder.ipp>
 #include <lockstep/http/impl/status_json.ipp>
+#include <lockstep/mirror/edits/impl/decided_edits.ipp>
+#include <lockstep/mirror/edits/impl/directory_moves.ipp>
+#include <lockstep/mirror/edits/impl/edit_tracker.ipp>
+#include <lockstep/mirror/edits/impl/missing_entries.ipp>
+#include <lockstep/mirror/edits/impl/proposed_edits.ipp>
+#include <lockstep/mirror/local/impl/journal_records.ipp>
 #include <lockstep/os/impl/asio_runtime.ipp>
 #include <lockstep/os/impl/asio_streams.ipp>
 #include <lockstep/os/impl/connect_to_any.ipp>
@@ -36,11 +42,5 @@
 #include <lockstep/storage/impl/journal_format.ipp>
 #include <lockstep/storage/impl/pack_format.ipp>
 #include <lockstep/storage/impl/wal_format.ipp>
-#include <lockstep/sync/impl/decided_edits.ipp>
-#include <lockstep/sync/impl/directory_moves.ipp>
-#include <lockstep/sync/impl/edit_tracker.ipp>
-#include <lockstep/sync/impl/journal_records.ipp>
-#include <lockstep/sync/impl/missing_entries.ipp>
-#include <lockstep/sync/impl/proposed_edits.ipp>
 #include <lockstep/transport/impl/frame.ipp>
 #include <lockstep/transport/impl/handshake.ipp>

@@ -17,10 +17,10 @@
 #include <lockstep/codec/state.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/raft/core.hpp>
 #include <lockstep/storage/durable_file.hpp>
-#include <lockstep/sync/local_tree.hpp>
 
 #include <algorithm>
 #include <functional>

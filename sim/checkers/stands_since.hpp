@@ -2,7 +2,7 @@
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
-#include <lockstep/sync/local_tree.hpp>
+#include <lockstep/mirror/local/local_tree.hpp>
 
 #include <algorithm>
 #include <string_view>

@@ -7,7 +7,7 @@
 #include <sim/disk/sim_disk.hpp>
 
 #include <lockstep/base/checksum.hpp>
-#include <lockstep/sync/staging.hpp>
+#include <lockstep/mirror/local/staging.hpp>
 
 #include <functional>
 #include <map>

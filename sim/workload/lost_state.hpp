@@ -5,7 +5,7 @@
 #include <sim/disk/sim_disk.hpp>
 #include <sim/workload/edit_history.hpp>
 
-#include <lockstep/sync/staging.hpp>
+#include <lockstep/mirror/local/staging.hpp>
 
 #include <string>
 #include <vector>

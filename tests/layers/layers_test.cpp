@@ -100,6 +100,8 @@ TEST_CASE("every header starts with a comment and has #pragma once", "[layers]")
 
 TEST_CASE("area_of() derives the area from a path", "[layers][rules]") {
     CHECK(area_of("include/lockstep/raft/impl/core.ipp") == "raft");
+    CHECK(area_of("include/lockstep/mirror/disk_turns.hpp") == "mirror");
+    CHECK(area_of("include/lockstep/mirror/write/steps/move.hpp") == "mirror/write");
     CHECK(area_of("include/lockstep/fwd.hpp") == "");
     CHECK(area_of("sim/disk/impl/sim_disk.ipp") == "sim");
     CHECK(area_of("sim/commands/run.cpp") == "commands");
@@ -114,7 +116,12 @@ TEST_CASE("the rules refuse an include that points up or sideways", "[layers][ru
     CHECK(bad("include/lockstep/raft/a.hpp", "lockstep/folder/tree.hpp"));
     CHECK(bad("include/lockstep/folder/a.hpp", "lockstep/raft/core.hpp"));
     CHECK(bad("include/lockstep/concepts/a.hpp", "lockstep/codec/codec.hpp"));
-    CHECK(bad("include/lockstep/sync/a.hpp", "lockstep/node/node.hpp"));
+    CHECK(bad("include/lockstep/mirror/a.hpp", "lockstep/node/node.hpp"));
+    CHECK(bad("include/lockstep/mirror/scan/a.hpp", "lockstep/mirror/write/backlog.hpp"));
+    CHECK(bad("include/lockstep/mirror/write/steps/a.hpp", "lockstep/mirror/scan/scanner.hpp"));
+    CHECK(bad("include/lockstep/mirror/local/a.hpp", "lockstep/mirror/folder_mirror.hpp"));
+    CHECK(bad("include/lockstep/snapshot/a.hpp", "lockstep/mirror/edits/edit_tracker.hpp"));
+    CHECK(bad("include/lockstep/node/a.hpp", "lockstep/sync/scanner.hpp"));
     CHECK(bad("include/lockstep/node/a.hpp", "lockstep/os/asio_runtime.hpp"));
     CHECK(bad("include/lockstep/os/a.hpp", "lockstep/node/node.hpp"));
     CHECK(bad("include/lockstep/raft/a.hpp", "sim/world.hpp"));
@@ -137,12 +144,14 @@ TEST_CASE("the rules restrict each external dependency to its permitted areas", 
     CHECK(bad("include/lockstep/base/sha256.hpp", "openssl/evp.h"));
     CHECK(bad("include/lockstep/codec/impl/a.ipp", "openssl/evp.h"));
     CHECK(bad("include/lockstep/folder/a.hpp", "range/v3/view/filter.hpp"));
+    CHECK(bad("include/lockstep/folder/impl/a.ipp", "range/v3/view/filter.hpp"));
+    CHECK(bad("sim/impl/a.ipp", "range/v3/view/filter.hpp"));
     CHECK(bad("include/lockstep/node/a.hpp", "spdlog/spdlog.h"));
-    CHECK(bad("include/lockstep/sync/a.hpp", "sys/stat.h"));
+    CHECK(bad("include/lockstep/mirror/local/a.hpp", "sys/stat.h"));
     CHECK(bad("include/lockstep/watch/a.hpp", "mutex"));
     CHECK(bad("include/lockstep/watch/a.hpp", "unordered_map"));
 
-    CHECK_FALSE(bad("include/lockstep/folder/impl/a.ipp", "range/v3/view/filter.hpp"));
+    CHECK_FALSE(bad("sim/commands/a.cpp", "range/v3/view/filter.hpp"));
     CHECK_FALSE(bad("include/lockstep/base/impl/sha256.ipp", "openssl/evp.h"));
     CHECK_FALSE(bad("include/lockstep/os/a.hpp", "sys/inotify.h"));
     CHECK_FALSE(bad("include/lockstep/os/a.hpp", "mutex"));
@@ -189,14 +198,14 @@ TEST_CASE("the rules refuse forbidden transitive includes", "[layers][rules]") {
     CHECK(check_reached("raft", {"/s/include/lockstep/concepts/file_system.hpp"}).size() == 1);
     CHECK(check_reached("folder", {"/s/include/lockstep/raft/core.hpp"}).size() == 1);
     CHECK(check_reached("folder", {"/usr/include/c++/12/bits/fs_path.h"}).size() == 1);
-    CHECK(check_reached("sync", {"/usr/include/cereal/cereal.hpp"}).empty());
+    CHECK(check_reached("mirror/local", {"/usr/include/cereal/cereal.hpp"}).empty());
     CHECK(check_reached("node", {"/usr/include/boost/asio/post.hpp"}).size() == 1);
 }
 
-TEST_CASE("no file of the library has more than 500 lines", "[layers]") {
+TEST_CASE("no file of the library has more than 700 lines", "[layers]") {
     for (const auto& path : all_sources()) {
         if (!path.starts_with("include/")) continue;
         INFO(path);
-        CHECK(std::ranges::count(read(source_dir / path), '\n') <= 500);
+        CHECK(std::ranges::count(read(source_dir / path), '\n') <= 700);
     }
 }

@@ -20,8 +20,6 @@ bool starts_with_any(std::string_view text, const names& beginnings) {
     return std::any_of(beginnings.begin(), beginnings.end(), [&](const auto& b) { return text.starts_with(b); });
 }
 
-bool is_body(std::string_view path) { return path.ends_with(".ipp") || path.ends_with(".cpp"); }
-
 /// Sets `area` to the area of an included header. Returns false if the header is not part of this project.
 bool own_area(std::string_view include, std::string& area) {
     if (include.starts_with("lockstep/")) area = area_of("include/" + std::string(include));
@@ -94,57 +92,55 @@ std::string area_of(std::string_view path) {
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return {};
     path.remove_prefix(root.size());
-    const auto slash = path.find('/');
+    auto slash = path.find('/');
+    // Each directory of mirror/ is an area of its own.
+    if (path.starts_with("mirror/") && path.rfind('/') != slash) slash = path.find('/', slash + 1);
     return slash == std::string_view::npos ? std::string() : std::string(path.substr(0, slash));
 }
 
 const std::map<std::string, area_rule, std::less<>>& layer_table() {
-    static const names above = {"base",  "concepts", "raft",   "content",  "folder",   "codec",  "storage", "transport",
-                                "watch", "sync",     "member", "transfer", "snapshot", "mirror", "node"};
-    static const names everything = [] {
-        names all = above;
-        all.insert({"os", "http", "testing", ""});
+    static const auto with = [](names all, const names& more) {
+        all.insert(more.begin(), more.end());
         return all;
-    }();
-    static const names everything_simulated = [] {
-        names all = above;
-        all.insert({"testing", ""});
-        return all;
-    }();
-    static const names program = [] {
-        names all = everything_simulated;
-        all.insert("sim");
-        return all;
-    }();
-    static const names below_node = [] {
-        names all = above;
-        all.erase("node");
-        return all;
-    }();
+    };
+    static const names below_mirror = {"base", "concepts", "content", "folder", "codec"};
+    static const names local = with(below_mirror, {"mirror/local"});
+    static const names edits = with(local, {"mirror/edits"});
+    static const names barrier = with(edits, {"mirror/barrier"});
+    static const names mirror =
+        with(barrier, {"mirror/scan", "mirror/write", "mirror/displaced", "mirror/large", "mirror/recovery"});
+    static const names below_node =
+        with(mirror, {"raft", "storage", "transport", "watch", "member", "transfer", "snapshot", "mirror"});
+    static const names simulated = with(below_node, {"node", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
         {"base", {{}, {"boost/smart_ptr", "boost/system", "xxhash.h"}}},
         {"concepts", {{"base"}, {}}},
         {"raft", {{"base"}, {}}},
         {"content", {{"base"}, {}}},
         {"folder", {{"base", "content"}, {}}},
-        {"codec", {{"base", "raft", "content", "folder"}, {"cereal/", "range/v3"}}},
-        {"storage", {{"base", "concepts", "content"}, {"range/v3"}}},
-        {"transport", {{"base", "concepts"}, {"range/v3"}}},
-        {"watch", {{"base", "concepts"}, {"range/v3"}}},
-        {"sync", {{"base", "concepts", "content", "folder", "codec"}, {"range/v3"}}},
-        {"member", {{"base", "concepts", "raft", "codec"}, {"range/v3"}}},
-        {"transfer", {{"base", "concepts", "raft", "content", "folder", "codec", "storage", "member"}, {"range/v3"}}},
-        {"snapshot",
-         {{"base", "concepts", "raft", "content", "folder", "codec", "storage", "sync", "member", "transfer"},
-          {"range/v3"}}},
-        {"mirror", {{"base", "concepts", "content", "folder", "codec", "storage", "sync", "transfer"}, {"range/v3"}}},
-        {"node", {below_node, {"range/v3"}}},
-        {"os", {{"base", "concepts"}, {"boost/asio", "boost/system", "range/v3"}, false}},
-        {"http", {{"base", "concepts", "node", "os"}, {"boost/", "range/v3"}, false}},
+        {"codec", {{"base", "raft", "content", "folder"}, {"cereal/"}}},
+        {"storage", {{"base", "concepts", "content"}, {}}},
+        {"transport", {{"base", "concepts"}, {}}},
+        {"watch", {{"base", "concepts"}, {}}},
+        {"member", {{"base", "concepts", "raft", "codec"}, {}}},
+        {"transfer", {with(below_mirror, {"raft", "storage", "member"}), {}}},
+        {"snapshot", {with(local, {"raft", "storage", "member", "transfer"}), {}}},
+        {"mirror/local", {below_mirror, {}}},
+        {"mirror/recovery", {local, {}}},
+        {"mirror/large", {local, {}}},
+        {"mirror/edits", {local, {}}},
+        {"mirror/barrier", {edits, {}}},
+        {"mirror/displaced", {edits, {}}},
+        {"mirror/scan", {barrier, {}}},
+        {"mirror/write", {barrier, {}}},
+        {"mirror", {mirror, {}}},
+        {"node", {below_node, {}}},
+        {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},
+        {"http", {{"base", "concepts", "node", "os"}, {"boost/"}, false}},
         {"testing", {{"base", "concepts"}, {}, false}},
-        {"sim", {everything_simulated, {"range/v3"}}},
-        {"commands", {program, {"range/v3", "CLI/", "boost/json", "boost/locale"}, false}},
-        {"", {everything, {"boost/system"}, false}},
+        {"sim", {simulated, {}}},
+        {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
+        {"", {with(simulated, {"os", "http"}), {"boost/system"}, false}},
     };
     return table;
 }
@@ -227,8 +223,9 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
         } else if (include.starts_with("openssl/")) {
             if (path != "include/lockstep/base/impl/sha256.ipp") complain(include, "only base/impl/sha256.ipp may");
         } else if (const auto root = foreign_root_of(include); !root.empty()) {
-            const bool ranges_in_a_body = root == "range/v3" && is_body(path);
-            if (!ranges_in_a_body && !starts_with_any(include, rule.foreign))
+            // Users compile the headers and the .ipp files, and need no range-v3 for that.
+            const bool ranges_in_a_program = root == "range/v3" && path.ends_with(".cpp");
+            if (!ranges_in_a_program && !starts_with_any(include, rule.foreign))
                 complain(include, "this layer may not use it");
         } else if (is_operating_system(include)) {
             if (area != "os" && area != "commands") complain(include, "only os/ speaks to the operating system");

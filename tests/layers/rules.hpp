@@ -21,6 +21,7 @@ struct area_rule {
 
 /// The area of "include/lockstep/raft/core.hpp" is "raft", that of "sim/world.hpp" is "sim", that of the simulator's
 /// program (sim/main.cpp, sim/commands/) is "commands", and that of a header directly in include/lockstep is "".
+/// Each directory of mirror/ is an area, such as "mirror/scan".
 std::string area_of(std::string_view path);
 
 /// The table of docs/architecture.md, by area.

@@ -1,5 +1,5 @@
 // Keeps the disk and the committed tree in step. It connects the parts that do this: folder_reader finds users'
-// edits, sync/edit_tracker says what each difference means, folder_writer writes what is committed, and disk_turns
+// edits, edit_tracker says what each difference means, folder_writer writes what is committed, and disk_turns
 // decides which of them works on the disk next. It knows no Raft.
 #pragma once
 
@@ -7,23 +7,23 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
-#include <lockstep/mirror/callbacks.hpp>
+#include <lockstep/mirror/barrier/edit_flushes.hpp>
 #include <lockstep/mirror/disk_turns.hpp>
-#include <lockstep/mirror/displaced_edits.hpp>
-#include <lockstep/mirror/doubtful_edits.hpp>
-#include <lockstep/mirror/edit_flushes.hpp>
-#include <lockstep/mirror/folder_reader.hpp>
-#include <lockstep/mirror/folder_writer.hpp>
-#include <lockstep/mirror/large_files.hpp>
-#include <lockstep/mirror/mirror_reports.hpp>
-#include <lockstep/mirror/options.hpp>
-#include <lockstep/mirror/proposal_log.hpp>
-#include <lockstep/mirror/scan_records.hpp>
-#include <lockstep/mirror/status.hpp>
-#include <lockstep/mirror/step_scans.hpp>
-#include <lockstep/mirror/temporary_names.hpp>
-#include <lockstep/sync/edit_tracker.hpp>
-#include <lockstep/sync/recovery.hpp>
+#include <lockstep/mirror/displaced/displaced_edits.hpp>
+#include <lockstep/mirror/edits/doubtful_edits.hpp>
+#include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/edits/mirror_reports.hpp>
+#include <lockstep/mirror/edits/proposal_log.hpp>
+#include <lockstep/mirror/edits/temporary_names.hpp>
+#include <lockstep/mirror/large/large_files.hpp>
+#include <lockstep/mirror/local/callbacks.hpp>
+#include <lockstep/mirror/local/options.hpp>
+#include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/recovery/recovery.hpp>
+#include <lockstep/mirror/scan/folder_reader.hpp>
+#include <lockstep/mirror/scan/scan_records.hpp>
+#include <lockstep/mirror/write/folder_writer.hpp>
+#include <lockstep/mirror/write/step_scans.hpp>
 
 #include <algorithm>
 #include <memory>

@@ -5,7 +5,7 @@
 #pragma once
 
 #include <lockstep/member/member.hpp>
-#include <lockstep/mirror/barriers.hpp>
+#include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
 #include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/folder_options.hpp>

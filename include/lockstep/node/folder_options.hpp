@@ -2,7 +2,7 @@
 #pragma once
 
 #include <lockstep/member/member.hpp>
-#include <lockstep/mirror/options.hpp>
+#include <lockstep/mirror/local/options.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/snapshot/replicated_tree.hpp>
 

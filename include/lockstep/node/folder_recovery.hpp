@@ -5,11 +5,11 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
-#include <lockstep/mirror/unwritable.hpp>
+#include <lockstep/mirror/edits/proposed_edits.hpp>
+#include <lockstep/mirror/recovery/recovery.hpp>
+#include <lockstep/mirror/recovery/seen_versions.hpp>
+#include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/state_directory.hpp>
-#include <lockstep/sync/proposed_edits.hpp>
-#include <lockstep/sync/recovery.hpp>
-#include <lockstep/sync/seen_versions.hpp>
 
 #include <map>
 #include <memory>

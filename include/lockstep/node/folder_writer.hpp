@@ -1,1 +1,1 @@
-#include <lockstep/mirror/folder_writer.hpp>  // the header has moved
+#include <lockstep/mirror/write/folder_writer.hpp>  // the header has moved

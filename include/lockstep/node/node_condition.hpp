@@ -3,8 +3,8 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/ids.hpp>
-#include <lockstep/mirror/status.hpp>
-#include <lockstep/mirror/unwritable.hpp>
+#include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/folder_options.hpp>
 
 #include <string>

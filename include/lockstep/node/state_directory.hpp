@@ -5,18 +5,18 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/codec/state.hpp>
 #include <lockstep/member/start_result.hpp>
+#include <lockstep/mirror/edits/proposed_edits.hpp>
+#include <lockstep/mirror/local/file_system_probe.hpp>
+#include <lockstep/mirror/local/journal_records.hpp>
+#include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/recovery/recovery.hpp>
+#include <lockstep/mirror/recovery/relocated_records.hpp>
+#include <lockstep/mirror/recovery/stray_files.hpp>
 #include <lockstep/node/copied_state.hpp>
 #include <lockstep/node/directory_place.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>
-#include <lockstep/sync/file_system_probe.hpp>
-#include <lockstep/sync/journal_records.hpp>
-#include <lockstep/sync/proposed_edits.hpp>
-#include <lockstep/sync/recovery.hpp>
-#include <lockstep/sync/relocated_records.hpp>
-#include <lockstep/sync/root.hpp>
-#include <lockstep/sync/stray_files.hpp>
 
 #include <memory>
 #include <optional>

@@ -3,7 +3,7 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
-#include <lockstep/mirror/status.hpp>
+#include <lockstep/mirror/local/status.hpp>
 
 #include <cstddef>
 #include <cstdint>

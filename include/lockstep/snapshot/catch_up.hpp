@@ -8,8 +8,8 @@
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/member/newer_format.hpp>
+#include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/raft/io.hpp>
-#include <lockstep/sync/local_source.hpp>
 #include <lockstep/transfer/log_contents.hpp>
 #include <lockstep/transfer/tree_store.hpp>
 

@@ -1,0 +1,35 @@
+# The include paths of release 0.1 for headers that have moved. CMake writes a header of one line at each former path.
+
+set(lockstep_former_dir ${PROJECT_BINARY_DIR}/former_paths)
+set(lockstep_former_headers "")
+
+# moved_headers(FROM TO NAME...): lockstep/FROM/NAME.hpp includes lockstep/TO/NAME.hpp.
+function(moved_headers from to)
+    foreach(name IN LISTS ARGN)
+        set(former ${lockstep_former_dir}/lockstep/${from}/${name}.hpp)
+        file(CONFIGURE OUTPUT ${former} CONTENT "#include <lockstep/${to}/${name}.hpp>  // the header has moved\n")
+        list(APPEND lockstep_former_headers ${former})
+    endforeach()
+    set(lockstep_former_headers ${lockstep_former_headers} PARENT_SCOPE)
+endfunction()
+
+moved_headers(mirror mirror/barrier barrier_desk barrier_scans barriers edit_flushes left_out)
+moved_headers(mirror mirror/displaced displaced_edits)
+moved_headers(mirror mirror/edits doubtful_edits mirror_reports proposal_log temporary_names unconfirmed_edits)
+moved_headers(mirror mirror/large large_file_builder large_file_reader large_files)
+moved_headers(mirror mirror/local callbacks options status)
+moved_headers(mirror mirror/scan folder_reader incomplete_moves scan_records waiting_links)
+moved_headers(mirror mirror/write batch_contents cross_volume_steps disk_steps folder_writer step_scans taken_names
+    unwritable write_obstacles)
+moved_headers(sync mirror/displaced check_kept displaced_files examine_displaced kept_files)
+moved_headers(sync mirror/edits delayed_moves edit_tracker proposed_edits)
+moved_headers(sync mirror/large large_file)
+moved_headers(sync mirror/local directory_sync disk_types file_system_probe journal_records keep link_goal link_targets
+    local_attributes local_source local_tree mounts own_watch path_statuses root scan_types skip_reason sparse staging
+    time_grain volume_identity volumes)
+moved_headers(sync mirror/recovery committed_changes recovery relocated_records seen_versions stray_files)
+moved_headers(sync mirror/scan listed_paths listings new_mounts open_file_pace read_content removal_evidence
+    rename_evidence scan_handles scan_order scan_queue scanner stale_listings unreplicated_names unseen_changes)
+moved_headers(sync mirror/write backlog carried_attributes failed_paths materialiser publications temporary_permissions)
+moved_headers(sync/recovery mirror/recovery disk intents unrecorded_changes)
+moved_headers(sync/steps mirror/write/steps attributes batch build confirm directories move put_content take_away)

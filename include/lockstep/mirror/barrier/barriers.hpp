@@ -1,0 +1,335 @@
+// Runs the barriers that were requested on this node, and takes part in other nodes' barriers. Does no I/O; its callbacks
+// flush edits, confirm the commit index, send messages and supply the time.
+//
+//   flush: wait until the edits saved on this node are committed ─► Raft read barrier, giving log index N
+//   ─► the leader asks every reachable node ─► each disk has all changes up to N
+//
+// Some edits cannot be replicated until a user acts, for example an edit of an unreadable file. The barrier first waits
+// for all other edits. If the problem persists, the barrier then fails and lists the paths.
+#pragma once
+
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/codec/envelope.hpp>
+#include <lockstep/mirror/barrier/barrier_desk.hpp>
+#include <lockstep/mirror/barrier/left_out.hpp>
+#include <lockstep/mirror/local/status.hpp>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+struct barriers_callbacks {
+    // the event loop
+    unique_function<time_point()> now;
+    unique_function<void(unique_function<void()>)> later;  ///< calls the function from the loop, never inside this call
+    unique_function<void()> turn_soon;                     ///< calls turn() in the next round of the loop
+
+    // the cluster
+    unique_function<node_id()> leader;  ///< no_node if there is none
+    unique_function<bool()> is_leader;
+    unique_function<std::set<node_id>()> peers;
+    unique_function<std::set<node_id>()> reachable;  ///< the nodes that a barrier waits for, including this one
+    unique_function<void(node_id, const envelope_body&)> send;
+    /// Runs a Raft read barrier. Passes false if no leader confirmed the commit index.
+    unique_function<void(unique_function<void(bool ok, log_index)>)> confirm_committed;
+
+    // edits made on this node
+    unique_function<bool()> can_sync;  ///< whether the node has begun to replicate its directory
+    /// Calls `done` once the edits of all files that were closed before the call are committed and applied. `*until` is
+    /// the deadline of the barrier, which may move to an earlier time.
+    unique_function<void(std::shared_ptr<const time_point> until, unique_function<void()> done)> flush_edits;
+    unique_function<left_out()> edits_left_out;  ///< edits that a flush skips because they cannot be replicated
+    unique_function<std::string()> undecided;    ///< describes the edits that are not committed yet
+    unique_function<std::string()> waiting_for;  ///< a phrase such as "a leader"; empty if the node waits for nothing
+
+    // writes to this node's disk
+    unique_function<log_index()> synced_index;  ///< all edits up to this log index are on the disk
+    /// The paths of edits up to the index that this node cannot write until a user acts.
+    unique_function<std::string(log_index)> unwritable_at;
+    /// Like `unwritable_at`, but empty while other edits up to the index are still being written.
+    unique_function<std::string(log_index)> finally_unwritable_at;
+    unique_function<void()> retry_writes;  ///< retries the unwritable paths at once
+};
+
+/// Runs on the event loop of node `self`. Repeats unanswered queries every `retry`.
+class barriers {
+public:
+    barriers(node_id self, duration retry, barriers_callbacks callbacks)
+        : self_(self), retry_(retry), callbacks_(std::move(callbacks)) {}
+
+    /// Numbers new barriers from `number` + 1. The leader may still answer barriers from before a restart, so each run
+    /// of the node must use different numbers.
+    void number_from(std::uint64_t number) { last_ = number; }
+
+    /// Starts a barrier, and returns a number with which give_up() can cancel it. Unless cancelled, the barrier calls
+    /// `done` exactly once. It times out in the first turn() after `deadline`.
+    std::uint64_t add(time_point deadline, unique_function<void(barrier_result)> done) {
+        const std::uint64_t id = ++last_;
+        open_barrier& open = open_[id];
+        open.number = id;
+        open.done = std::move(done);
+        open.asked_at = callbacks_.now();
+        open.deadline = std::make_shared<time_point>(deadline);
+        if (callbacks_.can_sync()) begin(id);
+        callbacks_.turn_soon();
+        return id;
+    }
+
+    /// Cancels a barrier without calling its `done` callback. If the barrier has already ended, this has no effect, and
+    /// the callback may still run.
+    void give_up(std::uint64_t number) {
+        const auto at = std::ranges::find_if(open_, [&](const auto& open) { return open.second.number == number; });
+        if (at == open_.end()) return;
+        *at->second.deadline = {};  // the flush shares this deadline, so it is cancelled too
+        open_.erase(at);
+        callbacks_.turn_soon();
+    }
+
+    /// Starts the barriers that were requested during start-up. Call once the node has begun to replicate.
+    void begin_all() {
+        for (auto& [id, open] : open_) begin(id);
+    }
+
+    void handle(node_id from, const synced_query& q) {
+        if (q.index == log_index{})
+            return callbacks_.send(from, synced_report{q.id, callbacks_.synced_index(), obstacle()});
+        if (can_report(q.index)) report(from, q.id, q.index);
+    }
+    void handle(node_id from, const synced_report& r) {
+        desk_.report(from, r.id, r.synced, r.unwritable);
+        callbacks_.turn_soon();
+    }
+    void handle(node_id from, const barrier_query& q) {
+        if (callbacks_.is_leader()) ask_all(from, q.id, q.index);
+    }
+    void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing); }
+    void handle(node_id, const barrier_answer& a) {
+        answered(a.id, a.ok ? barrier_state::in_step : state_from_legacy_answer(a.missing), a.missing);
+    }
+
+    /// Call this when time has passed, or when something changed that a barrier may wait for.
+    void turn() {
+        const time_point now = callbacks_.now();
+        std::erase_if(waiting_reports_, [now](const auto& each) { return each.second.expires <= now; });
+        for (auto& [key, waiting] : std::map(waiting_reports_))
+            if (callbacks_.synced_index() >= waiting.index) report(key.first, key.second, waiting.index);
+        for (auto at = open_.begin(); at != open_.end();) {
+            auto next = std::next(at);
+            turn(at, now);
+            at = next;
+        }
+        if (!callbacks_.is_leader()) return desk_.clear();
+        for (const auto& verdict : desk_.verdicts(callbacks_.reachable(), now)) {
+            if (verdict.origin == self_) answered(verdict.id, verdict.what, verdict.missing);
+            else answer(verdict);
+        }
+    }
+
+    /// Fails the barriers whose deadline has passed. Call instead of turn() until the node has joined its cluster.
+    void expire(const std::string& waiting_for) {
+        for (auto at = open_.begin(); at != open_.end();) {
+            auto next = std::next(at);
+            if (*at->second.deadline <= callbacks_.now()) finish(at, {false, waiting_text(waiting_for)});
+            at = next;
+        }
+    }
+
+    /// Adds the oldest barrier to the node status: how long it has waited, and for what.
+    void fill(mirror_status& status) const {
+        const auto first = std::ranges::min_element(open_, {}, [](const auto& open) { return open.second.asked_at; });
+        if (first == open_.end()) return;
+        const open_barrier& open = first->second;
+        std::string missing = open.begun ? open.missing : waiting_text(callbacks_.waiting_for());
+        if (missing.empty()) missing = callbacks_.undecided();
+        status.barrier = waiting_barrier{callbacks_.now() - open.asked_at, std::move(missing)};
+    }
+
+private:
+    struct open_barrier {
+        std::uint64_t number = 0;  ///< returned by add(). Unlike the key in open_, it survives flush_again()
+        unique_function<void(barrier_result)> done;
+        std::shared_ptr<time_point> deadline;
+        time_point asked_at{};
+        std::string missing;  ///< what the barrier waits for after its flush
+        bool begun = false;
+        std::optional<left_out> left;    ///< set after the flush: edits that cannot be replicated
+        std::optional<log_index> index;  ///< the log index that every disk must reach
+        time_point ask_at{};
+    };
+    using open_map = std::map<std::uint64_t, open_barrier>;
+    /// A query of the leader that waits until this disk has reached `index`.
+    struct waiting_report {
+        log_index index;
+        std::optional<time_point> retried_at;
+        time_point expires;  ///< the leader repeats its query for as long as the barrier is open
+    };
+    using report_key = std::pair<node_id, std::uint64_t>;  ///< the leader, and its number of the barrier
+
+    /// What this node waits for, for the status of other nodes. Includes an unreadable file: it may hold an edit, and
+    /// nothing else would tell them so.
+    std::string obstacle() {
+        std::string waits = callbacks_.waiting_for();
+        if (!waits.empty() || !callbacks_.can_sync()) return waits;
+        const auto path = callbacks_.edits_left_out().first_unreadable();
+        return path ? "read access to " + (path->empty() ? "its directory" : *path) : waits;
+    }
+
+    /// Makes a sentence of the result of `waiting_for`, which is a phrase such as "a leader".
+    static std::string waiting_text(const std::string& waiting_for) {
+        return waiting_for.empty() ? "this node is still starting" : "this node waits for " + waiting_for;
+    }
+
+    void begin(std::uint64_t id) {
+        auto& open = open_.at(id);
+        if (open.begun) return;
+        open.begun = true;
+        flush(id);
+    }
+
+    void flush(std::uint64_t id) {
+        callbacks_.flush_edits(open_.at(id).deadline, [this, id] {
+            const auto at = open_.find(id);
+            if (at == open_.end()) return;
+            // A repeated flush may only shrink the list: paths that are new in it were edited after the barrier began.
+            left_out left = callbacks_.edits_left_out();
+            if (at->second.left) left.keep_common(*at->second.left);
+            at->second.left = std::move(left);
+            confirm(id);
+        });
+    }
+
+    void confirm(std::uint64_t id) {
+        auto at = open_.find(id);
+        if (at == open_.end()) return;
+        at->second.missing = "no leader has confirmed yet which edits are committed";
+        callbacks_.confirm_committed([this, id](bool ok, log_index index) {
+            auto open = open_.find(id);
+            if (open == open_.end()) return;
+            if (ok) open->second.index = index;
+            else open->second.ask_at = callbacks_.now() + retry_;
+            callbacks_.turn_soon();
+        });
+    }
+
+    void turn(open_map::iterator at, time_point now) {
+        auto& open = at->second;
+        if (*open.deadline <= now) {
+            const std::string waits = callbacks_.waiting_for();  // for example, the replicated directory is missing
+            if (!open.begun || !waits.empty()) return finish(at, {false, waiting_text(waits)});
+            return finish(at, {false, open.missing.empty() ? callbacks_.undecided() : open.missing});
+        }
+        if (open.index && open.ask_at <= now) {
+            open.ask_at = now + retry_;
+            const node_id leader = callbacks_.leader();
+            if (callbacks_.is_leader()) ask_all(self_, at->first, *open.index);
+            else if (leader != no_node) callbacks_.send(leader, barrier_query{at->first, *open.index});
+            else open.missing = "there is no leader";
+        } else if (open.begun && !open.index && open.ask_at != time_point{} && open.ask_at <= now) {
+            open.ask_at = {};
+            confirm(at->first);
+        }
+    }
+
+    void answered(std::uint64_t id, barrier_state what, const std::string& missing) {
+        auto at = open_.find(id);
+        if (at == open_.end() || !at->second.index) return;
+        if (what == barrier_state::waits) {
+            at->second.missing = missing;
+            return;
+        }
+        const left_out& left = *at->second.left;
+        if (!left.is_within(callbacks_.edits_left_out())) return flush_again(at);
+        // The leader's text may name the same paths. They are then not repeated.
+        const bool said = left.empty() || missing.find(left.text()) != std::string::npos;
+        if (what == barrier_state::unwritable)
+            finish(at, {false, missing + (said ? "" : "; " + left.text()), barrier_failure::unwritable});
+        else if (left.empty()) finish(at, {true, {}});
+        else finish(at, {false, left.text() + "; everything else is on every reachable node", left.why()});
+    }
+
+    /// Restarts the barrier, because an edit that its flush skipped is no longer blocked. For example, a user made an
+    /// unreadable file readable. The edit is older than the barrier, so the barrier must wait for it.
+    void flush_again(open_map::iterator at) {
+        auto node = open_.extract(at);
+        node.key() = ++last_;  // a new id, so that late answers to the first attempt are ignored
+        open_barrier& open = node.mapped();
+        open.index.reset();
+        open.ask_at = {};
+        open.missing.clear();
+        open_.insert(std::move(node));
+        flush(last_);
+    }
+
+    void finish(open_map::iterator at, barrier_result result) {
+        auto done = std::move(at->second.done);
+        open_.erase(at);
+        callbacks_.later([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });
+    }
+
+    void ask_all(node_id origin, std::uint64_t id, log_index index) {
+        const std::uint64_t number = desk_.ask(origin, id, index, callbacks_.now());
+        const auto& open = desk_.open().at(number);
+        for (node_id peer : callbacks_.peers())
+            if (!open.answered.contains(peer)) callbacks_.send(peer, synced_query{number, index});
+        if (can_report(index)) report(self_, number, index);
+        callbacks_.turn_soon();
+    }
+
+    void answer(const barrier_desk::verdict& verdict) {
+        if (verdict.what == barrier_state::unwritable)
+            callbacks_.send(verdict.origin, barrier_verdict{verdict.id, verdict.what, verdict.missing});
+        callbacks_.send(verdict.origin,
+                        barrier_answer{verdict.id, verdict.what == barrier_state::in_step, verdict.missing});
+    }
+
+    /// Derives the state from the text of a barrier_answer. Leaders of older releases report an unwritable path only in
+    /// this text. Newer leaders first send a barrier_verdict, which ends the barrier before the text arrives.
+    static barrier_state state_from_legacy_answer(const std::string& missing) {
+        return missing.find(cannot_write) == std::string::npos ? barrier_state::waits : barrier_state::unwritable;
+    }
+
+    /// Whether this node can answer the leader's query. A node that is not replicating yet answers only if it already
+    /// knows that it cannot write.
+    bool can_report(log_index index) const { return callbacks_.can_sync() || !callbacks_.unwritable_at(index).empty(); }
+
+    /// Answers the leader `to` if this disk has reached log index `index`, or if unwritable paths prevent that. In
+    /// addition, remembers the query until the disk has reached `index`, so that turn() can answer then.
+    void report(node_id to, std::uint64_t number, log_index index) {
+        const log_index synced = callbacks_.synced_index();
+        const std::string unwritable = synced < index ? still_unwritable({to, number}, index) : std::string{};
+        if (synced >= index) waiting_reports_.erase({to, number});
+        if (synced < index && unwritable.empty()) return;
+        if (to == self_) desk_.report(to, number, synced, unwritable);
+        else callbacks_.send(to, synced_report{number, synced, unwritable});
+    }
+
+    /// The unwritable paths to report to the leader. A user may have fixed the cause just before the barrier, so the
+    /// writes are retried first. The result is empty for half a retry interval, to give that attempt time.
+    std::string still_unwritable(const report_key& key, log_index index) {
+        waiting_report& waiting = waiting_reports_[key];
+        waiting.index = index;
+        waiting.expires = callbacks_.now() + barrier_desk::silence_max;
+        if (!waiting.retried_at && !callbacks_.unwritable_at(index).empty()) {
+            waiting.retried_at = callbacks_.now();
+            callbacks_.retry_writes();
+        }
+        const bool was_retried = waiting.retried_at && callbacks_.now() - *waiting.retried_at >= retry_ / 2;
+        return was_retried ? callbacks_.finally_unwritable_at(index) : std::string{};
+    }
+
+    node_id self_;
+    duration retry_;
+    barriers_callbacks callbacks_;
+    barrier_desk desk_;
+    open_map open_;
+    std::map<report_key, waiting_report> waiting_reports_;
+    std::uint64_t last_ = 0;
+};
+
+}  // namespace lockstep

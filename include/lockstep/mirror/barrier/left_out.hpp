@@ -1,0 +1,52 @@
+// Edits on this node that cannot be replicated until a user acts, such as edits of unreadable files. A barrier waits
+// for all other edits, and then fails with a list of these paths.
+#pragma once
+
+#include <lockstep/mirror/local/status.hpp>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+class left_out {
+public:
+    /// `text` is the reason, for messages.
+    void add(std::string path, barrier_failure why, std::string text) {
+        paths_.emplace(std::move(path), edit{why, std::move(text)});
+    }
+    bool empty() const noexcept { return paths_.empty(); }
+    /// Removes the paths that are not in `other`.
+    void keep_common(const left_out& other) {
+        std::erase_if(paths_, [&](const auto& left) { return !other.paths_.contains(left.first); });
+    }
+    bool is_within(const left_out& other) const {
+        return std::ranges::all_of(paths_, [&](const auto& left) { return other.paths_.contains(left.first); });
+    }
+
+    /// The reason for the first path. Precondition: not empty().
+    barrier_failure why() const { return paths_.begin()->second.why; }
+    /// The first path that this node cannot read, if any.
+    std::optional<std::string> first_unreadable() const {
+        for (const auto& [path, left] : paths_)
+            if (left.why == barrier_failure::unreadable) return path;
+        return std::nullopt;
+    }
+    std::string text() const {
+        named_paths named;
+        for (const auto& [path, left] : paths_) named.add(path, left.text);
+        return named.text();
+    }
+
+private:
+    struct edit {
+        barrier_failure why;
+        std::string text;
+    };
+    std::map<std::string, edit> paths_;
+};
+
+}  // namespace lockstep

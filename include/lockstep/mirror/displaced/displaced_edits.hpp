@@ -1,0 +1,339 @@
+// Rescues users' edits from displaced files: old files that this node moved to staging when it replaced or removed
+// them. A user may have edited such a file just before, or a program may still have it open. So the file stays in
+// staging until no program can write to it, and any edit of it is proposed.
+//
+// A "kept" file is a displaced file that is unchanged so far. edit_flushes.hpp explains barrier generations.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/displaced/check_kept.hpp>
+#include <lockstep/mirror/displaced/displaced_files.hpp>
+#include <lockstep/mirror/displaced/examine_displaced.hpp>
+#include <lockstep/mirror/displaced/kept_files.hpp>
+#include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/local/options.hpp>
+#include <lockstep/mirror/local/status.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+struct displaced_edits_callbacks {
+    unique_function<void()> begun;                   ///< a check begins: nothing else may work on the disk
+    unique_function<void()> checked;                 ///< the check has ended
+    unique_function<void(error_code)> root_trouble;  ///< called instead of checked() if the root is missing
+    unique_function<void()> told;                    ///< was_read() has finished, so new work may be due
+    unique_function<std::uint64_t()> generation;     ///< returns the current barrier generation
+    unique_function<void()> collect;                 ///< the tracker has new proposals to collect
+    /// Reads a large file in pieces, and passes the result to was_read().
+    unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged)> read_large;
+    /// Requests a scan of `path`, which is another hard link of an edited file in staging.
+    unique_function<void(const std::string& path, std::uint64_t generation)> scan;
+    /// An edited file is ready to be moved from staging back into the replicated directory.
+    unique_function<void(const sync::local_record&)> returned;
+    unique_function<void(report)> observe;
+};
+
+/// Runs on the event loop of `rt`.
+template <runtime Runtime, file_system FileSystem, class Journal>
+class displaced_edits {
+public:
+    displaced_edits(Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
+                    const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
+                    displaced_edits_callbacks callbacks)
+        : rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
+          committed_(committed), tracker_(tracker), callbacks_(std::move(callbacks)), kept_(options.kept_for) {}
+    displaced_edits(const displaced_edits&) = delete;
+    displaced_edits& operator=(const displaced_edits&) = delete;
+
+    /// Adds a displaced file. Barriers of `generation` and later wait until it is checked. `asked` is true if such a
+    /// barrier is already waiting.
+    void add(sync::displaced_item item, std::uint64_t generation, bool asked) {
+        if (item.kept) kept_.add(std::move(item), asked ? std::optional(generation) : std::nullopt, rt_.now());
+        else files_.add(std::move(item), generation, rt_.now());
+    }
+
+    /// Starts a check of the files that are due. Returns false if there are none.
+    bool check() {
+        const time_point now = rt_.now();
+        if (const sync::displaced_file* due = files_.due(now)) {
+            callbacks_.begun();
+            if (due->returning) put_back(*due);
+            else examine(*due);
+            return true;
+        }
+        auto requests = kept_.due(now, checks_max);
+        if (requests.empty()) return false;
+        for (auto& request : requests) request.item = located(std::move(request.item));
+        callbacks_.begun();
+        offload(
+            rt_, lane::files,
+            [&fs = fs_, journal = journal_, root = root_, requests = std::move(requests)]() mutable {
+                return sync::kept_examiner<FileSystem, Journal>(fs, *journal).run(root, std::move(requests));
+            },
+            alive_.guard([this, began = callbacks_.generation()](sync::kept_checks result) {
+                checked_kept(std::move(result), began);
+            }));
+        return true;
+    }
+
+    /// Call with the result of callbacks.read_large. `staged` is the file's name in staging.
+    void was_read(sync::finding found, const std::string& staged) {
+        sync::displaced_file* const file = files_.find(staged);
+        if (!file) return;
+        const bool read = found.what == sync::finding::kind::large;
+        const bool unreadable = found.what == sync::finding::kind::unreadable;
+        file->proposed = read && propose(*file, std::move(found));
+        file->check_at = rt_.now() + options_.retry_after;
+        if (unreadable) give_up(staged, file->check_at);
+        callbacks_.collect();
+        callbacks_.told();
+    }
+
+    /// Call when the edit of a displaced file was committed. The file can then be deleted, unless a program may still
+    /// write to it. In that case, the committed version becomes the base version of the file's next edit.
+    void release(const sync::released_edit& edit) {
+        sync::displaced_file* const file = files_.find(edit.staged);
+        if (!file) return;
+        if (!file->maybe_open) return files_.release(edit.staged, rt_.now());
+        file->proposed = false;
+        file->check_at = rt_.now();
+        const folder::entry* const now = committed_.find(edit.entry);
+        sync::local_record& known = file->item.expected;
+        known.id = edit.entry;
+        known.content_version = now && now->hash == known.hash ? now->content_version : edit.index;
+        if (!now) return;
+        known.where = now->where;
+        known.placement_version = now->placement_version;
+        file->item.path = committed_.path_of(edit.entry).value_or(file->item.path);
+        // If the committed entry (say, a new conflict copy) has no file on this disk yet, move the displaced file
+        // there. The program's further writes then go to a visible file.
+        if (now->type != known.type || tracker_.local().find(edit.entry) || files_.is_returning(edit.entry)) return;
+        file->returning = known;
+        file->returning->parked = true;
+    }
+    /// Call when the cluster refused the content of a displaced file.
+    void refuse(const std::string& staged) { give_up(staged, never); }
+
+    /// Call when a barrier of this generation begins. Schedules a new check of all files that programs may have written
+    /// to since the last check.
+    void barrier_begins(std::uint64_t generation) {
+        files_.check_open_ones(rt_.now());
+        kept_.ask(generation, rt_.now());
+    }
+
+    time_point next_due() const { return std::min(files_.next_due(), kept_.next_due()); }
+    /// The oldest barrier generation that must still wait for a displaced file, if any.
+    std::optional<std::uint64_t> oldest_generation() const {
+        std::optional<std::uint64_t> oldest = files_.oldest_generation();
+        const auto take = [&](std::uint64_t generation) { oldest = std::min(oldest.value_or(generation), generation); };
+        if (const auto kept = kept_.oldest_generation()) take(*kept);
+        for (const auto& [entry, generation] : returned_)
+            if (is_parked(entry)) take(generation);
+        return oldest;
+    }
+    /// Whether a displaced file is about to be moved from staging to the path of `entry`. Meanwhile, the writer must
+    /// not create another file for `entry`.
+    bool is_returning(entry_id entry) const { return files_.is_returning(entry); }
+    /// Bytes left in staging for replaced files that programs may still have open. At 0, a file that may be open must
+    /// not be replaced.
+    std::uint64_t room() const {
+        std::uint64_t most = options_.kept_bytes_max;
+        if (available_ && kept_.size() != 0) most = std::min(most, (*available_ + kept_.bytes()) / kept_part);
+        return most - std::min(most, kept_.bytes());
+    }
+    /// Whether all displaced files are dealt with, apart from those that were unchanged at their last check.
+    bool idle() const noexcept { return files_.empty(); }
+    std::size_t size() const noexcept { return files_.size(); }
+
+    void fill(mirror_status& status) const {
+        status.displaced = files_.size();
+        status.kept_files = kept_.size();
+        status.kept_bytes = kept_.bytes();
+    }
+
+private:
+    static constexpr std::size_t checks_max = 4096;  ///< the most unchanged files that one job checks
+    /// Unchanged files in staging may use at most 1/kept_part of the disk space that would be free without them.
+    static constexpr std::uint64_t kept_part = 4;
+
+    sync::displaced_item located(sync::displaced_item item) const {
+        item.volume = sync::present_volume(tracker_.local(), item.volume, item.volume_number);
+        return item;
+    }
+
+    bool is_parked(entry_id entry) const {
+        const auto* record = tracker_.local().find(entry);
+        return record && record->parked;
+    }
+
+    // --- files that may hold an edit --------------------------------------------------------------------------------
+
+    void examine(const sync::displaced_file& due) {
+        const sync::displaced_request request{located(due.item), due.safe, due.closed,
+                                              due.changing >= options_.changing_scans_max};
+        offload(
+            rt_, lane::files,
+            [&fs = fs_, journal = journal_, root = root_, request, most = options_.inline_max] {
+                return sync::examine_displaced(fs, *journal, root, request, most);
+            },
+            alive_.guard([this, staged = due.item.staged, began = callbacks_.generation()](
+                             sync::displaced_result result) { examined(staged, std::move(result), began); }));
+    }
+
+    void examined(const std::string& staged, sync::displaced_result result, std::uint64_t began) {
+        using state = sync::displaced_result::state;
+        if (result.root_error) return callbacks_.root_trouble(result.root_error);
+        sync::displaced_file& file = *files_.find(staged);
+        // A program may have closed the file after this check saw it open, and then started a barrier. So if a barrier
+        // began during the check, check again at once. Older barriers need not wait for that second check.
+        const bool asked_again = began != callbacks_.generation();
+        if (result.what == state::open || result.what == state::stuck)
+            file.generation = std::max(file.generation, began);
+        file.open = result.what == state::open && !asked_again;
+        file.check_at = asked_again ? rt_.now() : rt_.now() + options_.retry_after;
+        if (result.what == state::gone) {
+            files_.erase(staged);
+        } else if (result.what == state::kept) {
+            kept_.add(std::move(result.item), asked_again ? std::optional(began) : std::nullopt, rt_.now());
+            files_.erase(staged);
+        } else if (result.what == state::changing) {
+            ++file.changing;
+            file.check_at = rt_.now() + std::chrono::nanoseconds(sync::displaced_quiet_ns);
+        } else if ((result.what == state::edited || result.what == state::large) &&
+                   defer_to_hard_link(file, result.found)) {
+            files_.erase(staged);
+        } else if (result.what == state::edited) {
+            file.proposed = propose(file, std::move(result.found));
+            callbacks_.collect();
+        } else if (result.what == state::large) {
+            file.proposed = true;
+            callbacks_.read_large(std::move(result.found), file.generation, staged);
+        } else if (result.what == state::stuck && !asked_again) {
+            give_up(staged, file.check_at);
+        }
+        callbacks_.checked();
+    }
+
+    /// Handles an edited, possibly open file that still has a hard link in the replicated directory. Requests a scan of
+    /// that link, which proposes the edit. The file also stays in staging, in case the link is removed while the
+    /// program still writes. Returns false if this case does not apply.
+    bool defer_to_hard_link(const sync::displaced_file& file, const sync::finding& found) {
+        const entry_id top = tracker_.local().resolve(found.volume).value_or(root_entry);
+        const auto* other =
+            found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk, top) : nullptr;
+        const auto path = other ? tracker_.local().path_of(other->id) : std::nullopt;
+        if (!path) return false;
+        callbacks_.scan(*path, file.generation);
+        sync::displaced_item item = file.item;
+        item.kept = item.expected.stamps_trusted = true;
+        item.expected.disk = found.disk;
+        kept_.add(std::move(item), std::nullopt, rt_.now());
+        return true;
+    }
+
+    /// Proposes the edit of a displaced file. Returns false if an earlier command for its entry is still pending; the
+    /// caller must retry later.
+    bool propose(sync::displaced_file& file, sync::finding found) {
+        file.maybe_open = found.has_writer;
+        file.changing = 0;
+        // After a power failure (`doubted`), the apparent edit may be corruption. Clear its base version, so that it
+        // becomes a conflict copy instead of replacing the committed content.
+        if (file.item.expected.doubted) file.item.expected.content_version = {};
+        sync::local_record read = file.item.expected;
+        read.hash = found.hash;
+        read.size = found.size;
+        read.mode = found.disk.mode & 0777;
+        read.mtime_ns = found.disk.mtime_ns;
+        read.disk = found.disk;
+        read.stamps_trusted = read.doubted = false;
+        if (!tracker_.find_displaced(file.item, std::move(found), file.generation)) return false;
+        // The program may write again, so later checks must compare the file with the state just proposed. release()
+        // fills in the version numbers after the commit.
+        if (file.maybe_open) file.item.expected = std::move(read);
+        return true;
+    }
+
+    void put_back(const sync::displaced_file& due) {
+        offload(
+            rt_, lane::files,
+            [&fs = fs_, root = root_, item = located(due.item), entry = due.returning->id] {
+                return sync::return_displaced(fs, root, item, entry);
+            },
+            alive_.guard([this, staged = due.item.staged](sync::displaced_result result) {
+                if (result.root_error) return callbacks_.root_trouble(result.root_error);
+                sync::displaced_file& file = *files_.find(staged);
+                const sync::local_record record = *std::exchange(file.returning, std::nullopt);
+                if (result.what == sync::displaced_result::state::returned) {
+                    sometimes(probe::kept_file_returned);
+                    std::erase_if(returned_, [this](const auto& r) { return !is_parked(r.first); });
+                    returned_[record.id] = file.generation;
+                    files_.erase(staged);
+                    callbacks_.returned(record);
+                }
+                callbacks_.checked();
+            }));
+    }
+
+    /// Reports an edit that cannot be replicated, and leaves its file in staging for an administrator. Barriers stop
+    /// waiting for the file.
+    void give_up(const std::string& staged, time_point check_at) {
+        if (!files_.keep(staged, check_at)) return;
+        const sync::displaced_item item = located(files_.find(staged)->item);
+        callbacks_.observe(
+            {report::level::error, item.path + ": an edit of this file is kept in " +
+                                       folder::join(item.volume, ".lockstep/staging/" + staged) +
+                                       " because it cannot be replicated. Copy it from there if you need it"});
+    }
+
+    // --- unchanged files that a program may have open ---------------------------------------------------------------
+
+    void checked_kept(sync::kept_checks result, std::uint64_t began) {
+        if (result.root_error) return callbacks_.root_trouble(result.root_error);
+        available_ = result.available_bytes;
+        for (auto& check : result.checks) {
+            if (check.what == sync::kept_check::state::changed) changed(check);
+            kept_.checked(std::move(check), began, rt_.now());
+        }
+        callbacks_.checked();
+    }
+
+    void changed(const sync::kept_check& check) {
+        sometimes(probe::kept_file_written);
+        sync::displaced_item item = check.item;
+        item.kept = false;
+        const std::uint64_t generation =
+            std::min(kept_.oldest_generation().value_or(callbacks_.generation()), callbacks_.generation());
+        files_.add(std::move(item), generation, rt_.now()).closed = check.closed;
+    }
+
+    Runtime& rt_;
+    FileSystem& fs_;
+    std::shared_ptr<Journal> journal_;
+    sync::root_location root_;
+    const mirror_options& options_;
+    const folder::tree& committed_;
+    sync::edit_tracker& tracker_;
+    displaced_edits_callbacks callbacks_;
+    sync::displaced_files files_;
+    sync::kept_files kept_;
+    /// Edited files on their way from staging back into the replicated directory, each with the oldest barrier
+    /// generation that must wait for the move.
+    std::map<entry_id, std::uint64_t> returned_;
+    std::optional<std::uint64_t> available_;  ///< free bytes on the disk, as of the last checked_kept()
+    lifetime alive_;
+};
+
+}  // namespace lockstep

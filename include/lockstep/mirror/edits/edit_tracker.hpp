@@ -1,0 +1,379 @@
+// Turns the scanner's findings into commands. Updates the local tree when a command is decided (committed and applied).
+// Does no I/O: callers pass in findings and outcomes, and take out commands and requests for scans.
+#pragma once
+
+#include <lockstep/base/config.hpp>
+#include <lockstep/base/time.hpp>
+#include <lockstep/folder/apply.hpp>
+#include <lockstep/folder/command.hpp>
+#include <lockstep/mirror/edits/delayed_moves.hpp>
+#include <lockstep/mirror/local/disk_types.hpp>
+#include <lockstep/mirror/local/scan_types.hpp>
+#include <lockstep/mirror/local/skip_reason.hpp>
+#include <lockstep/mirror/local/staging.hpp>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sync {
+
+/// A request to scan a path after a delay. `generation` is the barrier generation, a counter that each barrier
+/// increments. A barrier waits only for scans of its own generation and earlier ones.
+struct requested_scan {
+    scan_target target;
+    duration after{};
+    std::uint64_t generation = 0;
+};
+
+struct tracker_options {
+    duration settle = std::chrono::milliseconds(30);
+    duration open_file_interval = std::chrono::seconds(1);
+    duration racy = std::chrono::milliseconds(60);   ///< minimum age of a trusted timestamp
+    duration unreadable = std::chrono::seconds(10);  ///< time before an unreadable file is tried again
+    /// After this number of scans, a file that is still being written is read as it is.
+    unsigned changing_scans_max = 5;
+    std::uint64_t inline_max = 64 << 10;             ///< bytes; larger files take noticeable time to read
+    duration absent_disk = std::chrono::seconds(1);  ///< pause between checks for an unmounted volume
+};
+
+/// A proposed edit whose outcome is not known yet.
+struct undecided {
+    folder::command command;  ///< without its content
+    content_hash manifest;    ///< the manifest's hash, for a chunked file
+    std::uint64_t bytes = 0;  ///< size of the manifest or inline content
+    std::uint64_t generation = 0;
+    /// For an edit of a displaced file (see displaced_item): the file's name in staging. Otherwise empty.
+    std::string staged;
+};
+
+/// A file or directory that is missing on this node without evidence that a user removed it. The other nodes keep it.
+struct held_entry {
+    hold why = hold::none;
+    std::string path;
+    std::uint64_t files = 0;  ///< number of files and symlinks below a directory; otherwise 1
+    file_status mount_point;  ///< stat result of an unmounted volume's mount point; inode 0: unknown
+};
+
+inline std::string explain(const held_entry& held) {
+    const std::string files = std::to_string(held.files) + (held.files == 1 ? " file" : " files");
+    switch (held.why) {
+        case hold::disk_absent: return "its disk is not mounted; the other nodes keep " + files;
+        case hold::covered: return "something else is mounted over it; the other nodes keep " + files;
+        default: return "it is missing, but nobody removed it; the other nodes keep " + files;
+    }
+}
+
+/// The edit in the staging file `staged` was committed at log index `index`, as the content of `entry`.
+struct released_edit {
+    std::string staged;
+    entry_id entry;
+    log_index index;
+    friend bool operator==(const released_edit&, const released_edit&) = default;
+};
+
+class edit_tracker {
+public:
+    explicit edit_tracker(tracker_options o = {}) : options_(o) {}
+
+    /// Call first. `session` is the session of this run, and `local` describes the files on the disk.
+    void start(session_id session, local_tree local) {
+        session_ = session;
+        local_ = std::move(local);
+        local_.for_each_mount_or_held([this](const local_record& record, const std::string& path) {
+            if (record.held != hold::none) held_[record.id] = {record.held, path, files_below(record.id), {}};
+            // Have the mounted volume identified if it has no volume number yet, or may be a Btrfs subvolume. Older
+            // journal formats lack the subvolume flag.
+            else if (record.volume == 0 || (record.disk.inode == btrfs_top_inode && !record.subvolume))
+                unconfirmed_.insert(record.id);
+        });
+    }
+
+    session_id session() const noexcept { return session_; }
+    const local_tree& local() const noexcept { return local_; }
+
+    /// Handles one difference that a scan found between the disk and local().
+    LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation);
+    /// For the first scan after the journal was lost. If a seemingly new file equals the committed file at its path,
+    /// adds it to the local tree without a proposal, and returns true. A proposal would create a new version, with
+    /// which other nodes' edits of the current version would conflict.
+    LOCKSTEP_DECL bool recognise(const finding& found, std::uint64_t generation, const folder::tree& committed);
+    /// Reads a large file that is open for writing after `open_file_interval`, even if the file is still open then.
+    void read_later(const finding& found, std::uint64_t generation) {
+        scan_again({.path = found.path,
+                    .written = open_file::take,
+                    .changing = found.changing,
+                    .changing_since = found.changing_since},
+                   options_.open_file_interval, generation);
+    }
+    /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns
+    /// false if an earlier command for the file is undecided: try again later.
+    LOCKSTEP_DECL bool find_displaced(const displaced_item& item, finding found, std::uint64_t generation);
+    /// Call when a command of this session was decided.
+    LOCKSTEP_DECL void decided(log_index index, const folder::command& command, const folder::outcome& outcome,
+                               const folder::tree& committed);
+    /// Call after installing a snapshot that includes this session's commands up to sequence number `last`. A snapshot
+    /// has no outcomes, so they are inferred from `committed`.
+    LOCKSTEP_DECL void decided_in_snapshot(log_index index, std::uint64_t last, const folder::tree& committed);
+    /// Proposes each delayed directory move once the edits inside the directory are proposed. `wait_max(path)` returns
+    /// how long a move may wait in total for pending edits below `path`; zero if there are none.
+    LOCKSTEP_DECL void propose_moves(time_point now, const std::function<duration(const std::string&)>& wait_max);
+    /// Proposes to rename an entry from its temporary_name() back to its original name. Does nothing if the entry has a
+    /// pending edit, or if the local tree does not have the temporary name.
+    LOCKSTEP_DECL void restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation);
+    const delayed_moves& delayed() const noexcept { return delayed_; }
+    /// If the cluster removed a directory and created `anew` at the same path, reuses the directory on the disk for
+    /// `anew`, so that the files in it need not move. Returns false in any other case.
+    LOCKSTEP_DECL bool adopt_directory(entry_id anew, const folder::tree& committed);
+    /// Call before planning the disk steps for an entry. If the cluster removed the top directory of an empty,
+    /// unmounted volume, only the mount point is left to remove. Puts the mount point's inode into the local record, so
+    /// that the removal finds the directory that it expects.
+    LOCKSTEP_DECL void adopt_mount_point(entry_id entry, const folder::tree& committed);
+    /// Call placed() after this node has written an entry to the disk, and removed() after it has removed one.
+    LOCKSTEP_DECL void placed(const local_record& record);
+    LOCKSTEP_DECL void removed(entry_id entry);
+    /// Call after the file or directory was found at its path and fsynced, and its local record written to the journal.
+    void recorded(entry_id entry) {
+        drifted_.erase(entry);
+        unseen_.erase(entry);
+    }
+    /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.
+    void identified(entry_id mount, std::uint64_t volume, bool subvolume) {
+        const local_record* const known = local_.find(mount);
+        if (!known || (known->volume == volume && known->subvolume == subvolume)) return;
+        local_record record = *known;
+        record.volume = volume;
+        record.subvolume = subvolume;
+        local_.put(record);
+    }
+    /// Call when a new committed version has the content that is already on the disk, so nothing is written. A user may
+    /// have edited or removed the file just before, unaware of the new version. So until a scan sees the file again,
+    /// commands keep the old base version. Otherwise they could destroy the only copy of the content.
+    LOCKSTEP_DECL void adopted(const local_record& record);
+
+    /// Whether this node must not write, move or remove the file or directory. Either a user's edit of it is pending or
+    /// cannot be proposed, or it is missing (see held_entry), or another local record has the same inode.
+    bool is_busy(entry_id entry) const {
+        return has_edit(entry) || blocked_.contains(entry) || held_.contains(entry) || is_contested(entry);
+    }
+    /// Whether the local record may be written to the journal. Like !is_busy(), but allows a missing entry (see
+    /// held_entry) without a pending edit.
+    bool may_be_recorded(entry_id entry) const { return held_.contains(entry) ? !has_edit(entry) : !is_busy(entry); }
+    bool is_contested(entry_id entry) const {
+        const local_record* record = local_.find(entry);
+        return record && record->type != folder::entry_type::directory && local_.rival(*record);
+    }
+    /// Call when a scan found that the file at `path` matches its local record. A second local record with the same
+    /// inode must then be outdated. Erases the second record if no scan can correct it, for example because its
+    /// directory is in staging. That entry is then written again, or found as a new file.
+    LOCKSTEP_DECL void found_as_known(const std::string& path);
+    /// If two local records have the same inode and neither has a path to scan, no scan can tell which is right. Then
+    /// erases the local record of `entry` and returns true.
+    LOCKSTEP_DECL bool forget_if_unreachable(entry_id entry);
+    const std::map<std::uint64_t, undecided>& proposals() const noexcept { return undecided_; }
+    /// The sequence number of the last proposal; 0 if there is none.
+    std::uint64_t last_proposed() const noexcept { return next_sequence_ - 1; }
+    /// Total size of the contents of undecided commands.
+    std::uint64_t proposal_bytes() const noexcept { return proposal_bytes_; }
+    const std::map<std::string, skip_reason>& skipped() const noexcept { return skipped_; }
+    /// Lists a file as skipped if it changed during every read. `changing` is the number of such scans in a row.
+    LOCKSTEP_DECL void skip_if_always_changing(const std::string& path, unsigned changing);
+    /// Names the first file that is skipped as always changing, for a barrier's message. Empty if there is none.
+    LOCKSTEP_DECL std::string written_without_end() const;
+    /// Entries whose path has a file that cannot be proposed, such as an unreadable one. It must not be overwritten.
+    const std::map<entry_id, std::string>& blocked() const noexcept { return blocked_; }
+    /// Call when a scan of a directory found every name that the local tree has in that directory.
+    LOCKSTEP_DECL void found_complete(const complete_listing& found);
+
+    /// Entries that are missing without evidence of a removal, or whose volume is not mounted.
+    const std::map<entry_id, held_entry>& held() const noexcept { return held_; }
+    /// Proposes to remove the missing entries (see held()) at or below `path`, and returns their number. The cluster
+    /// keeps any that were edited meanwhile. An empty path selects all except those missing because of a mount or
+    /// unmount.
+    LOCKSTEP_DECL std::size_t accept_removals(const std::string& path, std::uint64_t generation);
+    /// Lets this node restore the missing entries (see held()) at or below `path`. Returns their number.
+    LOCKSTEP_DECL std::size_t restore_removals(const std::string& path);
+
+    /// Call before passing a scan's findings to find(), and call scan_ended() afterwards. Removes the scanned paths
+    /// from skipped() and blocked(); find() adds a path again if its problem persists.
+    LOCKSTEP_DECL void forget_skipped(const scan_target& target);
+    LOCKSTEP_DECL void scan_ended();
+    /// The oldest barrier generation among undecided commands, delayed moves and the scans that wait for either.
+    LOCKSTEP_DECL std::optional<std::uint64_t> oldest_generation() const;
+
+    /// Whether a scan at or below a directory waits until another edit is decided. Delayed moves do not count, since
+    /// they wait for such scans themselves.
+    bool waits_to_scan_in(const std::string& directory) const {
+        const auto is_in = [&](const requested_scan& l) { return lies_in(l.target.path, directory); };
+        return std::ranges::any_of(waiting_, [&](const auto& w) {
+            return by_entry_.contains(w.first) && std::ranges::any_of(w.second, is_in);
+        });
+    }
+    /// Whether `path` is at, below or above a directory whose move is delayed.
+    bool delays_move_at(const std::string& path) const {
+        return delayed_.any_of([&](entry_id directory) {
+            const auto at = local_.path_of(directory);
+            return at && (lies_in(*at, path) || lies_in(path, *at));
+        });
+    }
+
+    // Results of the calls above. Each is returned once.
+    std::vector<folder::command> take_commands() { return std::exchange(commands_, {}); }
+    std::vector<requested_scan> take_scans() {
+        asked_by_name_.clear();
+        return std::exchange(scans_, {});
+    }
+    std::set<entry_id> take_stale() { return std::exchange(stale_, {}); }  ///< entries to plan disk steps for
+    /// Files in staging whose edits were committed.
+    std::vector<released_edit> take_released() { return std::exchange(released_, {}); }
+    /// Files in staging whose edits the cluster refused. Do not delete them: each is the only copy of its edit.
+    std::vector<std::string> take_refused() { return std::exchange(refused_, {}); }
+    /// Entries to write to the journal again without an edit, for example because their timestamps became trusted.
+    std::vector<entry_id> take_rerecorded() { return std::exchange(rerecorded_, {}); }
+    /// Directories that were passed to found_complete(); may include the root. Write them to the journal only after all
+    /// edits are there. Otherwise the journal could call a directory complete while it still lists a removed file, and
+    /// after a restart that file would seem lost instead of removed.
+    std::set<entry_id> take_listed() { return std::exchange(listed_, {}); }
+    /// Directories that gained an entry since the last call.
+    std::set<entry_id> take_filled() { return std::exchange(filled_, {}); }
+    std::vector<held_entry> take_newly_held() { return std::exchange(newly_held_, {}); }
+    std::vector<held_entry> take_found_again() { return std::exchange(found_again_, {}); }
+    /// Entries whose decided state must still be fsynced and written to the journal.
+    std::set<entry_id> take_unconfirmed() { return std::exchange(unconfirmed_, {}); }
+
+private:
+    LOCKSTEP_DECL void take_mount(const finding& found);
+    LOCKSTEP_DECL void scan_between_writes(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void find_new(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void find_changed(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void find_replaced(const finding& found, const local_record& old, std::uint64_t generation);
+    LOCKSTEP_DECL void find_moved(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void find_vanished(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL bool propose_removal(entry_id entry, const std::string& path, std::uint64_t generation);
+    LOCKSTEP_DECL void hold_missing(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void end_hold(entry_id entry);
+    LOCKSTEP_DECL std::uint64_t files_below(entry_id entry) const;
+    LOCKSTEP_DECL std::vector<entry_id> held_below(const std::string& path) const;
+    LOCKSTEP_DECL void scan_other_names(const local_record& old, std::uint64_t generation);
+    LOCKSTEP_DECL void refresh(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL void wait_for_directory(entry_id entry, const std::string& path, std::uint64_t generation);
+    LOCKSTEP_DECL bool wait_for_arriving(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL bool wait_for_records_above(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL bool is_in_delayed(entry_id directory) const;
+    LOCKSTEP_DECL std::optional<entry_id> kept_for_successor(entry_id entry) const;
+    LOCKSTEP_DECL bool clear_the_place(const finding& found, const folder::placement& where, entry_id mover, bool delay,
+                                       std::uint64_t generation);
+    LOCKSTEP_DECL bool remove_below(entry_id directory, std::uint64_t generation);
+    LOCKSTEP_DECL bool wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation);
+    LOCKSTEP_DECL void decided_create(log_index index, const folder::command& command, const folder::outcome& outcome,
+                                      const folder::tree& committed);
+    LOCKSTEP_DECL void skip_refused(entry_id entry);
+    LOCKSTEP_DECL bool change_id(entry_id id, entry_id other, const folder::tree& committed);
+    LOCKSTEP_DECL void take_versions(entry_id entry, const folder::tree& committed);
+
+    /// Adds the fields that all commands have, assigns the sequence number, and remembers the command.
+    LOCKSTEP_DECL void propose(folder::command command, std::uint64_t generation, std::string staged = {});
+    entry_id next_id() const { return {session_, next_sequence_}; }
+    static LOCKSTEP_DECL folder::command describe(const finding& found, folder::operation what);
+    /// The command that moves an entry of the local or committed tree to `where`.
+    template <class Entry>
+    static folder::command move_to(const folder::placement& where, const Entry& moved) {
+        folder::command command;
+        command.what = folder::operation::move;
+        command.entry = moved.id;
+        command.type = moved.type;
+        command.placement_base = moved.placement_version;
+        command.where = where;
+        return command;
+    }
+    static LOCKSTEP_DECL void set_what_changed(folder::command& command, const local_record& known);
+    LOCKSTEP_DECL std::optional<folder::placement> placement_of(const std::string& path) const;
+    LOCKSTEP_DECL local_record record_of(const finding& found, entry_id id, const folder::placement& where) const;
+    LOCKSTEP_DECL void put(const local_record& record);
+    LOCKSTEP_DECL void move_skipped(const std::string& from, const std::optional<std::string>& to);
+    LOCKSTEP_DECL void forget(entry_id entry);
+    LOCKSTEP_DECL void drop(entry_id entry);
+    LOCKSTEP_DECL folder::version version_seen(const local_record& record) const;
+    LOCKSTEP_DECL void unblock(entry_id entry);
+
+    void scan_again(scan_target target, duration after, std::uint64_t generation) {
+        scans_.push_back({std::move(target), after, generation});
+    }
+    /// Requests another scan if the file's timestamps are too recent to reveal a further write. Only later barriers
+    /// wait for that scan. A file that is open for writing is scanned anyway: on close, and by each full scan.
+    void scan_once_trusted(const finding& found, std::uint64_t generation) {
+        if (found.stamps_trusted || found.has_writer) return;
+        // If the kernel cannot tell whether the file is open, limit the rate of reads as for an open file.
+        const duration after = found.maybe_open ? std::max(options_.racy, options_.open_file_interval) : options_.racy;
+        scan_again({.path = found.path}, rescan_delay(found.trusted_in_ns, after), generation + 1);
+    }
+    void scan_when_decided(entry_id entry, const std::string& path, std::uint64_t generation) {
+        scan_when_decided(entry, scan_target{.path = path, .grace_over = true}, generation);
+    }
+    LOCKSTEP_DECL void scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation);
+    LOCKSTEP_DECL void release_scans(entry_id entry);
+    bool has_edit(entry_id entry) const { return by_entry_.contains(entry) || delayed_.contains(entry); }
+    LOCKSTEP_DECL void scan_when_parent_known(const std::string& path, std::uint64_t generation);
+
+    /// An entry that recent scans did not find at its path.
+    struct absence {
+        unsigned times = 0;
+        bool elsewhere = false;    ///< a scan has found the entry at another path since
+        std::string seen_at;       ///< that other path
+        bool asked_there = false;  ///< the other path was scanned once more
+        bool removed = false;      ///< there is evidence that somebody removed the entry
+    };
+    /// A directory that a user moved to a new path. The local tree follows once the command for `waits_for` is decided.
+    struct arriving_directory {
+        entry_id waits_for;
+        bool scanned = false;  ///< the current scan covers the path, and began after the decision
+    };
+    LOCKSTEP_DECL bool scan_new_path_first(const finding& found, std::uint64_t generation);
+    static LOCKSTEP_DECL bool has_left_its_path(const finding& found, const absence& gone);
+
+    tracker_options options_;
+    session_id session_;
+    std::uint64_t next_sequence_ = 1;
+    local_tree local_;
+    std::map<std::uint64_t, undecided> undecided_;  // by sequence number
+    std::uint64_t proposal_bytes_ = 0;
+    std::map<entry_id, std::uint64_t> by_entry_;  // at most one undecided command for each entry
+    delayed_moves delayed_;
+    std::map<std::string, arriving_directory> arriving_;       // by path
+    std::map<entry_id, std::vector<requested_scan>> waiting_;  // scans that wait until the entry's command is decided
+    std::map<entry_id, absence> missing_;
+    std::map<entry_id, std::string> blocked_;     // entries whose content cannot be proposed, with their paths
+    std::map<entry_id, held_entry> held_;         // entries that are missing, but do not count as removed
+    std::set<entry_id> drifted_;                  // entries with a new stat result that is not fsynced yet
+    std::map<entry_id, folder::version> unseen_;  // after adopted(): the version that the last scan saw
+    std::set<entry_id> freed_;                    // entries that were blocked before the current scan
+    std::map<std::string, skip_reason> skipped_;  // by path
+
+    std::vector<folder::command> commands_;
+    std::vector<requested_scan> scans_;
+    // Inode and barrier generation of files whose other hard links already have scan requests.
+    std::set<std::pair<std::uint64_t, std::uint64_t>> asked_by_name_;
+    std::set<entry_id> stale_;
+    std::set<entry_id> unconfirmed_;
+    std::vector<entry_id> rerecorded_;
+    std::set<entry_id> listed_;
+    std::set<entry_id> filled_;
+    std::vector<held_entry> newly_held_;
+    std::vector<held_entry> found_again_;
+    std::vector<released_edit> released_;
+    std::vector<std::string> refused_;
+};
+
+}  // namespace lockstep::sync
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/mirror/edits/impl/decided_edits.ipp>
+#include <lockstep/mirror/edits/impl/directory_moves.ipp>
+#include <lockstep/mirror/edits/impl/edit_tracker.ipp>
+#include <lockstep/mirror/edits/impl/missing_entries.ipp>
+#endif

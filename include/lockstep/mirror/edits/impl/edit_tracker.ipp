@@ -1,0 +1,493 @@
+// Handles new, changed and moved files that a scan finds, and proposes edits for them.
+#pragma once
+
+#include <lockstep/base/probe.hpp>
+#include <lockstep/mirror/edits/edit_tracker.hpp>
+
+#include <algorithm>
+
+namespace lockstep::sync {
+
+using folder::operation;
+
+LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t generation) {
+    if (!arriving_.empty() && wait_for_arriving(found, generation)) return;
+    if (wait_for_records_above(found, generation)) return;
+    using kind = finding::kind;
+    const bool knows = found.what == kind::changed || found.what == kind::refreshed || found.what == kind::moved ||
+                       found.what == kind::vanished;
+    if (knows) {
+        blocked_.erase(found.entry);
+        // The same scan may have found the entry at another path, before or after this finding.
+        const bool is_elsewhere = found.what != kind::moved && local_.path_of(found.entry) != found.path;
+        if (is_elsewhere && found.what == kind::vanished && delayed_.contains(found.entry)) return;
+        if (is_elsewhere && found.what != kind::vanished)
+            return scan_again({.path = found.path, .grace_over = found.grace_over}, {}, generation);
+        if (found.what == kind::changed && found.content_changed && scan_new_path_first(found, generation)) return;
+        if (found.what != kind::vanished && found.what != kind::moved) missing_.erase(found.entry);
+        if (!local_.find(found.entry))
+            return scan_again({.path = found.path, .grace_over = found.grace_over}, {}, generation);
+        if (found.what != kind::vanished) end_hold(found.entry);
+        take_mount(found);
+        if (by_entry_.contains(found.entry)) {
+            sometimes(probe::edit_waited_for_decision);
+            if (found.what == kind::moved && found.disk.type == file_type::directory)
+                return wait_for_directory(found.entry, found.path, generation);
+            return scan_when_decided(found.entry, found.path, generation);
+        }
+    }
+    switch (found.what) {
+        case kind::appeared: return find_new(found, generation);
+        case kind::changed: return find_changed(found, generation);
+        case kind::refreshed: return refresh(found, generation);
+        case kind::moved: return find_moved(found, generation);
+        case kind::vanished: return find_vanished(found, generation);
+        case kind::new_mount_point:
+            // Propose nothing. The cluster would merge the directory with the volume's entry, and this node would then
+            // remove it before the user can mount. Poll, since a mount causes no event.
+            return scan_again({.path = found.path}, options_.absent_disk, generation + 1);
+        case kind::changing: return scan_between_writes(found, generation);
+        case kind::large: return;  // the file is read first, and reported again with its content
+        case kind::unreadable:
+            skipped_[found.path] = skip_reason::unreadable;
+            // Retry on a timer, since the file may become readable without an event: after a shortage of file
+            // descriptors, a disk error, or a permission change elsewhere.
+            scan_again(
+                {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
+                options_.unreadable, generation + 1);
+            break;
+        case kind::special: skipped_[found.path] = skip_reason::special; break;
+        case kind::invalid_name:
+            skipped_[found.path] =
+                folder::is_within_limits(found.path) ? skip_reason::invalid_name : skip_reason::beyond_limits;
+            break;
+        case kind::of_file_system: skipped_[found.path] = skip_reason::of_file_system; break;
+        case kind::of_node: skipped_[found.path] = skip_reason::of_node; break;
+        case kind::in_use_by_node: skipped_[found.path] = skip_reason::in_use_by_node; break;
+    }
+    // The skipped file may be the only copy of a user's edit, so the committed version must not overwrite it.
+    if (found.entry != root_entry) blocked_[found.entry] = found.path;
+}
+
+/// Updates the local tree if a volume was mounted over an empty directory. This cannot wait for the directory's
+/// undecided edits, since the next findings below the directory already come from the new volume.
+LOCKSTEP_DECL void edit_tracker::take_mount(const finding& found) {
+    const local_record* const known = local_.find(found.entry);
+    const bool is_new = found.disk.mount == mount_point::yes && found.disk.type == file_type::directory &&
+                        known->type == folder::entry_type::directory && known->disk.mount != mount_point::yes;
+    if (found.what == finding::kind::moved || !is_new || local_.has_children(known->id)) return;
+    local_record record = *known;
+    record.disk = found.disk;
+    record.disk.mode = known->disk.mode;  // a changed mode is an edit, and is proposed as one
+    local_.put(record);
+}
+
+/// After `mv a b; echo new > a`, scans b before a, so that the move is proposed first. If the edit of a came first, the
+/// cluster would lack the old content for a while. Returns true if the finding is postponed.
+LOCKSTEP_DECL bool edit_tracker::scan_new_path_first(const finding& found, std::uint64_t generation) {
+    const auto gone = missing_.find(found.entry);
+    if (gone == missing_.end() || gone->second.seen_at.empty() || std::exchange(gone->second.asked_there, true))
+        return false;
+    scan_again({.path = gone->second.seen_at, .grace_over = true}, {}, generation);
+    scan_again({.path = found.path, .grace_over = found.grace_over}, {}, generation);
+    return true;
+}
+
+/// Requests another scan of a file that is being written. After several such scans, the file is read as it is, so that
+/// the other nodes get it late instead of never.
+LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::uint64_t generation) {
+    const auto id = local_.resolve(found.path);
+    const auto* const known = id ? local_.find(*id) : nullptr;
+    scan_target target{.path = found.path,
+                       .written = open_file::between_writes,
+                       .changing = 1,
+                       .changing_since = known ? known->hash : content_hash{}};
+    // Continue the count only if no new content was read in between. Otherwise the file is merely saved often.
+    if (target.changing_since == found.changing_since) target.changing += found.changing;
+    if (target.changing >= options_.changing_scans_max) {
+        sometimes(probe::open_file_taken_as_it_is);
+        target.written = open_file::take;
+    }
+    skip_if_always_changing(found.path, target.changing);
+    scan_again(std::move(target), options_.open_file_interval, generation);
+}
+
+/// At `changing_scans_max` the file is read despite its writer. A higher count means that this read failed too.
+LOCKSTEP_DECL void edit_tracker::skip_if_always_changing(const std::string& path, unsigned changing) {
+    if (changing > options_.changing_scans_max) skipped_[path] = skip_reason::always_changing;
+}
+
+LOCKSTEP_DECL std::string edit_tracker::written_without_end() const {
+    const auto at =
+        std::ranges::find_if(skipped_, [](const auto& s) { return s.second == skip_reason::always_changing; });
+    return at == skipped_.end() ? std::string{} : at->first + ": " + explain(at->second);
+}
+
+LOCKSTEP_DECL void edit_tracker::scan_when_decided(entry_id entry, scan_target target, std::uint64_t generation) {
+    auto& scans = waiting_[entry];
+    if (scans.empty() || scans.back().target != target) return scans.push_back({std::move(target), {}, generation});
+    scans.back().generation = std::min(scans.back().generation, generation);
+}
+
+/// Requests the scans that wait for a decision about the entry.
+LOCKSTEP_DECL void edit_tracker::release_scans(entry_id entry) {
+    const auto waits = waiting_.find(entry);
+    if (waits == waiting_.end()) return;
+    for (auto& again : waits->second) scans_.push_back(std::move(again));
+    waiting_.erase(waits);
+}
+
+/// The parent of `path` is not in the local tree yet, so scans the parent again later. The cause may be an undecided
+/// move, which can take long without a leader. So if other scans wait for a command, waits too instead of polling.
+LOCKSTEP_DECL void edit_tracker::scan_when_parent_known(const std::string& path, std::uint64_t generation) {
+    scan_target directory{.path = split_path(path).parent, .deep = true};
+    const auto at = std::ranges::find_if(waiting_, [this](const auto& w) { return by_entry_.contains(w.first); });
+    if (at == waiting_.end()) scan_again(std::move(directory), options_.settle, generation);
+    else scan_when_decided(at->first, std::move(directory), generation);
+}
+
+LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t generation) {
+    const auto where = placement_of(found.path);
+    if (!where) return scan_when_parent_known(found.path, generation);
+    const bool arrived = found.moved_here && found.disk.type == file_type::directory && !is_in_delayed(where->parent);
+    if (auto there = local_.child(where->parent, where->name); there && !arrived) {
+        // The local tree gained this path after the scan began, so the finding is outdated. Scan again.
+        return scan_again(
+            {.path = found.path, .deep = found.disk.type == file_type::directory, .grace_over = found.grace_over}, {},
+            generation);
+    }
+    if (const auto leaving = delayed_.leaving(*where); leaving && !arrived)
+        return scan_when_decided(*leaving, found.path, generation);
+    folder::command command = describe(found, operation::create);
+    command.entry = next_id();
+    command.where = *where;
+    if (arrived) {
+        // A user renamed a new directory into place, so it should appear complete on other nodes too. Create it under a
+        // temporary name, and rename it once its files are proposed.
+        command.where.name = temporary_name(where->name, {session_, next_sequence_ + 1});
+        command.path.clear();
+        wait_for_directory(command.entry, found.path, generation);
+    }
+    put(record_of(found, command.entry, command.where));
+    scan_once_trusted(found, generation);
+    propose(std::move(command), generation);
+}
+
+LOCKSTEP_DECL bool edit_tracker::recognise(const finding& found, std::uint64_t generation,
+                                           const folder::tree& committed) {
+    const auto where = found.what == finding::kind::appeared ? placement_of(found.path) : std::nullopt;
+    if (!where || local_.child(where->parent, where->name)) return false;
+    const auto there = committed.child(where->parent, where->name);
+    if (!there || local_.find(*there)) return false;
+    const folder::entry& entry = *committed.find(*there);
+    local_record record = record_of(found, entry.id, *where);
+    if (entry.type != record.type || entry.hash != record.hash || entry.size != record.size) return false;
+    sometimes(probe::unrecorded_file_recognised);
+    record.content_version = entry.content_version;
+    record.placement_version = entry.placement_version;
+    put(record);
+    unconfirmed_.insert(entry.id);
+    scan_once_trusted(found, generation);
+    return true;
+}
+
+LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_t generation) {
+    const local_record old = *local_.find(found.entry);
+    if (old.type != entry_type_of(found.disk.type)) return find_replaced(found, old, generation);
+    scan_other_names(old, generation);
+    folder::command command = describe(found, found.content_changed ? operation::write : operation::set_attributes);
+    command.entry = old.id;
+    command.where = old.where;
+    // Some file systems, such as FAT, cannot store the committed mode or mtime. Do not propose that as a user's change.
+    const bool is_file = old.type == folder::entry_type::file;
+    if (is_file && found.disk.mode == old.disk.mode) command.mode = old.mode;
+    if (is_file && found.content_changed) command.mtime_ns = mtime_of_edit(found.disk, old.disk, old.mtime_ns);
+    else if (is_file && has_known_mtime(found.disk, old.disk, old.mtime_ns)) command.mtime_ns = old.mtime_ns;
+    // After a power failure (`doubted`), different content may be damage. It counts as an edit only with a new inode or
+    // a later ctime, which only the kernel can set. Size and mtime prove nothing: they may have reverted to older
+    // values. Content on a rolled-back disk (`older`) is no edit either. Base version 0 makes both a conflict copy.
+    const bool since = !same_inode(old.disk, found.disk) || found.disk.ctime_ns > old.disk.ctime_ns;
+    const bool maybe_damage = found.content_changed && (found.older || (old.doubted && !since));
+    // A rolled-back disk may also lack files. Find them now: once this node writes to their directories, the new
+    // directory mtimes would make the files look removed by a user.
+    if (found.older) scan_again(whole_directory(), {}, generation);
+    command.content_base = maybe_damage ? log_index{} : version_seen(old);
+    command.placement_base = found.content_changed ? old.placement_version : log_index{};
+    set_what_changed(command, old);
+    local_record record = old;
+    if (!same_inode(old.disk, found.disk)) record.volume = 0;
+    record.disk = found.disk;
+    record.stamps_trusted = found.stamps_trusted;
+    record.maybe_open = found.maybe_open;
+    record.doubted = false;
+    record.mode = command.mode;
+    record.mtime_ns = command.mtime_ns;
+    if (found.content_changed) {
+        record.hash = found.hash;
+        record.size = found.size;
+    }
+    unseen_.erase(record.id);
+    put(record);
+    scan_once_trusted(found, generation);
+    propose(std::move(command), generation);
+}
+
+LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local_record& old,
+                                               std::uint64_t generation) {
+    const bool had_entries = local_.has_children(old.id) || !delayed_.leaving_from(old.id).empty();
+    if (old.type == folder::entry_type::directory && had_entries) {
+        if (!found.grace_over) return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
+        if (!remove_below(old.id, generation)) return;
+    }
+    scan_other_names(old, generation);
+    folder::command command = describe(found, operation::replace);
+    command.entry = old.id;
+    command.where = old.where;
+    command.content_base = version_seen(old);
+    command.placement_base = old.placement_version;
+    const entry_id fresh = next_id();
+    drop(old.id);
+    put(record_of(found, fresh, old.where));
+    scan_once_trusted(found, generation);
+    propose(std::move(command), generation);
+}
+
+LOCKSTEP_DECL void edit_tracker::find_moved(const finding& found, std::uint64_t generation) {
+    const local_record old = *local_.find(found.entry);
+    if (old.type != folder::entry_type::directory) {
+        absence& gone = missing_[old.id];
+        gone.elsewhere = true;
+        gone.seen_at = found.path;
+        ++gone.times;
+        if (!has_left_its_path(found, gone))
+            return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
+    }
+    const bool is_directory = old.type == folder::entry_type::directory;
+    const auto where = placement_of(found.path);
+    if (!where) return scan_when_parent_known(found.path, generation);
+    // A directory cannot move into itself. If it seems to, the local tree has missed another move: scan everything.
+    for (entry_id above = where->parent; above != root_entry; above = local_.find(above)->where.parent)
+        if (above == old.id) return scan_again(whole_directory(), options_.settle, generation);
+    const auto leaving = delayed_.leaving(*where);
+    if (leaving && !is_directory) return scan_when_decided(*leaving, found.path, generation);
+    if (!clear_the_place(found, *where, old.id, is_directory, generation)) return;
+    folder::command command = move_to(*where, old);
+    local_record record = old;
+    record.where = *where;
+    record.parked = false;
+    // After `mv a b; mkdir a`, a scan may have mistaken the new a for the moved directory. Scan the old path again.
+    if (const auto before = local_.path_of(old.id); before && is_directory)
+        scan_again({.path = *before, .deep = true}, {}, generation);
+    missing_.erase(old.id);
+    if (is_directory) {
+        record.disk = found.disk;
+    } else {
+        // rename() updates the ctime. If an earlier edit preserved size and mtime, only the hash can reveal that edit.
+        const bool same = same_state_but_ctime(old.disk, found.disk);
+        if (same) record.disk = found.disk;  // otherwise the next scan notices the difference
+        record.stamps_trusted = false;
+        // Hashing a large file again is slow and rarely finds an edit, so barriers in progress do not wait for it.
+        const bool behind = same && old.stamps_trusted && found.disk.size > options_.inline_max;
+        scan_target there{.path = found.path, .grace_over = true};
+        // If the file was moved by link() and unlink(), a program may have it open under its old name.
+        there.by_other_name = true;
+        scan_when_decided(old.id, std::move(there), generation + (behind ? 1 : 0));
+    }
+    if (is_directory && old.disk.mode != found.disk.mode) {
+        record.disk.mode = old.disk.mode;  // keep the old mode, so that the next scan reports the chmod
+        scan_when_decided(old.id, found.path, generation);
+    }
+    put(record);
+    // If find_new() created the directory under a temporary name, the files in it are still to be scanned.
+    const bool incomplete = found.incomplete || is_name_of_command(old.where.name, old.id);
+    sometimes(probe::directory_move_delayed, is_directory && incomplete);
+    if (is_directory) delayed_.add(old.id, old.where, generation, incomplete);
+    else propose(std::move(command), generation);
+}
+
+/// inotify reports a change only for the hard link that it was made through. So the other links are scanned too.
+LOCKSTEP_DECL void edit_tracker::scan_other_names(const local_record& old, std::uint64_t generation) {
+    if (old.type != folder::entry_type::file || !asked_by_name_.emplace(old.disk.inode, generation).second) return;
+    for (auto& other : local_.other_paths_of(old)) scan_again({.path = std::move(other)}, {}, generation);
+}
+
+LOCKSTEP_DECL void edit_tracker::refresh(const finding& found, std::uint64_t generation) {
+    local_record record = *local_.find(found.entry);
+    const bool was_trusted = record.stamps_trusted;
+    const bool same = same_state(record.disk, found.disk);
+    // A new inode, as after `rmdir a; mkdir a`, must be fsynced with its parent directory. Otherwise a power failure
+    // could lose the new name, which would look like a removal.
+    const bool is_mount = found.disk.mount == mount_point::yes && found.disk.type == file_type::directory;
+    if (!same_inode(record.disk, found.disk) || is_mount) unconfirmed_.insert(record.id);
+    if (is_mount) record.volume = 0;  // a different volume may be mounted: read its number again
+    record.disk = found.disk;
+    record.stamps_trusted = found.stamps_trusted;
+    record.maybe_open = found.maybe_open;
+    record.doubted = false;
+    // The directory has a new inode. A user who replaced it would have changed the parent's mtime, but that is
+    // unchanged. Take the current mtime as the baseline, so that files missing in the directory do not count as
+    // removed.
+    if (found.missing != hold::none) record.listed_ns = found.disk.mtime_ns;
+    unseen_.erase(record.id);
+    put(record);
+    // A changed stat result may not be durable, so it must stay out of the journal until the file is fsynced.
+    if (!same) drifted_.insert(record.id);
+    else if (!was_trusted && record.stamps_trusted && !drifted_.contains(record.id)) rerecorded_.push_back(record.id);
+    scan_once_trusted(found, generation);
+}
+
+LOCKSTEP_DECL bool edit_tracker::find_displaced(const displaced_item& item, finding found, std::uint64_t generation) {
+    if (by_entry_.contains(item.expected.id)) return false;
+    sometimes(probe::displaced_edit_proposed);
+    found.path = item.path;
+    folder::command command = describe(found, operation::write);
+    command.entry = item.expected.id;
+    command.where = item.expected.where;
+    command.content_base = item.expected.content_version;
+    command.placement_base = item.expected.placement_version;
+    set_what_changed(command, item.expected);
+    propose(std::move(command), generation, item.staged);
+    return true;
+}
+
+LOCKSTEP_DECL bool edit_tracker::forget_if_unreachable(entry_id entry) {
+    if (!is_contested(entry) || has_edit(entry) || local_.path_of(entry)) return false;
+    if (local_.path_of(local_.rival(*local_.find(entry))->id)) return false;
+    forget(entry);
+    return true;
+}
+
+LOCKSTEP_DECL void edit_tracker::forget_skipped(const scan_target& target) {
+    skipped_.erase(target.path);
+    if (const auto at = arriving_.find(target.path); at != arriving_.end() && !target.inside) at->second.scanned = true;
+    const auto here = local_.resolve(target.path);
+    if (!target.inside) {
+        if (here) unblock(*here);
+        return;
+    }
+    const std::string prefix = target.path.empty() ? "" : target.path + "/";
+    if (target.deep) {
+        for (const auto& [id, path] : std::map(blocked_))
+            if (path.starts_with(prefix)) unblock(id);
+    } else if (here) {
+        for (entry_id child : local_.children(*here)) unblock(child);
+    }
+    for (auto at = skipped_.lower_bound(prefix);
+         at != skipped_.end() && at->first.compare(0, prefix.size(), prefix) == 0;) {
+        if (target.deep || at->first.find('/', prefix.size()) == std::string::npos) at = skipped_.erase(at);
+        else ++at;
+    }
+}
+
+LOCKSTEP_DECL void edit_tracker::unblock(entry_id entry) {
+    if (blocked_.erase(entry) != 0) freed_.insert(entry);
+}
+
+LOCKSTEP_DECL void edit_tracker::scan_ended() {
+    std::erase_if(arriving_, [](const auto& place) { return place.second.scanned; });
+    for (entry_id entry : std::exchange(freed_, {}))
+        if (!blocked_.contains(entry)) stale_.insert(entry);
+}
+
+LOCKSTEP_DECL void edit_tracker::propose(folder::command command, std::uint64_t generation, std::string staged) {
+    command.session = session_;
+    command.sequence = next_sequence_++;
+    if (command.path.empty()) command.path = local_.path_of(command.where).value_or(command.where.name);
+    undecided proposal;
+    proposal.command = command;
+    if (command.chunked) proposal.manifest = sha256(command.content.view());
+    proposal.command.content = {};
+    proposal.generation = generation;
+    proposal.staged = std::move(staged);
+    const entry_id subject = command.what == operation::create ? entry_id{session_, command.sequence} : command.entry;
+    by_entry_[subject] = command.sequence;
+    if (command.what == operation::replace) by_entry_[entry_id{session_, command.sequence}] = command.sequence;
+    proposal.bytes = command.content.size();
+    proposal_bytes_ += proposal.bytes;
+    undecided_.emplace(command.sequence, std::move(proposal));
+    commands_.push_back(std::move(command));
+}
+
+LOCKSTEP_DECL folder::command edit_tracker::describe(const finding& found, operation what) {
+    folder::command command;
+    command.what = what;
+    command.path = found.path;
+    command.type = entry_type_of(found.disk.type);
+    const bool link = command.type == folder::entry_type::symlink;
+    command.mode = link ? 0 : found.disk.mode & 0777;
+    command.mtime_ns = command.type == folder::entry_type::file ? found.disk.mtime_ns : 0;
+    if (what != operation::set_attributes) {
+        command.hash = found.hash;
+        command.size = found.size;
+        command.chunked = found.chunked;
+        command.content = found.content;
+    }
+    return command;
+}
+
+/// Flags the attributes that the user changed; the others keep their committed values. A write always sets the mtime.
+LOCKSTEP_DECL void edit_tracker::set_what_changed(folder::command& command, const local_record& known) {
+    if (command.type != folder::entry_type::file || known.type != command.type) return;
+    command.sets_mode = command.mode != known.mode;
+    command.sets_mtime = command.what == operation::write || command.mtime_ns != known.mtime_ns;
+}
+
+LOCKSTEP_DECL std::optional<folder::placement> edit_tracker::placement_of(const std::string& path) const {
+    const split_path at(path);
+    const auto parent = local_.resolve(at.parent);
+    if (!parent) return std::nullopt;
+    if (*parent != root_entry && local_.find(*parent)->type != folder::entry_type::directory) return std::nullopt;
+    return folder::placement{*parent, at.name};
+}
+
+LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_id id,
+                                                   const folder::placement& where) const {
+    local_record record;
+    record.id = id;
+    record.where = where;
+    record.type = entry_type_of(found.disk.type);
+    const bool link = record.type == folder::entry_type::symlink;
+    record.mode = link ? 0 : found.disk.mode & 0777;
+    record.mtime_ns = record.type == folder::entry_type::file ? found.disk.mtime_ns : 0;
+    record.hash = found.hash;
+    record.size = found.size;
+    record.disk = found.disk;
+    record.stamps_trusted = found.stamps_trusted;
+    record.maybe_open = found.maybe_open;
+    return record;
+}
+
+/// Stores a local record. If the local tree has another entry at that path, erases that entry and all below it.
+LOCKSTEP_DECL void edit_tracker::put(const local_record& record) {
+    const local_record* const old = local_.find(record.id);
+    const bool stays = old && !old->parked && old->where == record.where;
+    if (old && !stays && !skipped_.empty())
+        if (const auto from = local_.path_of(record.id))
+            move_skipped(*from, record.parked ? std::nullopt : local_.path_of(record.where));
+    if (!record.parked && !stays) {
+        if (auto there = local_.child(record.where.parent, record.where.name); there && *there != record.id)
+            forget(*there);
+        local_.doubt_listing(record.where.parent);
+        filled_.insert(record.where.parent);
+    }
+    local_.put(record);
+}
+
+/// Erases an entry and all below it from the local tree. A scan reports any files that still exist as new.
+LOCKSTEP_DECL void edit_tracker::forget(entry_id entry) {
+    for (entry_id child : local_.children(entry)) forget(child);
+    drop(entry);
+    stale_.insert(entry);
+}
+
+/// Removes all knowledge of an entry that is no longer on this disk.
+LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
+    local_.erase(entry);
+    drifted_.erase(entry);
+    unseen_.erase(entry);
+    blocked_.erase(entry);
+    held_.erase(entry);
+    if (delayed_.erase(entry) && !by_entry_.contains(entry)) release_scans(entry);
+}
+
+}  // namespace lockstep::sync

@@ -1,0 +1,205 @@
+// Handles files and directories that a scan no longer finds. With evidence that a user removed one, proposes the
+// removal. Otherwise the entry is "held": the other nodes keep it.
+#pragma once
+
+#include <lockstep/base/probe.hpp>
+#include <lockstep/mirror/edits/edit_tracker.hpp>
+
+#include <algorithm>
+
+namespace lockstep::sync {
+
+using folder::operation;
+
+/// Whether a file has really left its path. Editors rename a file to save it, so its name may be missing for a moment.
+/// Two scans must therefore miss it, the last one after the grace period. Repeated saves can fool both, so five scans
+/// are needed if the directory has changed recently.
+LOCKSTEP_DECL bool edit_tracker::has_left_its_path(const finding& found, const absence& gone) {
+    constexpr unsigned times_in_a_row_max = 5;
+    return found.grace_over && gone.times >= 2 && (found.still || gone.times >= times_in_a_row_max);
+}
+
+LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64_t generation) {
+    // If the disk was rolled back, skip the grace period. This node might write to the directory meanwhile, and the new
+    // mtime would count as evidence that a user removed the file.
+    const bool is_older_copy = found.missing == hold::unexplained && found.older;
+    if (found.missing == hold::disk_absent || found.missing == hold::covered || is_older_copy)
+        return hold_missing(found, generation);
+    absence& gone = missing_[found.entry];
+    ++gone.times;
+    gone.removed = gone.removed || found.missing == hold::none;
+    const bool elsewhere = gone.elsewhere;
+    if (found.grace_over) gone.elsewhere = false;  // a sighting at another path expires with the grace period
+    // If a scan found the entry at another path, the move must be reported first.
+    sometimes(probe::moved_file_seen_before_gone, elsewhere);
+    if (elsewhere || !has_left_its_path(found, gone))
+        return scan_again({.path = found.path, .grace_over = true}, options_.settle, generation);
+    // Propose postponed edits before the removal. After `cp a b; rm a`, the scan of b may be waiting for an undecided
+    // command. If a were removed first, the cluster would lack the content for a while.
+    if (const auto kept = kept_for_successor(found.entry)) return scan_when_decided(*kept, found.path, generation);
+    if (!waiting_.empty()) return scan_when_decided(waiting_.begin()->first, found.path, generation);
+    if (!gone.removed) return hold_missing(found, generation);
+    propose_removal(found.entry, found.path, generation);
+}
+
+/// Returns false if an entry below `path` has an undecided edit. `path` is then scanned again after the decision.
+LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::string& path, std::uint64_t generation) {
+    const local_record old = *local_.find(entry);
+    if (old.type == folder::entry_type::directory && !remove_below(old.id, generation)) return false;
+    scan_other_names(old, generation);
+    folder::command command;
+    command.what = operation::remove;
+    command.entry = old.id;
+    command.where = old.where;
+    command.path = path;
+    command.type = old.type;
+    command.content_base = version_seen(old);
+    command.placement_base = old.placement_version;
+    missing_.erase(old.id);
+    move_skipped(path, std::nullopt);
+    drop(old.id);
+    propose(std::move(command), generation);
+    return true;
+}
+
+/// Keeps a missing entry in the cluster and in the local tree. Nothing is written at or below its path until a scan
+/// finds the entry again.
+LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_t generation) {
+    local_record record = *local_.find(found.entry);
+    // Poll, since a volume may be mounted or unmounted without an event. An entry that is missing for another reason is
+    // left to the next full scan.
+    if (found.missing != hold::unexplained)
+        scan_again({.path = found.path, .grace_over = true}, options_.absent_disk, generation + 1);
+    if (record.held == found.missing) {
+        held_entry& held = held_.at(record.id);
+        held.path = found.path;  // the entry may have moved with its directory
+        if (std::exchange(held.mount_point, found.disk).inode != found.disk.inode) stale_.insert(record.id);
+        return;
+    }
+    sometimes(probe::mount_away, found.missing != hold::unexplained);
+    record.held = found.missing;
+    local_.put(record);
+    missing_.erase(record.id);
+    held_[record.id] = {record.held, found.path, files_below(record.id), found.disk};
+    newly_held_.push_back(held_.at(record.id));
+    rerecorded_.push_back(record.id);
+    stale_.insert(record.id);  // this disk lacks the entry
+}
+
+LOCKSTEP_DECL void edit_tracker::adopt_mount_point(entry_id entry, const folder::tree& committed) {
+    const auto at = held_.find(entry);
+    if (at == held_.end() || at->second.why != hold::disk_absent || at->second.mount_point.inode == 0) return;
+    if (committed.find(entry) || local_.has_children(entry)) return;
+    local_record record = *local_.find(entry);
+    record.disk = at->second.mount_point;
+    record.volume = 0;
+    local_.put(record);
+    end_hold(entry);
+}
+
+LOCKSTEP_DECL void edit_tracker::end_hold(entry_id entry) {
+    const auto at = held_.find(entry);
+    if (at == held_.end()) return;
+    local_record record = *local_.find(entry);
+    record.held = hold::none;
+    local_.put(record);
+    found_again_.push_back(std::move(at->second));
+    held_.erase(at);
+    rerecorded_.push_back(entry);
+    stale_.insert(entry);
+}
+
+LOCKSTEP_DECL std::uint64_t edit_tracker::files_below(entry_id entry) const {
+    if (local_.find(entry)->type != folder::entry_type::directory) return 1;
+    std::uint64_t files = 0;
+    for (const entry_id child : local_.children(entry)) files += files_below(child);
+    return files;
+}
+
+LOCKSTEP_DECL std::vector<entry_id> edit_tracker::held_below(const std::string& path) const {
+    std::vector<entry_id> ids;
+    // An unmounted or covered volume usually comes back. So it needs an explicit path: the empty path leaves it out.
+    for (const auto& [id, held] : held_)
+        if (lies_in(held.path, path) && (!path.empty() || held.why == hold::unexplained)) ids.push_back(id);
+    return ids;
+}
+
+LOCKSTEP_DECL std::size_t edit_tracker::accept_removals(const std::string& path, std::uint64_t generation) {
+    std::size_t accepted = 0;
+    for (const entry_id id : held_below(path)) {
+        if (!local_.find(id) || wait_for_busy_below(id, id, generation)) continue;
+        const held_entry held = held_.at(id);
+        propose_removal(id, held.path, generation);
+        ++accepted;
+        // The path may still have a directory: a bare mount point, or a volume that is mounted over the removed entry.
+        // Scan it, so that it is proposed as new.
+        scan_again({.path = held.path, .deep = true}, {}, generation);
+    }
+    return accepted;
+}
+
+LOCKSTEP_DECL std::size_t edit_tracker::restore_removals(const std::string& path) {
+    const std::vector<entry_id> ids = held_below(path);
+    for (const entry_id id : ids) forget(id);
+    return ids.size();
+}
+
+LOCKSTEP_DECL void edit_tracker::found_complete(const complete_listing& found) {
+    const auto id = local_.resolve(found.path);
+    if (!id) return;
+    if (*id == root_entry) {
+        local_.set_root({found.disk, found.disk.mtime_ns});
+        listed_.insert(root_entry);
+        return;
+    }
+    local_record record = *local_.find(*id);
+    if (!same_inode(record.disk, found.disk)) return;
+    record.listed_ns = found.disk.mtime_ns;
+    local_.put(record);
+    listed_.insert(*id);
+}
+
+/// Proposes removals of all entries below a directory, deepest first. Returns false if one of them has an undecided
+/// edit. The directory is scanned again after the decision.
+LOCKSTEP_DECL bool edit_tracker::remove_below(entry_id directory, std::uint64_t generation) {
+    if (wait_for_busy_below(directory, directory, generation)) return false;
+    const auto base = local_.path_of(directory);
+    for (entry_id child : local_.children(directory)) {
+        const local_record old = *local_.find(child);
+        if (old.type == folder::entry_type::directory) remove_below(child, generation);
+        folder::command command;
+        command.what = operation::remove;
+        command.entry = old.id;
+        command.where = old.where;
+        command.type = old.type;
+        command.content_base = version_seen(old);
+        command.placement_base = old.placement_version;
+        if (base) command.path = *base + "/" + old.where.name;
+        drop(child);
+        propose(std::move(command), generation);
+    }
+    return true;
+}
+
+/// Whether an entry below `directory` has an undecided edit, or was moved out of `top` by a move that is not proposed
+/// yet. If so, `top` (the directory being removed) is scanned again after the decision.
+LOCKSTEP_DECL bool edit_tracker::wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation) {
+    for (entry_id left : delayed_.leaving_from(directory)) {
+        const local_record* above = local_.find(left);
+        while (above && above->id != top) above = local_.find(above->where.parent);
+        if (above) continue;
+        scan_when_decided(left, local_.path_of(top).value_or(""), generation);
+        return true;
+    }
+    for (entry_id child : local_.children(directory)) {
+        if (by_entry_.contains(child)) {
+            scan_when_decided(child, local_.path_of(top).value_or(""), generation);
+            return true;
+        }
+        if (local_.find(child)->type == folder::entry_type::directory && wait_for_busy_below(child, top, generation))
+            return true;
+    }
+    return false;
+}
+
+}  // namespace lockstep::sync

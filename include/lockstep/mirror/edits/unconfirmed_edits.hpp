@@ -1,0 +1,60 @@
+// Users' edits on this disk that are committed, but not in the journal yet. For each, a step fsyncs the file and writes
+// its journal record. Otherwise a crash could lose the edit, or the node would propose it again. Does no I/O.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+#include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/local/disk_types.hpp>
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace lockstep {
+
+class unconfirmed_edits {
+public:
+    void add(entry_id id) { ids_.insert(id); }
+    /// Call when a step failed or was postponed. If the step came from take_step(), its edit is listed again.
+    void add_again(const sync::disk_action& action) {
+        using kind = sync::disk_action::kind;
+        if (action.what == kind::confirm || action.what == kind::forget) ids_.insert(action.entry);
+    }
+    bool contains(entry_id id) const { return ids_.contains(id); }
+    bool empty() const noexcept { return ids_.empty(); }
+
+    /// Call when the disk holds the committed state of the entry. If a user made that edit here, takes it off the list
+    /// and returns the step that writes it to the journal.
+    std::optional<sync::disk_action> take_step(entry_id id, const folder::tree& committed,
+                                               const sync::local_tree& local) {
+        const sync::local_record* const record = local.find(id);
+        const folder::entry* const entry = committed.find(id);
+        const auto path = record ? local.path_of(id) : std::nullopt;
+        if (ids_.erase(id) == 0) return std::nullopt;
+        sync::disk_action step;
+        step.entry = id;
+        if (!record && !entry) {
+            step.what = sync::disk_action::kind::forget;
+            return step;
+        }
+        if (!path || !entry) return std::nullopt;
+        step.what = sync::disk_action::kind::confirm;
+        step.path = *path;
+        step.record = *record;
+        step.record.content_version = entry->content_version;
+        step.record.placement_version = entry->placement_version;
+        return step;
+    }
+
+    /// Call when a file was not at its path for the fsync. Returns the time at which that first happened.
+    time_point missed(entry_id id, time_point now) { return missed_.try_emplace(id, now).first->second; }
+    /// Resets the time that missed() returns. Call when the file was fsynced, or no longer needs to be.
+    void done(entry_id id) { missed_.erase(id); }
+
+private:
+    std::set<entry_id> ids_;
+    std::map<entry_id, time_point> missed_;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,294 @@
+// Builds committed large files from their chunks, piece by piece, in staging. The writer then moves each complete file
+// to its place. If chunks are damaged on this node, the file is built once more with chunks from other nodes.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/content/cutter.hpp>
+#include <lockstep/mirror/large/large_file.hpp>
+#include <lockstep/mirror/local/status.hpp>
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+struct large_file_builder_options {
+    std::size_t piece_bytes = 0;  ///< bytes that are read or written at a time
+    std::size_t at_once = 0;      ///< number of files built at the same time; others wait
+    content::chunking cuts;
+    std::uint64_t nonce = 0;  ///< part of the file names in staging; unique for each run
+};
+
+struct large_file_builder_callbacks {
+    /// Called when a build ends. If there is no error, take() returns the finished file.
+    unique_function<void(entry_id, error_code)> built;
+    /// Passes the checksum of a finished file, if the file has large holes. With this cheap checksum, a later read can
+    /// verify that the file is unchanged without hashing the holes.
+    unique_function<void(const content_hash&, std::optional<std::uint64_t> checksum)> summed;
+    /// fsync failed for the file being built for `path`. The state of the disk is unknown, so the node must stop.
+    unique_function<void(const std::string& path, error_code)> sync_failed;
+    unique_function<void()> progress;
+};
+
+/// A committed version of a file.
+struct wanted_large_file {
+    entry_id entry;
+    log_index version;
+    content_hash manifest;
+    content_hash hash;
+    std::uint64_t size = 0;
+    std::string path;
+    std::string volume;  ///< the mounted file system in whose staging directory the file is built
+};
+
+/// `Exchange` is a content_exchange. Runs on the event loop of `rt`.
+template <runtime Runtime, file_system FileSystem, class Exchange>
+class large_file_builder {
+public:
+    large_file_builder(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root,
+                       large_file_builder_options options, large_file_builder_callbacks callbacks)
+        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options),
+          callbacks_(std::move(callbacks)) {}
+    large_file_builder(const large_file_builder&) = delete;
+    large_file_builder& operator=(const large_file_builder&) = delete;
+
+    /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise
+    /// starts the build if necessary and returns nullopt: call again after callbacks.built. Discards a build of any
+    /// other version of the file.
+    std::optional<std::string> take(const wanted_large_file& wanted) {
+        const auto at = buildings_.find(wanted.entry);
+        if (at != buildings_.end() && at->second.what.version == wanted.version &&
+            at->second.what.volume == wanted.volume) {
+            if (!at->second.whole) return std::nullopt;
+            std::string name = at->second.builder->name();
+            buildings_.erase(at);
+            return name;
+        }
+        if (at != buildings_.end()) drop(at);
+        building& b = buildings_[wanted.entry];
+        b.what = wanted;
+        b.number = ++last_building_;
+        b.builder = new_builder(b);
+        waiting_.push_back(wanted.entry);
+        start_waiting();
+        return std::nullopt;
+    }
+    /// Cancels the build of an entry's file and deletes it from staging, because it is no longer needed.
+    void forget(entry_id entry) {
+        const auto at = buildings_.find(entry);
+        if (at == buildings_.end()) return;
+        drop(at);
+        start_waiting();  // the cancelled build may have freed a slot
+    }
+
+    bool idle() const noexcept { return buildings_.empty(); }
+    void fill(mirror_status& status) const {
+        for (const auto& [entry, b] : buildings_)
+            status.transfers.push_back({b.what.path, "writing", b.what.size, b.written});
+    }
+
+private:
+    struct building {
+        wanted_large_file what;
+        std::uint64_t number = 0;
+        std::shared_ptr<sync::file_builder<FileSystem>> builder;
+        std::vector<content::chunk_ref> chunks;
+        std::size_t next = 0;             ///< index of the next chunk to read
+        std::vector<shared_bytes> ahead;  ///< chunks that were read but not written yet, at most one piece
+        bool reading = false;
+        bool writing = false;
+        bool begun = false;
+        std::uint64_t written = 0;
+        bool under_way = false;
+        bool whole = false;
+        bool mended = false;                           ///< this is the second attempt, after mend()
+        std::optional<typename Exchange::id> mending;  ///< the running fetch of damaged or missing chunks
+    };
+    using building_at = typename std::map<entry_id, building>::iterator;
+
+    void start_waiting() {
+        while (active_ < options_.at_once && !waiting_.empty()) {
+            const entry_id entry = waiting_.front();
+            waiting_.pop_front();
+            const auto at = buildings_.find(entry);
+            if (at == buildings_.end() || at->second.under_way || at->second.whole || at->second.mending) continue;
+            at->second.under_way = true;
+            ++active_;
+            const std::uint64_t number = at->second.number;
+            exchange_.list_chunks(
+                at->second.what.manifest,
+                alive_.guard([this, entry, number](std::optional<std::vector<content::chunk_ref>> chunks) {
+                    building* const b = still(entry, number);
+                    if (!b) return;
+                    if (!chunks) return not_built(entry, make_error_code(errc::not_found));
+                    b->chunks = std::move(*chunks);
+                    b->builder->expect_data(data_bytes(b->chunks));
+                    build_on(entry, number);
+                }));
+        }
+    }
+
+    /// The disk space that the file needs. Chunks of zeros become holes and do not count.
+    std::uint64_t data_bytes(const std::vector<content::chunk_ref>& chunks) {
+        if (!zeros_) zeros_ = content::chunk_of_zeros(options_.cuts);
+        std::uint64_t bytes = 0;
+        for (const auto& chunk : chunks) bytes += chunk == *zeros_ ? 0 : chunk.bytes;
+        return bytes;
+    }
+
+    /// The entry's build, or nullptr if build `number` has ended or was replaced by a newer one.
+    building* still(entry_id entry, std::uint64_t number) {
+        const auto at = buildings_.find(entry);
+        return at != buildings_.end() && at->second.number == number ? &at->second : nullptr;
+    }
+
+    /// Advances a build. Reads the next piece from the chunk store while the previous piece is written.
+    void build_on(entry_id entry, std::uint64_t number) {
+        building& b = *still(entry, number);
+        if (!b.writing && !b.ahead.empty()) write(b, std::exchange(b.ahead, {}));
+        if (!b.reading && b.ahead.empty() && b.next < b.chunks.size()) return read_ahead(b);
+        if (b.reading || b.writing || !b.ahead.empty()) return;
+        if (!b.begun) return write(b, {});  // an empty file has no piece, but must still be created
+        was_built(entry, number);
+    }
+
+    void read_ahead(building& b) {
+        std::vector<content_hash> piece;
+        // How many times in a row each chunk occurs. A hole is a long run of equal chunks, which is read only once.
+        std::vector<std::size_t> times;
+        std::size_t bytes = 0;
+        for (; b.next < b.chunks.size() && (piece.empty() || bytes + b.chunks[b.next].bytes <= options_.piece_bytes);
+             ++b.next) {
+            const content::chunk_ref& chunk = b.chunks[b.next];
+            // Zeros become a hole and cost almost no I/O. Count them at 1/64 of their size, so that a piece covers more
+            // of a hole but is still bounded.
+            bytes += chunk == *zeros_ ? chunk.bytes / 64 : chunk.bytes;
+            if (!piece.empty() && piece.back() == chunk.hash) {
+                ++times.back();
+                continue;
+            }
+            piece.push_back(chunk.hash);
+            times.push_back(1);
+        }
+        b.reading = true;
+        const auto read = [this, entry = b.what.entry, number = b.number,
+                           times](std::vector<std::optional<shared_bytes>> chunks) {
+            building* const at = still(entry, number);
+            if (!at) return;
+            at->reading = false;
+            for (std::size_t i = 0; i < chunks.size(); ++i) {
+                if (!chunks[i]) return not_built(entry, make_error_code(errc::corrupt));
+                at->ahead.insert(at->ahead.end(), times[i], *chunks[i]);
+            }
+            build_on(entry, number);
+        };
+        exchange_.read_chunks(std::move(piece), alive_.guard(read));
+    }
+
+    void write(building& b, std::vector<shared_bytes> chunks) {
+        b.writing = b.begun = true;
+        std::size_t bytes = 0;
+        for (const auto& chunk : chunks) bytes += chunk.size();
+        const bool last = b.next == b.chunks.size();
+        offload(
+            rt_, lane::large,
+            [builder = b.builder, chunks = std::move(chunks), last] { return builder->append(chunks, last); },
+            alive_.guard([this, entry = b.what.entry, number = b.number, bytes](result<> written) {
+                building* const at = still(entry, number);
+                if (!at) return;
+                if (at->builder->sync_failed()) return callbacks_.sync_failed(at->what.path, written.error());
+                if (!written) return not_built(entry, written.error());
+                at->writing = false;
+                at->written += bytes;
+                callbacks_.progress();
+                build_on(entry, number);
+            }));
+    }
+
+    void was_built(entry_id entry, std::uint64_t number) {
+        building& b = *still(entry, number);
+        if (!b.builder->finish(b.what.hash)) return not_built(entry, make_error_code(errc::corrupt));
+        callbacks_.summed(b.what.hash, b.builder->checksum());
+        end_turn(b);
+        b.whole = true;
+        callbacks_.built(entry, {});
+        start_waiting();
+    }
+
+    void not_built(entry_id entry, error_code why) {
+        const auto at = buildings_.find(entry);
+        if ((why == errc::corrupt || why == errc::not_found) && !at->second.mended) {
+            mend(at->second);
+        } else {
+            drop(at);
+            if (why != errc::halted) callbacks_.built(entry, why);
+        }
+        start_waiting();
+    }
+
+    /// A chunk of the file is damaged or missing on this node. Fetches it from other nodes and starts again.
+    void mend(building& b) {
+        end_turn(b);
+        remove(b);
+        building anew;
+        anew.what = std::move(b.what);
+        anew.number = ++last_building_;
+        anew.builder = new_builder(anew);
+        anew.mended = true;
+        b = std::move(anew);
+        const entry_id entry = b.what.entry;
+        b.mending = exchange_.ensure(b.what.manifest, no_node, alive_.guard([this, entry, number = b.number] {
+            // ensure() may call this before it returns the id for `mending`.
+            rt_.post(alive_.guard([this, entry, number] {
+                building* const at = still(entry, number);
+                if (!at) return;
+                at->mending.reset();
+                waiting_.push_back(entry);
+                start_waiting();
+            }));
+        }));
+    }
+
+    std::shared_ptr<sync::file_builder<FileSystem>> new_builder(const building& b) {
+        std::string name = std::string(sync::staged_prefix) + "large-" + std::to_string(options_.nonce) + "-" +
+                           std::to_string(b.number);
+        return std::make_shared<sync::file_builder<FileSystem>>(fs_, root_, std::move(name), b.what.size,
+                                                                b.what.volume);
+    }
+    void end_turn(building& b) {
+        if (std::exchange(b.under_way, false)) --active_;
+    }
+    /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
+    void remove(building& b) {
+        rt_.offload(
+            lane::large, [builder = b.builder] { builder->remove(); }, [] {});
+    }
+    void drop(building_at at) {
+        if (at->second.mending) exchange_.cancel(*at->second.mending);
+        end_turn(at->second);
+        remove(at->second);
+        buildings_.erase(at);
+    }
+
+    Runtime& rt_;
+    FileSystem& fs_;
+    Exchange& exchange_;
+    sync::root_location root_;
+    large_file_builder_options options_;
+    large_file_builder_callbacks callbacks_;
+    std::map<entry_id, building> buildings_;
+    std::deque<entry_id> waiting_;
+    std::size_t active_ = 0;  ///< files being built now
+    std::uint64_t last_building_ = 0;
+    std::optional<content::chunk_ref> zeros_;  ///< the all-zero chunk; a hole in a sparse file is a run of these
+    lifetime alive_;
+};
+
+}  // namespace lockstep

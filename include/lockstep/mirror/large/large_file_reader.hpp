@@ -1,0 +1,347 @@
+// Reads large files that users wrote. Cuts each file into chunks piece by piece, stores them, and asks other nodes to
+// fetch them. Only then is the edit reported and proposed.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/probe.hpp>
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/content/manifest.hpp>
+#include <lockstep/mirror/large/large_file.hpp>
+#include <lockstep/mirror/local/status.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+struct large_files_options {
+    std::size_t piece_bytes = 4 << 20;  ///< bytes that are read, stored or written at a time
+    /// The maximum number of files read at a time. The same limit applies separately to files being built.
+    std::size_t at_once = 4;
+    content::chunking cuts;
+};
+
+struct large_file_reader_callbacks {
+    /// Whether the content that was read differs from the local record of its path.
+    unique_function<bool(const sync::finding&)> is_change;
+    /// A large file was read. If its content is new, the finding holds its manifest, and its chunks are stored. If the
+    /// file could not be read, the finding says so.
+    /// `staged` is the file's name in staging if it was read there (displaced_edits.hpp), otherwise empty. `known` is
+    /// the local record of the path from when reading began.
+    unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged,
+                         const std::optional<sync::local_record>& known)>
+        found;
+    /// Requests a new scan, because read() was called again while the file was being read. `grace_over` comes from the
+    /// finding of that call.
+    unique_function<void(const std::string& path, bool grace_over, std::uint64_t generation)> scan_again;
+    unique_function<void()> progress;
+    /// Whether an edit may be proposed now. If not, no further file is started until resume().
+    unique_function<bool()> has_room;
+};
+
+/// `Exchange` is a content_exchange. Runs on the event loop of `rt`.
+template <runtime Runtime, file_system FileSystem, class Exchange>
+class large_file_reader {
+public:
+    large_file_reader(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root,
+                      large_files_options options, large_file_reader_callbacks callbacks)
+        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options),
+          callbacks_(std::move(callbacks)) {}
+    large_file_reader(const large_file_reader&) = delete;
+    large_file_reader& operator=(const large_file_reader&) = delete;
+
+    /// Reads a file that a scan found. If the file is already being read, callbacks.scan_again is called at the end,
+    /// since the part that was read before this call may have changed.
+    void read(sync::finding found, std::uint64_t generation, std::optional<sync::local_record> known,
+              std::string staged = {}) {
+        const key k{staged, found.path};
+        if (const auto at = readings_.find(k); at != readings_.end()) {
+            at->second.again = std::min(at->second.again.value_or(generation), generation);
+            at->second.again_grace_over |= found.grace_over;
+            at->second.again_disk = found.disk;
+            return;
+        }
+        reading& r = readings_[k];
+        r.entry = staged.empty() ? found.entry : root_entry;
+        r.disk = found.disk;
+        r.volume = found.volume;
+        r.generation = generation;
+        r.number = ++last_reading_;
+        // If the stat result is unchanged, the file is read only because its timestamps were too recent to rule out an
+        // edit. So expect the known hash.
+        std::optional<content_hash> expected;
+        if (staged.empty() && known && known->size == found.disk.size && sync::same_state(known->disk, found.disk))
+            expected = known->hash;
+        r.known = std::move(known);
+        r.cutter = std::make_shared<sync::file_cutter<FileSystem>>(fs_, root_, std::move(found), staged, expected,
+                                                                   options_.cuts, options_.piece_bytes);
+        const auto sum = expected ? checksums_.find(*expected) : checksums_.end();
+        if (sum != checksums_.end()) r.cutter->expect_checksum(sum->second);
+        ++read_entries_[r.entry];
+        waiting_.push_back(k);
+        start_waiting();
+    }
+    /// Call when there may be room for proposals again.
+    void resume() { start_waiting(); }
+
+    /// Stores the checksum of a file with large holes. When an equal file is read later, its holes need not be hashed.
+    void remember_checksum(const content_hash& hash, std::optional<std::uint64_t> checksum) {
+        if (!checksum) return;
+        if (checksums_.size() == checksums_max) checksums_.erase(checksums_.begin());
+        checksums_.insert_or_assign(hash, *checksum);
+    }
+
+    /// Call when stored chunks are damaged. Files whose chunks were lost are read again, since no other node may have a
+    /// copy yet. Otherwise the nodes that were asked to fetch these chunks would request them forever.
+    void damaged() {
+        std::vector<key> lost;
+        for (const auto& [k, r] : readings_)
+            if (r.transfer_id != 0 && has_lost(r)) lost.push_back(k);
+        for (const key& k : lost) {
+            exchange_.stop_preparing(readings_.at(k).transfer_id);
+            read_once_more(k);
+        }
+    }
+
+    /// Whether an edit of this entry is being read. No other node has the edit yet, so its file must not be replaced.
+    bool is_read(entry_id entry) const { return entry != root_entry && read_entries_.contains(entry); }
+    /// Whether `f` returns true for the stat result of any file that is being read or waits to be read.
+    template <class F>
+    bool any_read(F f) const {
+        return std::ranges::any_of(
+            readings_, [&](const auto& r) { return f(r.second.disk) || (r.second.again && f(r.second.again_disk)); });
+    }
+    /// Whether a file at or below a directory is being read.
+    bool any_read_in(const std::string& directory) const {
+        return std::ranges::any_of(readings_, [&](const auto& r) {
+            return r.first.first.empty() && sync::lies_in(r.first.second, directory);
+        });
+    }
+    std::optional<std::uint64_t> oldest_generation() const {
+        std::optional<std::uint64_t> oldest;
+        for (const auto& [k, r] : readings_) {
+            oldest = std::min(oldest.value_or(r.generation), r.generation);
+            if (r.again) oldest = std::min(*oldest, *r.again);
+        }
+        return oldest;
+    }
+    /// Appends the chunks of files that are not proposed yet. No log entry refers to these chunks, so garbage
+    /// collection would otherwise delete them.
+    void add_roots(std::vector<content_hash>& chunks) const {
+        for (const auto& [k, r] : readings_)
+            for (const auto& chunk : r.chunks) chunks.push_back(chunk.hash);
+    }
+    bool idle() const noexcept { return readings_.empty(); }
+    void fill(mirror_status& status) const {
+        for (const auto& [k, r] : readings_) {
+            status.transfers.push_back(
+                {k.second, r.transfer_id == 0 ? "reading" : "sending", r.disk.size, r.done_bytes});
+            if (!r.known || !sync::same_state(r.known->disk, r.disk)) ++status.large_edits;
+        }
+    }
+
+private:
+    using key = std::pair<std::string, std::string>;  ///< (name in staging or "", path)
+
+    struct reading {
+        entry_id entry;  ///< id of the edited file; root_entry if the file is new or in staging
+        file_status disk;
+        std::string volume;  ///< for a file in staging: the mounted file system that it is on
+        std::uint64_t generation = 0;
+        /// Set if read() was called again meanwhile: the oldest barrier generation of these calls.
+        std::optional<std::uint64_t> again;
+        bool again_grace_over = false;
+        /// Stat result from the latest repeated read(); it may be of a new file at the same path.
+        file_status again_disk;
+        std::optional<sync::local_record> known;
+        std::shared_ptr<sync::file_cutter<FileSystem>> cutter;
+        std::vector<content::chunk_ref> chunks;
+        content_hash last_stored;
+        std::vector<content_hash> lists;  ///< hashes of the manifest and of the pieces of its chunk list
+        std::uint64_t number = 0;
+        bool cutting = false;     ///< a job is using the cutter
+        bool cut = false;         ///< the whole file is split into chunks
+        std::size_t storing = 0;  ///< number of pieces being stored
+        std::uint64_t done_bytes = 0;
+        /// Id from exchange_.prepare(); 0 until other nodes are asked to fetch the chunks.
+        std::uint64_t transfer_id = 0;
+    };
+
+    void start_waiting() {
+        while (readings_.size() - waiting_.size() < options_.at_once && !waiting_.empty() && callbacks_.has_room()) {
+            const key k = std::move(waiting_.front());
+            waiting_.pop_front();
+            cut_next(k);
+        }
+    }
+
+    /// The state of the read of `k`, or nullptr if read `number` has ended or was replaced by a newer one.
+    reading* still(const key& k, std::uint64_t number) {
+        const auto at = readings_.find(k);
+        return at != readings_.end() && at->second.number == number ? &at->second : nullptr;
+    }
+
+    void cut_next(const key& k) {
+        reading& r = readings_.at(k);
+        r.cutting = true;
+        offload(
+            rt_, lane::reads, [cutter = r.cutter] { return cutter->next(); },
+            alive_.guard([this, k, number = r.number](sync::cut_progress cut) {
+                if (still(k, number)) was_cut(k, std::move(cut));
+            }));
+    }
+
+    /// Stores the chunks of one piece of the file. Meanwhile, the next piece is read and cut into chunks.
+    void was_cut(const key& k, sync::cut_progress cut) {
+        reading& r = readings_.at(k);
+        r.cutting = false;
+        r.cut = cut.done;
+        if (cut.changed) return give_up(k, sync::finding::kind::changing);
+        if (cut.error) return cut.error == errc::halted ? void() : give_up(k, sync::finding::kind::unreadable);
+        r.done_bytes = r.cutter->bytes_read();
+        for (const auto& chunk : cut.chunks)
+            r.chunks.push_back({chunk.hash, static_cast<std::uint32_t>(chunk.bytes.size())});
+        // Consecutive equal chunks, such as those of a hole, are stored once.
+        std::erase_if(cut.chunks, [&](const content::named_chunk& chunk) {
+            return std::exchange(r.last_stored, chunk.hash) == chunk.hash;
+        });
+        if (!cut.chunks.empty()) {
+            ++r.storing;
+            store(k, std::move(cut.chunks), [this, k] { was_stored(k); });
+        }
+        resume_reading(k);
+        callbacks_.progress();
+    }
+
+    void was_stored(const key& k) {
+        --readings_.at(k).storing;
+        resume_reading(k);
+    }
+
+    void resume_reading(const key& k) {
+        const reading& r = readings_.at(k);
+        if (r.cut && r.storing == 0) was_read(k);
+        else if (!r.cut && !r.cutting && r.storing < 2) cut_next(k);
+    }
+
+    void was_read(const key& k) {
+        reading& r = readings_.at(k);
+        sync::finding found = r.cutter->take_found();
+        const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !callbacks_.is_change(found));
+        if (seen_before) return finish(k, std::move(found));
+        auto built = content::build_manifest(r.chunks, options_.cuts.listed_max);
+        if (!built) return give_up(k, sync::finding::kind::unreadable);
+        found.chunked = true;
+        found.content = shared_bytes(content::encode(built->what));
+        std::vector<content::named_chunk> lists;
+        for (auto& piece : built->pieces) lists.push_back({piece.ref.hash, shared_bytes(std::move(piece.bytes))});
+        lists.push_back({sha256(found.content.view()), found.content});
+        for (const auto& list : lists) r.lists.push_back(list.hash);
+        store(k, std::move(lists), [this, k, found = std::move(found)]() mutable {
+            if (has_lost(readings_.at(k))) return read_once_more(k);
+            const shared_bytes manifest = found.content;
+            readings_.at(k).transfer_id = exchange_.prepare(
+                manifest, alive_.guard([this, k, found = std::move(found)]() mutable { finish(k, std::move(found)); }));
+            check_prepared(k, readings_.at(k).number);
+        });
+        callbacks_.progress();
+    }
+
+    /// Stores chunks, and calls `then` if the file is still being read. On a full disk, waits for space, but gives up
+    /// if the file is removed. The user may have removed it to free space, which works only once this reader closes it.
+    void store(const key& k, std::vector<content::named_chunk> chunks, unique_function<void()> then) {
+        const std::uint64_t number = readings_.at(k).number;
+        exchange_.store(std::move(chunks), alive_.guard([this, k, number, then = std::move(then)]() mutable {
+            if (still(k, number)) then();
+        }),
+                        [this, k, number, alive = alive_.watch()] {
+                            if (alive.expired() || !still(k, number)) return false;
+                            give_up_if_removed(k);
+                            return true;
+                        });
+    }
+
+    void give_up_if_removed(const key& k) {
+        check_exists(k, [this, k](const reading& r, bool there) {
+            if (!there && !r.cutting && r.transfer_id == 0) give_up(k, sync::finding::kind::changing);
+        });
+    }
+
+    /// Checks periodically that the file still exists while other nodes fetch its chunks, and cancels the transfer if
+    /// not. If the file is too large for their disks, removing it is how a user ends the wait.
+    void check_prepared(const key& k, std::uint64_t number) {
+        rt_.schedule(rt_.now() + prepared_checks, alive_.guard([this, k, number] {
+            if (!still(k, number)) return;
+            check_exists(k, [this, k](const reading& r, bool there) {
+                if (there) return check_prepared(k, r.number);
+                exchange_.stop_preparing(r.transfer_id);
+                give_up(k, sync::finding::kind::changing);
+            });
+        }));
+    }
+
+    /// Checks whether the file still exists, and passes the answer to `then`. Skips the call if the read has ended.
+    void check_exists(const key& k, unique_function<void(const reading&, bool there)> then) {
+        const reading& waits = readings_.at(k);
+        offload(
+            rt_, lane::reads,
+            [&fs = fs_, root = root_, k, disk = waits.disk, volume = waits.volume] {
+                return sync::still_there(fs, root, k.second, k.first, disk, volume);
+            },
+            alive_.guard([this, k, number = waits.number, then = std::move(then)](bool there) mutable {
+                if (const reading* const r = still(k, number)) then(*r, there);
+            }));
+    }
+
+    void finish(const key& k, sync::finding found) {
+        const reading r = std::move(readings_.at(k));
+        if (r.cut) remember_checksum(found.hash, r.cutter->checksum());
+        readings_.erase(k);
+        if (--read_entries_.at(r.entry) == 0) read_entries_.erase(r.entry);
+        if (r.again && k.first.empty()) callbacks_.scan_again(k.second, r.again_grace_over, *r.again);
+        callbacks_.found(std::move(found), std::min(r.generation, r.again.value_or(r.generation)), k.first, r.known);
+        start_waiting();
+    }
+
+    bool has_lost(const reading& r) const {
+        const auto gone = [this](const content_hash& hash) { return !exchange_.has(hash); };
+        return std::ranges::any_of(r.lists, gone) || std::ranges::any_of(r.chunks, gone, &content::chunk_ref::hash);
+    }
+    void read_once_more(const key& k) {
+        sometimes(probe::large_file_lost_its_chunks);
+        give_up(k, sync::finding::kind::changing);
+    }
+
+    void give_up(const key& k, sync::finding::kind why) {
+        sync::finding found = readings_.at(k).cutter->take_found();
+        found.path = k.second;  // take_found() may have been called before, and then returns an empty finding
+        found.what = why;
+        found.size = readings_.at(k).cutter->bytes_read();
+        finish(k, std::move(found));
+    }
+
+    Runtime& rt_;
+    FileSystem& fs_;
+    Exchange& exchange_;
+    sync::root_location root_;
+    large_files_options options_;
+    large_file_reader_callbacks callbacks_;
+    std::map<key, reading> readings_;
+    std::deque<key> waiting_;                       ///< keys of files that are not started yet
+    std::map<entry_id, std::size_t> read_entries_;  ///< number of files being read, by entry
+    std::uint64_t last_reading_ = 0;
+    static constexpr duration prepared_checks = std::chrono::seconds(5);
+    static constexpr std::size_t checksums_max = 256;
+    std::map<content_hash, std::uint64_t> checksums_;  ///< checksums of files with large holes, by content hash
+    lifetime alive_;
+};
+
+}  // namespace lockstep

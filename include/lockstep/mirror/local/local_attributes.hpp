@@ -1,0 +1,49 @@
+// Attributes that are not replicated and may differ between nodes: owner, group, ACL, extended attributes, and the
+// set-id and sticky bits. They are set on a new file or directory in staging, before it is renamed into place.
+#pragma once
+
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/mirror/local/disk_types.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace lockstep::sync {
+
+inline constexpr std::uint32_t set_id_bits = 06000;
+/// Set-id and sticky bits.
+inline constexpr std::uint32_t special_bits = 07000;
+
+/// The mode for a directory: the replicated permissions with the special bits that it has on this node.
+inline std::uint32_t with_special_bits(std::uint32_t replicated, std::uint32_t here) noexcept {
+    return (replicated & 0777) | (here & special_bits);
+}
+
+/// The mode for a file whose current mode on this node is `here`. A change of permissions drops the set-id bits, as
+/// `chmod 755` does. Otherwise a user on another node could make a setuid file executable, and run it here as its
+/// owner.
+inline std::uint32_t file_mode(std::uint32_t replicated, std::uint32_t here) noexcept {
+    return (here & 0777) == replicated ? here : replicated;
+}
+
+/// Sets the local attributes of the new file `staged`. If it replaces a file, they are copied from `name`; otherwise
+/// they are inherited from `parent`. Set-id bits and capabilities are not copied: the kernel also drops them when
+/// another user writes to a file. Does nothing on a file system without such attributes.
+template <file_system FileSystem>
+result<attributes_given> give_attributes(FileSystem& fs, typename FileSystem::directory& parent,
+                                         const std::string& name, const std::optional<local_record>& replaced,
+                                         typename FileSystem::directory& staging, const std::string& staged) {
+    attributes_given given;
+    if constexpr (keeps_attributes<FileSystem>) {
+        auto done = replaced ? fs.copy_attributes(parent, name, staging, staged)
+                             : fs.inherit_attributes(parent, staging, staged);
+        if (!done) return done.error();
+        given = *done;
+    }
+    if (replaced && replaced->disk.type == file_type::regular && (replaced->disk.mode & set_id_bits) != 0)
+        given.rights_dropped = true;
+    return given;
+}
+
+}  // namespace lockstep::sync

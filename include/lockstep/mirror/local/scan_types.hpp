@@ -1,0 +1,193 @@
+// Requests to the scanner and its results. Values that pass between the event loop and a lane.
+#pragma once
+
+#include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/local/local_tree.hpp>
+#include <lockstep/mirror/local/own_watch.hpp>
+#include <lockstep/mirror/local/root.hpp>
+
+#include <set>
+#include <string>
+#include <vector>
+
+namespace lockstep::sync {
+
+/// What a scan does with a file that a program has open for writing.
+enum class open_file : std::uint8_t {
+    wait,            ///< do not read it now; scan it again later
+    between_writes,  ///< read it if it only grew, or was not written for a while
+    take,            ///< read it as it is
+};
+
+/// What to scan: the file or directory at `path`, or with `inside` the directory's children. `deep` makes it recursive.
+struct scan_target {
+    std::string path;
+    bool inside = false;
+    bool deep = false;
+    bool grace_over = false;  ///< the wait for a rename to finish is over, so a missing name may count as removed
+    open_file written = open_file::wait;
+    unsigned changing = 0;          ///< number of scans in a row that found the file being written
+    content_hash changing_since{};  ///< hash of the file's last known content when `changing` began to count
+    bool removal_seen = false;      ///< the kernel reported that this name was removed or moved away
+    bool moved_here = false;        ///< the kernel reported a rename to this name
+    bool by_other_name = false;     ///< a program may have the file open under another name (own_watch.hpp)
+    bool names_only = false;        ///< only list the directory, to find known names that are missing
+    friend bool operator==(const scan_target&, const scan_target&) = default;
+};
+
+inline scan_target whole_directory() { return {.path = "", .inside = true, .deep = true}; }
+inline scan_target names_in(std::string directory) {
+    return {.path = std::move(directory), .inside = true, .names_only = true};
+}
+
+/// The most directory handles that one scan returns for the watcher. Stays well below the usual limit of 1,024 open
+/// files.
+inline constexpr std::size_t open_directories_max = 64;
+
+struct scan_request {
+    root_location root;
+    local_tree local;
+    folder::tree committed;  ///< only for reserved names, such as lost+found, and for renamed mount points
+    std::vector<scan_target> targets;
+    /// Bytes; a larger file is reported as finding::kind::large and not read.
+    std::uint64_t inline_max = 0;
+    /// After about this many names, the scan stops and returns the remaining targets in scan_result::rest.
+    std::size_t names_max = 512;
+    std::size_t bytes_max = 32 << 20;             ///< like names_max, for bytes read
+    std::size_t open_max = open_directories_max;  ///< like names_max, for directories opened
+    std::int64_t racy_ns = 50'000'000;
+    /// If a directory has not changed for this long, no rename is in progress there.
+    std::int64_t still_ns = 20'000'000;
+    /// Set if no kernel event reports renames. A new directory then counts as renamed into place if its ctime and mtime
+    /// differ, since a rename updates only the ctime.
+    bool guesses_renames = false;
+    /// Set for the first full scan after a start. An open file may have been renamed while the node was down, so it
+    /// gets a watch of its own (own_watch.hpp).
+    bool first_pass = false;
+    /// A program that has not written for this long is not in the middle of a save.
+    std::int64_t quiet_ns = 500'000'000;
+};
+
+/// One difference between the disk and the local tree.
+struct finding {
+    enum class kind : std::uint8_t {
+        appeared,   ///< no entry is known at `path`
+        changed,    ///< `entry` has new content, attributes or type
+        refreshed,  ///< `entry` is unchanged, but its inode or times on the disk differ
+        moved,      ///< `entry` is now at `path`, and no longer at its old path
+        vanished,   ///< `entry` is missing at its path
+        changing,   ///< being written: scan it again
+        large,      ///< a large file, to be read in pieces (large_file.hpp). `disk` is its status
+        unreadable,
+        special,  ///< socket, device, FIFO
+        invalid_name,
+        of_file_system,  ///< belongs to the file system, such as lost+found
+        of_node,         ///< a nested `.lockstep`, as in a copy of a replicated directory
+        in_use_by_node,  ///< a directory that another running node replicates
+        /// an empty directory at the committed path of an unmounted volume, which another node has renamed
+        new_mount_point,
+    };
+    kind what = kind::appeared;
+    std::string path;
+    entry_id entry;
+    file_status disk;       ///< stat result; for an unmounted volume, of its bare mount point (inode 0 if missing)
+    file_status directory;  ///< stat result of the parent directory (inode 0 if unknown)
+    content_hash hash;
+    std::uint64_t size = 0;        ///< size of the content; for a changing large file, the number of bytes read
+    bool chunked = false;          ///< `content` is the manifest of a large file, whose chunks are in the chunk store
+    shared_bytes content;          ///< file bytes or link target, if the entry appeared or its content changed
+    bool content_changed = false;  ///< for `changed`: the content differs, not only attributes
+    bool stamps_trusted = true;
+    std::int64_t trusted_in_ns = 0;  ///< time until any further write is certain to change the timestamps
+    /// A program has the file open for writing. It could write through mmap without changing the timestamps.
+    bool has_writer = false;
+    bool maybe_open = false;  ///< the kernel could not say whether a program has the file open
+    bool grace_over = false;  ///< copied from the scan_target
+    /// The file's ctime is earlier than in its local record; for a missing file, the directory's ctime is compared. So
+    /// the disk was rolled back to an older copy, and the difference is not an edit.
+    bool older = false;
+    bool moved_here = false;  ///< for a directory that appeared: it was renamed to its path, maybe with content
+    bool incomplete = false;  ///< for a moved directory: earlier edits inside it have not been scanned yet
+    unsigned changing = 0;    ///< copied from the scan_target, like the next field
+    content_hash changing_since{};
+    /// For `vanished`: the reason not to propose a removal, if any. For a directory that has a new inode: the reason
+    /// not to propose the removal of its former children.
+    hold missing = hold::none;
+    std::string volume{};  ///< for an old version in staging: the volume of that staging directory
+    /// No recent change: of the old parent directory for `vanished` and `moved`, of the file itself for `large`.
+    bool still = false;
+};
+
+/// Makes `found` a `changed` or a `refreshed` finding, by comparing it with `known`, the local record of its path.
+inline void compare_with(finding& found, const local_record& known, bool content_changed) {
+    const bool link = known.type == folder::entry_type::symlink;
+    const bool directory = known.type == folder::entry_type::directory;
+    // FAT ignores chmod, so a file's mode there may always differ from the replicated mode. That is not an edit as long
+    // as the mode equals the one in the last stat result.
+    const bool as_written = !directory && found.disk.mode == known.disk.mode;
+    const bool attributes = (!link && !as_written && known.mode != (found.disk.mode & 0777)) ||
+                            (!link && !directory && !has_known_mtime(found.disk, known.disk, known.mtime_ns));
+    found.what = content_changed || attributes ? finding::kind::changed : finding::kind::refreshed;
+    found.content_changed = content_changed;
+    found.entry = known.id;
+    if (!content_changed) found.content = {};
+}
+
+/// Whether another known file was moved over `known`. `mv a b` must count as an edit of `b` even if the contents are
+/// equal. Otherwise only the removal of `a` would be proposed. If another node ran `mv b a` at the same time, both
+/// files would be removed.
+inline bool is_another(const file_status& disk, const local_record& known, const local_tree& local) {
+    if (may_have_more_names(disk) || same_inode(disk, known.disk)) return false;
+    const local_record* other = local.find_inode(disk, known.where.parent);
+    return other && other->id != known.id && other->type == known.type;
+}
+
+/// Whether a file or link that was read is an edit of the entry at its path.
+inline bool is_new_content(const finding& found, const local_record& known, const local_tree& local) {
+    return known.type != entry_type_of(found.disk.type) || known.hash != found.hash || known.size != found.size ||
+           is_another(found.disk, known, local);
+}
+
+/// Sets the kind of the finding for a file or link that was read. `known` is the local record of its path, or null.
+inline void compare_content(finding& found, const local_record* known, const local_tree& local) {
+    if (known && known->type == entry_type_of(found.disk.type))
+        return compare_with(found, *known, is_new_content(found, *known, local));
+    found.what = known ? finding::kind::changed : finding::kind::appeared;
+    found.content_changed = true;
+    found.entry = known ? known->id : root_entry;
+}
+
+/// A directory that a scan found. The caller watches it through `handle`, and then requests a scan of its children.
+/// That scan is not needed if the directory was already watched under this path.
+template <class Directory>
+struct found_directory {
+    std::string path;
+    std::shared_ptr<Directory> handle;
+    bool fresh = false;  ///< the children may be new: scan them even if the directory was already watched
+    bool deep = false;   ///< part of a recursive scan: always scan the children
+};
+
+/// A directory in which the scan found all known children. `disk` is its stat result from before the listing.
+struct complete_listing {
+    std::string path;
+    file_status disk;
+};
+
+template <class Directory>
+struct scan_result {
+    /// Set if the root is missing or was replaced, or if file descriptors ran out. The other fields are then invalid.
+    error_code root_error;
+    std::vector<finding> findings;
+    std::vector<found_directory<Directory>> directories;
+    std::vector<complete_listing> complete;
+    std::vector<file_to_watch<Directory>> files;
+    std::vector<scan_target> rest;  ///< targets that were not scanned yet
+    /// Targets whose directory is gone. If the directory was renamed, they must be scanned under its new path.
+    std::vector<scan_target> unreachable;
+    /// Volumes seen in this scan that seem to store timestamps in whole seconds only.
+    std::set<std::string> coarse_volumes;
+    std::uint64_t names_seen = 0;
+    std::uint64_t files_read = 0;  ///< number of files that were read and hashed
+};
+
+}  // namespace lockstep::sync

@@ -1,0 +1,197 @@
+// Completes or undoes the writes that were interrupted when the last run ended. Each has an intent: a journal record
+// that announced the write. Blocking.
+#pragma once
+
+#include <lockstep/base/probe.hpp>
+#include <lockstep/mirror/local/keep.hpp>
+#include <lockstep/mirror/local/local_attributes.hpp>
+#include <lockstep/mirror/recovery/disk.hpp>
+
+#include <string>
+#include <utility>
+
+namespace lockstep::sync {
+
+template <file_system FileSystem>
+class intent_recovery {
+public:
+    explicit intent_recovery(recovering_disk<FileSystem>& disk) : disk_(disk) {}
+
+    /// Completes one intent. The file at `intent.staged` shows how far the step came:
+    /// - The new file: it was never renamed into place, and is deleted.
+    /// - A different file: the rename happened, and this is the old file, which may hold a user's edit.
+    /// - No file: only the file at `intent.path` can tell whether the step happened.
+    void complete(intent_record intent) {
+        const std::string volume = volume_of(records_, intent.path);
+        if (is_displaced_intent(intent)) return find_displaced(std::move(intent), volume);
+        if (!disk_.use_volume(volume)) return wait_for_disk(std::move(intent), volume);
+        if (undo_half_replacement(intent) || undo_half_rename(intent)) return;
+        auto in_staging = fs_.status_at(*disk_.staging, intent.staged);
+        // The stat failed, so staging may hold a file with a user's edit. Keep the intent, or that file would be
+        // deleted.
+        if (!in_staging && in_staging.error() != errc::not_found) return wait_for_disk(std::move(intent), volume);
+        const bool nothing_happened = in_staging && !intent.removal && same_inode(*in_staging, intent.built);
+        sometimes(probe::intent_never_began, nothing_happened);
+        if (nothing_happened) return disk_.discard(intent.staged, in_staging->type);
+        const auto at_path = disk_.status_of(intent.path);
+        disk_.unsynced.insert(split_path(intent.path).parent);
+        const local_record* const known = records_.find(intent.record.id);
+        // A local record with a later version normally overrides the intent. The exception: that record describes
+        // another inode, and the file that the intent built is at the path. The disk then holds the intent's version.
+        const bool replaced = known && !intent.removal && at_path && same_inode(*at_path, intent.built) &&
+                              !same_inode(known->disk, intent.built);
+        if (known && is_later(*known, intent.record) && !replaced) {
+            // The local record is newer than the intent, and stays. Only the old file in staging needs a check, below.
+        } else if (!intent.removal) {
+            if (at_path && same_inode(*at_path, intent.built)) {
+                sometimes(probe::intent_done_unrecorded);
+                if (intent.record.type == folder::entry_type::directory) place_directory(intent, *at_path);
+                else place(intent, *at_path);
+                // Next branch: the exchange happened, but a user has replaced or removed the new file. A scan finds
+                // that.
+            } else if (in_staging) place(intent, intent.built);
+        } else if (in_staging || !at_path) {
+            records_.erase(intent.record.id);
+        }
+        if (in_staging && intent.expected) examine(std::move(intent));
+    }
+
+private:
+    /// Searches the staging directories of all volumes for the old file of `intent`. Its path suggests the volume
+    /// `likely`, but the entry, or an ancestor of the mount point, may have moved since.
+    void find_displaced(intent_record intent, const std::string& likely) {
+        if (disk_.use_volume(likely) && resume_displaced(intent)) return;
+        for (const auto& [volume, staging] : disk_.volumes)
+            if (volume != likely && disk_.use_volume(volume) && resume_displaced(intent)) return;
+        if (disk_.away.contains(likely)) return wait_for_disk(std::move(intent), likely);
+        if (disk_.away.size() == 1) return wait_for_disk(std::move(intent), *disk_.away.begin());
+        if (!disk_.away.empty()) disk_.out.state.intents.emplace(intent.staged, intent);  // for the next start
+    }
+
+    std::uint64_t number_of(const std::string& volume) const {
+        const local_record* const top = records_.find(records_.resolve(volume).value_or(root_entry));
+        return top ? top->volume : 0;
+    }
+
+    /// Keeps an intent whose volume is not accessible. If the intent only protects an old file in staging, that file is
+    /// checked as soon as the volume is back. Other intents are completed at the next start that finds the volume.
+    void wait_for_disk(intent_record intent, const std::string& volume) {
+        if (is_displaced_intent(intent)) {
+            displaced_item item{
+                .staged = intent.staged, .path = intent.path, .expected = *intent.expected, .volume = volume};
+            item.volume_number = number_of(volume);
+            disk_.out.displaced.push_back(std::move(item));
+        }
+        const std::string name = intent.staged;
+        disk_.out.state.intents.emplace(name, std::move(intent));
+    }
+
+    /// Recovers an interrupted replacement on file systems without RENAME_EXCHANGE. There, the old file is moved to
+    /// staging before the new one takes its place. Returns true if the replacement was abandoned, which ends the
+    /// intent.
+    bool undo_half_replacement(const intent_record& intent) {
+        const std::string old = replaced_name(intent.staged);
+        const auto replaced = fs_.status_at(*disk_.staging, old);
+        if (!replaced) return false;
+        const auto at_path = disk_.status_of(intent.path);
+        const auto built = fs_.status_at(*disk_.staging, intent.staged);
+        if (at_path && same_inode(*at_path, *replaced)) {
+            (void)fs_.remove_file(*disk_.staging, old);  // the old file never left its place
+            return false;
+        }
+        const bool is_new_one_there = at_path && same_inode(*at_path, intent.built);
+        if (built && !is_new_one_there) disk_.discard(intent.staged, built->type);
+        if (built && is_new_one_there) (void)fs_.remove_file(*disk_.staging, intent.staged);
+        if (!at_path && put_back(old, intent.path)) {
+            sometimes(probe::half_replacement_undone);
+            disk_.unsynced.insert(split_path(intent.path).parent);
+            return true;
+        }
+        (void)fs_.rename(*disk_.staging, old, *disk_.staging, intent.staged, rename_mode::no_replace);
+        if (is_new_one_there) return false;
+        // The old file could not return to its path. If the path is inaccessible, erase the local record, so that the
+        // committed file is written later. If a user created a file there, the record stays, and a scan finds an edit.
+        if (!at_path) records_.erase(intent.record.id);
+        if (intent.expected) examine(intent);
+        return true;
+    }
+    bool put_back(const std::string& staged, const std::string& path) {
+        const split_path at(path);
+        auto parent = fs_.open_directory_at(*disk_.root, at.parent);
+        return parent && fs_.rename(*disk_.staging, staged, *parent, at.name, rename_mode::no_replace);
+    }
+
+    /// Recovers an interrupted rename on file systems where it takes a link and an unlink. If the file has both names,
+    /// removes the name in staging. Returns true if that undid a removal, which ends the intent.
+    bool undo_half_rename(const intent_record& intent) {
+        const auto at_path = disk_.status_of(intent.path);
+        const auto staged = fs_.status_at(*disk_.staging, intent.staged);
+        const bool has_both =
+            at_path && staged && staged->type != file_type::directory && same_inode(*at_path, *staged);
+        if (has_both) (void)fs_.remove_file(*disk_.staging, intent.staged);
+        return has_both && intent.removal;
+    }
+
+    static bool is_later(const local_record& a, const local_record& b) noexcept {
+        return a.content_version > b.content_version || a.placement_version > b.placement_version;
+    }
+
+    /// Updates the local tree for a directory that the last run created. The directory was built with full access for
+    /// its owner. If it still has that temporary mode, sets the committed mode.
+    void place_directory(intent_record intent, file_status disk) {
+        const std::uint32_t mode = with_special_bits(intent.record.mode, disk.mode);
+        if ((disk.mode & 0777) == (intent.built.mode & 0777) && disk.mode != mode) {
+            auto opened = fs_.open_directory_at(*disk_.root, intent.path);
+            // On failure, put the actual mode in the local record, so that a later batch tries again.
+            if (!opened || !fs_.set_mode(*opened, mode)) intent.record.mode = disk.mode & 0777;
+        }
+        // Store the expected mode. If a user has set a different one, the first scan then sees the difference.
+        disk.mode = with_special_bits(intent.record.mode, disk.mode);
+        place(intent, disk);
+    }
+
+    void place(const intent_record& intent, const file_status& disk) {
+        local_record record = intent.record;
+        const bool directory_entry = record.type == folder::entry_type::directory;
+        record.disk = directory_entry || same_state_but_ctime(disk, intent.built) ? disk : intent.built;
+        record.stamps_trusted = false;
+        disk_.put(record);
+    }
+
+    void examine(intent_record intent) {
+        const auto state = check_displaced(fs_, *disk_.staging, intent.staged, *intent.expected);
+        if (state == displaced_state::gone) return;
+        if (state == displaced_state::expected && fs_.remove_file(*disk_.staging, intent.staged)) return;
+        sometimes(probe::intent_left_an_edit);
+        displaced_item item{intent.staged, intent.path, *intent.expected};
+        // For a file in staging, `doubted` means that a reboot has closed it. Here the flag may be older than the move
+        // to staging, so the file may still be open.
+        item.expected.doubted = false;
+        if (state == displaced_state::maybe_open) item = keep_unchanged(fs_, *disk_.staging, std::move(item));
+        remember(std::move(item));
+    }
+
+    /// Resumes tracking an old file that an earlier run left in staging. If its stat result is unchanged, the file
+    /// needs no immediate check. Returns false if the file is not in the selected staging directory.
+    bool resume_displaced(const intent_record& intent) {
+        const auto now = fs_.status_at(*disk_.staging, intent.staged);
+        if (!now && now.error() == errc::not_found) return false;
+        displaced_item item{intent.staged, intent.path, *intent.expected};
+        item.kept = item.expected.doubted || (now && same_state(*now, item.expected.disk));
+        remember(std::move(item));
+        return true;
+    }
+
+    void remember(displaced_item item) {
+        item.volume = disk_.staging_volume;
+        item.volume_number = number_of(item.volume);
+        disk_.out.state.intents.emplace(item.staged, displaced_intent(item));
+        disk_.out.displaced.push_back(std::move(item));
+    }
+
+    recovering_disk<FileSystem>& disk_;
+    FileSystem& fs_ = disk_.fs;
+    local_tree& records_ = disk_.out.state.synced;
+};
+
+}  // namespace lockstep::sync

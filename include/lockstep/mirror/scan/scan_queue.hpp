@@ -1,0 +1,283 @@
+// The paths to scan next, each at most once and in order. Some scans are delayed. Each scan has a barrier generation: a
+// barrier waits for the scans up to its own generation. The caller passes in the time.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+#include <lockstep/mirror/local/scan_types.hpp>
+#include <lockstep/mirror/local/staging.hpp>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sync {
+
+class scan_queue {
+    struct item {
+        scan_target target;
+        std::uint64_t generation = 0;
+    };
+    struct delayed_item {
+        item what;  ///< `what.target.grace_over` stays false until turn() computes it
+        time_point when;
+        time_point grace_over;  ///< when a missing file starts to count as removed; `never` if not requested
+    };
+    using key = std::pair<std::string, bool>;
+
+public:
+    /// The barrier generation of background scans. It is so high that no barrier waits for them.
+    static constexpr std::uint64_t background = std::uint64_t{1} << 63;
+
+    /// Requests a scan. Requests for the same path are merged into one scan that does everything they ask for.
+    void add(scan_target target, std::uint64_t generation) {
+        key k{target.path, target.inside};
+        auto [at, fresh] = ready_.try_emplace(k);
+        item& waiting = at->second;
+        if (fresh) {
+            waiting = {std::move(target), generation};
+            ++ready_generations_[generation];
+            (generation == background ? background_ : order_).push_back(std::move(k));
+        } else {
+            if (waiting.generation == background && generation != background) order_.push_back(std::move(k));
+            merge(waiting.target, target);
+            if (generation < waiting.generation) {
+                leave(waiting.generation);
+                ++ready_generations_[generation];
+                waiting.generation = generation;
+            }
+        }
+        if (hurried_ && waiting.generation <= *hurried_) hurry(waiting.target);
+    }
+
+    /// Like add(), for a path that has just changed. Restarts the grace period, the wait before a missing file counts
+    /// as removed. An editor's save may remove the name for a moment, and two saves must not look like one long
+    /// absence.
+    void add_changed(scan_target target, std::uint64_t generation) {
+        const key k{target.path, target.inside};
+        if (auto waits = delayed_.find(k); waits != delayed_.end()) {
+            waits->second.grace_over = never;
+            if (waits->second.what.target.written == open_file::wait) {
+                target.deep |= waits->second.what.target.deep;
+                generation = std::min(generation, waits->second.what.generation);
+                forget_delayed(waits);
+            }
+        }
+        if (auto ready = ready_.find(k); ready != ready_.end()) ready->second.target.grace_over = false;
+        add(std::move(target), generation);
+    }
+
+    /// Requests a scan at `when`. If a delayed scan of the path exists, the two merge and run at the earlier time. That
+    /// never shortens a grace period: if the merged scan runs before the period ends, a second scan follows at its end.
+    void add_at(time_point when, scan_target target, std::uint64_t generation) {
+        key k{target.path, target.inside};
+        const time_point grace_over = std::exchange(target.grace_over, false) ? when : never;
+        auto [at, fresh] = delayed_.try_emplace(k);
+        if (fresh) {
+            at->second = {{std::move(target), generation}, when, grace_over};
+        } else {
+            item& waiting = at->second.what;
+            merge(waiting.target, target);
+            at->second.grace_over = std::min(at->second.grace_over, grace_over);
+            due_.erase({at->second.when, k});
+            delayed_generations_.erase({waiting.generation, k});
+            waiting.generation = std::min(waiting.generation, generation);
+            at->second.when = std::min(at->second.when, when);
+        }
+        const std::uint64_t oldest = at->second.what.generation;
+        if (hurried_ && oldest <= *hurried_ && may_hurry(k)) hurrying_.push_back(k);
+        delayed_generations_.emplace(oldest, k);
+        due_.emplace(at->second.when, std::move(k));
+    }
+
+    /// Makes the delayed scans ready that are due. Scans up to barrier generation `up_to` are "hurried": they become
+    /// ready at once, because a barrier waits for them. Each path is hurried at most `hurries_max` times. Otherwise a
+    /// scan that requests itself again, for example until a command commits, would spin.
+    /// Complexity: linear in the scans that become ready, and in all ready ones if `up_to` changed.
+    void turn(time_point now, std::optional<std::uint64_t> up_to) {
+        std::set<std::pair<time_point, key>> moving;
+        for (auto at = due_.begin(); at != due_.end() && at->first <= now; ++at, ++walked_) moving.insert(*at);
+        if (up_to != hurried_) {
+            hurries_.clear();
+            hurrying_.clear();
+            if (up_to)
+                for (auto at = delayed_generations_.begin(); at != delayed_generations_.end() && at->first <= *up_to;
+                     ++at)
+                    hurrying_.push_back(at->second);
+        }
+        for (const key& k : std::exchange(hurrying_, {})) {
+            ++walked_;
+            if (const auto at = delayed_.find(k); at != delayed_.end() && may_hurry(k)) {
+                moving.emplace(at->second.when, k);
+                ++hurries_[k];
+            }
+        }
+        for (const auto& [when, k] : moving) {
+            const auto waiting = delayed_.find(k);
+            item what = std::move(waiting->second.what);
+            const time_point grace_over = waiting->second.grace_over;
+            forget_delayed(waiting, what.generation);
+            what.target.grace_over = grace_over <= now;
+            if (up_to && what.generation <= *up_to) {
+                hurry(what.target);
+            } else if (!what.target.grace_over && grace_over != never) {
+                scan_target then = what.target;
+                then.grace_over = true;
+                add_at(grace_over, std::move(then), what.generation);
+            }
+            add(std::move(what.target), what.generation);
+        }
+        if (up_to == hurried_) return;
+        hurried_ = up_to;
+        if (!up_to) return;
+        for (auto& [k, waiting] : ready_) {
+            ++walked_;
+            if (waiting.generation <= *up_to) hurry(waiting.target);
+        }
+    }
+
+    /// Schedules a full scan for `interval` after the end of the previous one. A full scan compares names and stat
+    /// results. It also reads open files, since writes through mmap cause no event. Only one full scan runs at a time,
+    /// and all other scans go first.
+    void schedule_full_scan(time_point now, duration interval) {
+        while (!background_.empty() && !is_background(background_.front())) background_.pop_front();
+        if (interval <= duration{} || !background_.empty() || delayed_.contains(key{"", true})) return;
+        add_at(now + interval, {.path = "", .inside = true, .deep = true, .written = open_file::between_writes},
+               background);
+    }
+
+    /// Whether a scan at or below `directory` is queued because something changed there. Repeated scans of open files
+    /// and background scans do not count.
+    bool has_changes_in(const std::string& directory) const {
+        if (is_below_deep_scan(directory)) return true;
+        const auto is_change = [&](const auto& waiting, auto counts) {
+            for (auto at = waiting.lower_bound(key{directory, false}); at != waiting.end(); ++at) {
+                if (lies_in(at->first.first, directory)) {
+                    if (counts(at->second)) return true;
+                } else if (!at->first.first.starts_with(directory)) {
+                    return false;
+                }
+            }
+            return false;
+        };
+        return is_change(ready_, [](const item& i) { return i.generation != background && i.target.changing == 0; }) ||
+               is_change(delayed_, [](const delayed_item& i) { return i.grace_over != never; });
+    }
+
+    bool idle() const noexcept { return ready_.empty(); }
+    /// The number of queued scans, not counting the next periodic full scan.
+    std::size_t size() const {
+        const auto pass = delayed_.find(key{"", true});
+        const bool to_come = pass != delayed_.end() && pass->second.what.generation == background;
+        return ready_.size() + delayed_.size() - (to_come ? 1 : 0);
+    }
+    time_point next_due() const { return due_.empty() ? never : due_.begin()->first; }
+
+    /// Complexity: O(1).
+    std::optional<std::uint64_t> oldest_generation() const {
+        std::optional<std::uint64_t> oldest;
+        if (!ready_generations_.empty()) oldest = ready_generations_.begin()->first;
+        if (delayed_generations_.empty()) return oldest;
+        const std::uint64_t delayed = delayed_generations_.begin()->first;
+        return std::min(oldest.value_or(delayed), delayed);
+    }
+
+    /// Number of scans that turn() has visited so far. For tests of its complexity.
+    std::uint64_t walked() const noexcept { return walked_; }
+
+    struct batch {
+        std::vector<scan_target> targets;
+        std::uint64_t generation = 0;  ///< the oldest barrier generation among the targets
+    };
+    batch take(std::size_t targets_max) {
+        batch out;
+        auto& order = order_.empty() ? background_ : order_;
+        while (!order.empty() && out.targets.size() < targets_max) {
+            const key next = std::move(order.front());
+            order.pop_front();
+            if (&order == &background_ && !is_background(next)) continue;
+            auto node = ready_.extract(next);
+            const std::uint64_t generation = node.mapped().generation;
+            leave(generation);
+            out.generation = out.targets.empty() ? generation : std::min(out.generation, generation);
+            out.targets.push_back(std::move(node.mapped().target));
+        }
+        return out;
+    }
+
+private:
+    /// Whether a recursive scan of an ancestor of `directory` is ready. Background scans do not count.
+    bool is_below_deep_scan(const std::string& directory) const {
+        for (std::string above = directory; !above.empty();) {
+            above = split_path(above).parent;
+            for (const bool inside : {true, false}) {
+                const auto at = ready_.find(key{above, inside});
+                if (at != ready_.end() && at->second.generation != background && at->second.target.deep) return true;
+            }
+        }
+        return false;
+    }
+
+    bool is_background(const key& k) const {
+        const auto at = ready_.find(k);
+        return at != ready_.end() && at->second.generation == background;
+    }
+    static void merge(scan_target& waiting, const scan_target& more) {
+        waiting.deep |= more.deep;
+        waiting.grace_over |= more.grace_over;
+        waiting.removal_seen |= more.removal_seen;
+        waiting.moved_here |= more.moved_here;
+        waiting.written = std::max(waiting.written, more.written);
+        waiting.by_other_name |= more.by_other_name;
+        waiting.names_only &= more.names_only;
+        if (more.changing == 0) return;
+        // `changing` counts the attempts to read the file since it had the hash `changing_since`. If both requests
+        // count from the same hash, keep the larger count. Otherwise keep the count of the newer request.
+        const bool same_read = more.changing_since == waiting.changing_since;
+        waiting.changing = same_read ? std::max(waiting.changing, more.changing) : more.changing;
+        waiting.changing_since = more.changing_since;
+    }
+    void leave(std::uint64_t generation) {
+        const auto at = ready_generations_.find(generation);
+        if (--at->second == 0) ready_generations_.erase(at);
+    }
+    void forget_delayed(std::map<key, delayed_item>::iterator at) { forget_delayed(at, at->second.what.generation); }
+    void forget_delayed(std::map<key, delayed_item>::iterator at, std::uint64_t generation) {
+        due_.erase({at->second.when, at->first});
+        delayed_generations_.erase({generation, at->first});
+        delayed_.erase(at);
+    }
+    bool may_hurry(const key& k) const {
+        const auto before = hurries_.find(k);
+        return before == hurries_.end() || before->second < hurries_max;
+    }
+    static void hurry(scan_target& target) {
+        target.grace_over = true;
+        target.written = open_file::take;
+    }
+
+    std::map<key, item> ready_;
+    std::deque<key> order_;
+    // Background scans, taken once order_ is empty. If a normal request arrives for one of these paths, the path is
+    // added to order_ as well, and take() skips it here.
+    std::deque<key> background_;
+    std::map<key, delayed_item> delayed_;
+    std::set<std::pair<time_point, key>> due_;
+    std::set<std::pair<std::uint64_t, key>> delayed_generations_;
+    std::map<std::uint64_t, std::size_t> ready_generations_;  // number of ready scans by barrier generation
+    // How often a barrier may skip the delay of one path. Must exceed the number of scans needed to confirm a removal.
+    static constexpr unsigned hurries_max = 10;
+    std::optional<std::uint64_t> hurried_;  // hurry() was applied to all ready scans up to this barrier generation
+    std::vector<key> hurrying_;             // delayed scans that the next turn() makes ready early, for a barrier
+    // How often the current barrier has skipped the delay of each path.
+    std::map<key, unsigned> hurries_;
+    std::uint64_t walked_ = 0;
+};
+
+}  // namespace lockstep::sync

@@ -1,0 +1,40 @@
+// Files and directories that the scanner reports, but that are not replicated because they belong to a file system or
+// to a node.
+#pragma once
+
+#include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/local/root.hpp>
+
+#include <string>
+
+namespace lockstep::sync {
+
+/// Whether `path` is the root of another running node. It must be skipped, or each of the two nodes would replicate the
+/// other's files as new ones, without end.
+template <file_system FileSystem>
+bool is_used_by_node(FileSystem& fs, typename FileSystem::directory& root, const std::string& path) {
+    if constexpr (tells_locks<FileSystem>) {
+        const auto control = fs.open_directory_at(root, path + "/" + std::string(control_directory));
+        return control && fs.is_locked(*control, lock_name);
+    } else {
+        return false;
+    }
+}
+
+/// Whether `path` is a nested `.lockstep` directory, as when a user copies a replicated directory into the root.
+/// Returns false if the committed tree already has the path, which is then replicated like any other.
+inline bool is_state_of_node(const folder::tree& committed, const std::string& path, const std::string& name,
+                             file_type type) {
+    return name == control_directory && type == file_type::directory && !committed.resolve(path);
+}
+
+/// Whether the file system reserves this name, such as `lost+found`. Returns false if the committed tree already has
+/// the path, which is then replicated like any other.
+template <file_system FileSystem>
+bool belongs_to_file_system(FileSystem& fs, const folder::tree& committed, typename FileSystem::directory& parent,
+                            const std::string& path, const std::string& name) {
+    if constexpr (tells_own_names<FileSystem>) return fs.is_own_name(parent, name) && !committed.resolve(path);
+    else return false;
+}
+
+}  // namespace lockstep::sync

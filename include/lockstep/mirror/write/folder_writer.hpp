@@ -1,0 +1,482 @@
+// Writes committed changes to the disk. Asks the planner for a batch of steps, finds their contents, and has
+// materialiser.hpp carry them out. Then updates the local tree with the result of each step. The backlog lists the
+// entries (files, directories and symlinks) whose committed state is not on the disk yet.
+#pragma once
+
+#include <lockstep/base/errc.hpp>
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder/planner.hpp>
+#include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/edits/unconfirmed_edits.hpp>
+#include <lockstep/mirror/local/options.hpp>
+#include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/local/volumes.hpp>
+#include <lockstep/mirror/write/backlog.hpp>
+#include <lockstep/mirror/write/batch_contents.hpp>
+#include <lockstep/mirror/write/cross_volume_steps.hpp>
+#include <lockstep/mirror/write/disk_steps.hpp>
+#include <lockstep/mirror/write/materialiser.hpp>
+#include <lockstep/mirror/write/publications.hpp>
+#include <lockstep/mirror/write/step_scans.hpp>
+#include <lockstep/mirror/write/taken_names.hpp>
+#include <lockstep/mirror/write/unwritable.hpp>
+#include <lockstep/mirror/write/write_obstacles.hpp>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+struct folder_writer_callbacks {
+    unique_function<log_index()> committed_index;  ///< the log index of the committed tree
+    /// Reads the file content that was committed at a log index. Passes nullopt if it cannot be read now.
+    unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
+        read_content;
+    unique_function<void()> collect;           ///< carries out the new requests of the edit tracker
+    unique_function<void(entry_id)> recorded;  ///< the journal is up to date for this entry
+
+    /// Takes over a replaced file in staging that may be edited or still open.
+    unique_function<void(sync::displaced_item)> add_displaced;
+    unique_function<bool(entry_id)> is_returning;    ///< whether a file from staging will become this entry
+    unique_function<std::uint64_t()> room_for_kept;  ///< bytes left in staging for replaced files that may be open
+
+    unique_function<void()> begun;                   ///< a batch begins: nothing else may work on the disk
+    unique_function<void()> written;                 ///< the batch has ended
+    unique_function<void(error_code)> root_trouble;  ///< called instead of written() if the root is missing
+    unique_function<void()> progress;                ///< something happened that a barrier may wait for
+    unique_function<void(report)> observe;
+    unique_function<void(std::string)> fatal;  ///< a write failed, leaving durability unknown: the node must stop
+};
+
+/// Runs on the event loop of `rt`. `Large` is a large_files.
+template <runtime Runtime, file_system FileSystem, class Journal, class Large>
+class folder_writer {
+public:
+    folder_writer(Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
+                  const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
+                  Large& large, unconfirmed_edits& unconfirmed, step_scans& scans, const sync::link_targets& targets,
+                  folder_writer_callbacks callbacks)
+        : rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
+          committed_(committed), tracker_(tracker), large_(large), unconfirmed_(unconfirmed), scans_(scans),
+          callbacks_(std::move(callbacks)), publications_(committed, tracker.local(), backlog_, targets),
+          nonce_(rt.random()) {}
+    folder_writer(const folder_writer&) = delete;
+    folder_writer& operator=(const folder_writer&) = delete;
+
+    /// Call when the committed state of a file or directory changed at log index `index`. Queues it for writing.
+    void add(entry_id id, log_index index) {
+        if (backlog_.empty()) progress_at_ = rt_.now();
+        backlog_.add(id, index);
+    }
+    /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
+    sync::publications& publications() noexcept { return publications_; }
+    /// Like add(), for a change that a user made on this disk. If the disk already holds the committed state, the next
+    /// batch only fsyncs the file and writes its journal record.
+    void confirm(entry_id id, log_index index) {
+        unconfirmed_.add(id);
+        backlog_.add(id, index);
+    }
+    void plan_deferred() { backlog_.ready_all(); }
+
+    /// Plans and starts a batch. Returns false if there was nothing to do on the disk.
+    bool write() {
+        names_.free(tracker_.local(), [this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); });
+        // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
+        // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
+        const std::size_t planned_max = 4 * options_.batch_actions_max;
+        for (auto rounds = backlog_.size() / planned_max + 2; rounds > 0 && backlog_.has_ready(); --rounds)
+            if (write_some(planned_max)) return true;
+        return false;
+    }
+
+    /// Call when the large file of an entry was built in staging, or could not be built.
+    void built(entry_id entry, error_code error) {
+        if (error) cannot_write(entry, committed_.path_of(entry).value_or(""), error);
+        else backlog_.add(entry, callbacks_.committed_index());
+    }
+
+    /// Retries the unwritable paths at once, without waiting for the back-off.
+    void retry_now() {
+        // Barriers wait until retry_ends_at_. If each new barrier extended it, frequent barriers would never end.
+        if (!is_retrying()) retry_ends_at_ = rt_.now() + 3 * options_.retry_after;
+        write_again_at_ = rt_.now();
+        wake(write_again_at_);
+    }
+
+    time_point next_due() const { return std::min(retry_at_, write_again_at_); }
+    void wake(time_point now) {
+        if (retry_at_ <= now) {
+            retry_at_ = never;
+            plan_deferred();
+        }
+        if (write_again_at_ <= now) {
+            write_again_at_ = never;
+            names_.free_unknown([this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); });
+            for (const auto& [id, trouble] : unwritable_.items()) backlog_.add(id, callbacks_.committed_index());
+        }
+    }
+
+    /// The first committed log index whose changes are not all on this disk yet, if any.
+    std::optional<log_index> first_behind() const { return obstacles_.first_behind(); }
+    /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
+    std::string unwritable_at(log_index index) const { return obstacles_.paths_at(index); }
+    /// Like unwritable_at(), but empty while other edits up to `index` are still being written. A full or failing disk
+    /// is reported without that wait, since the other edits cannot be written either.
+    std::string finally_unwritable_at(log_index index) const {
+        std::string left = is_retrying() ? std::string{} : unwritable_at(index);
+        if (left.empty() || unwritable_.disk()) return left;
+        const bool waits = backlog_.any_up_to(index, [this](entry_id id) { return !obstacles_.needs_person(id); });
+        return waits && (is_writing_ || large_.is_building() || rt_.now() - progress_at_ < 3 * options_.retry_after)
+                   ? std::string{}
+                   : left;
+    }
+
+    /// Why no committed changes can be written to this disk. Empty if they can.
+    error_code disk_trouble() const noexcept { return unwritable_.disk(); }
+    bool idle() const { return backlog_.empty(); }
+
+    void fill(mirror_status& status) const {
+        status.to_write = backlog_.size();
+        obstacles_.fill(status);
+    }
+    /// Describes what the writer waits for, as text for debugging.
+    std::string explain() const { return obstacles_.explain(); }
+
+private:
+    bool is_retrying() const {
+        return rt_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || large_.is_building());
+    }
+
+    bool write_some(std::size_t planned_max) {
+        const std::vector<entry_id> entries = backlog_.take(planned_max);
+        bool anew = false;
+        for (entry_id id : entries) {
+            if (!publications_.contains(id) || obstacles_.must_reuse_directory(id))
+                anew = tracker_.adopt_directory(id, committed_) || anew;
+            tracker_.adopt_mount_point(id, committed_);
+        }
+        if (anew) callbacks_.collect();
+        std::set<entry_id> todo(entries.begin(), entries.end());
+        const bool is_stuck = rt_.now() - progress_at_ > publication_wait_max && !large_.is_building();
+        if (!publications_.empty() && is_stuck) publications_.give_up();
+        const bool publishes = !publications_.empty();
+        const folder::tree published =
+            publishes ? publications_.next_tree([this](entry_id id) { return obstacles_.arrival_of(id); }) : committed_;
+        const folder::tree next = names_.next_tree(published, committed_);
+        auto plan = folder::make_plan(
+            next, tracker_.local(), entries,
+            [this](entry_id id) {
+                return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id) || waits_for_room(id);
+            },
+            folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
+        for (entry_id id : plan.deferred) {
+            todo.erase(id);
+            if (waits_for_room(id)) {
+                write_again_later();
+                continue;
+            }
+            backlog_.defer(id);
+            if (tracker_.is_contested(id)) scan_rivals(id);
+        }
+        for (entry_id id : plan.rest) {
+            backlog_.add(id, callbacks_.committed_index());
+            todo.erase(id);
+        }
+        auto actions = disk_steps(plan.actions, tracker_, unconfirmed_, [this](const sync::local_record& record) {
+            tracker_.adopted(record);  // only versions changed; confirm() gets them into the journal
+            confirm(record.id, callbacks_.committed_index());
+        });
+        for (const auto& action : actions) {
+            todo.erase(action.entry);
+            backlog_.add(action.entry,
+                         callbacks_.committed_index());  // the entry may need further steps after this one
+        }
+        const std::size_t behind = backlog_.size();
+        for (entry_id id : todo) {
+            if (publishes && publications_.is_delayed(id)) backlog_.defer(id);
+            else confirm_or_forget(id, actions);
+        }
+        // A delayed link or directory move may have waited for an entry that has just left the backlog.
+        if (publishes && backlog_.size() < behind) plan_deferred();
+        volumes_.keep_one_volume(actions);
+        if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
+        if (actions.empty()) {
+            // A disk error also ends without a write, if the cluster has removed the last unwritable file.
+            if (auto over = unwritable_.batch_ended()) callbacks_.observe(std::move(*over));
+            callbacks_.progress();
+            return false;
+        }
+        callbacks_.begun();
+        is_writing_ = true;
+        contents_.find(std::move(actions), volumes_.volume());
+        return true;
+    }
+
+    cross_volume_callbacks callbacks_for_volumes() {
+        cross_volume_callbacks callbacks;
+        callbacks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id); };
+        callbacks.plan_again = [this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); };
+        callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
+        callbacks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
+        return callbacks;
+    }
+
+    /// Whether building a large file would be in vain, because its old version cannot be replaced yet. A program may
+    /// have the old version open, and staging has no room left for such files.
+    bool waits_for_room(entry_id id) const {
+        const auto at = unwritable_.items().find(id);
+        return at != unwritable_.items().end() && at->second.why == errc::kept_files_full &&
+               callbacks_.room_for_kept() == 0 && committed_.find(id) &&
+               committed_.find(id)->size > options_.inline_max;
+    }
+
+    /// Call when the local tree has `id` and another entry with the same inode. One of the two local records is
+    /// outdated, and scans of both paths show which.
+    void scan_rivals(entry_id id) {
+        const auto* record = tracker_.local().find(id);
+        for (const auto* claims : {record, tracker_.local().rival(*record)})
+            if (auto path = tracker_.local().path_of(claims->id)) scans_.scan({.path = *path});
+        if (tracker_.forget_if_unreachable(id)) callbacks_.collect();
+    }
+
+    /// Call when the disk holds the committed state of the entry. If a user made that edit here, adds a step that
+    /// fsyncs the file and writes its journal record. Otherwise removes the entry from the backlog.
+    void confirm_or_forget(entry_id id, std::vector<sync::disk_action>& actions) {
+        // While its directory is parked (moved to staging to free a path), a file has no path to fsync. Retry later.
+        const bool is_in_parked = tracker_.local().find(id) && committed_.find(id) && !tracker_.local().path_of(id);
+        if (is_in_parked && unconfirmed_.contains(id)) return backlog_.defer(id);
+        if (auto step = unconfirmed_.take_step(id, committed_, tracker_.local())) {
+            actions.push_back(std::move(*step));
+            backlog_.add(id, callbacks_.committed_index());
+            return;
+        }
+        // A file under a temporary name (taken_names.hpp) stays in the backlog until it has its committed name.
+        if (!names_.contains(id)) backlog_.done(id);
+        callbacks_.recorded(id);
+        unwritable_.erase(id);
+        unconfirmed_.done(id);
+        large_.forget(id);
+    }
+
+    batch_contents_callbacks callbacks_for_contents() {
+        batch_contents_callbacks callbacks;
+        callbacks.read = [this](log_index index, content::chunk_ref content, auto done) {
+            callbacks_.read_content(index, content, std::move(done));
+        };
+        callbacks.building = [this](entry_id id) { backlog_.suspend(id); };
+        callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
+        callbacks.complete = [this](std::vector<sync::disk_action> batch) { materialise(std::move(batch)); };
+        return callbacks;
+    }
+
+    void materialise(std::vector<sync::disk_action> actions) {
+        if (actions.empty()) {
+            is_writing_ = false;
+            return callbacks_.written();
+        }
+        // Only scan_records knows when a directory's listing time may safely be written to the journal.
+        for (auto& action : actions) action.record.listed_ns = 0;
+        sync::disk_request request{root_, std::move(actions), nonce_++, callbacks_.room_for_kept(), volumes_.volume()};
+        request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
+        if (const auto* top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
+        auto copy = std::make_shared<std::vector<sync::disk_action>>();
+        for (const auto& action : request.actions) {
+            copy->push_back(action);
+            copy->back().content = {};
+        }
+        offload(
+            rt_, lane::files,
+            [&fs = fs_, journal = journal_, request = std::move(request)]() mutable {
+                return sync::materialiser<FileSystem, Journal>(fs, *journal, std::move(request)).run();
+            },
+            alive_.guard([this, copy](sync::disk_result result) { materialised(*copy, std::move(result)); }));
+    }
+
+    void materialised(const std::vector<sync::disk_action>& actions, sync::disk_result result) {
+        is_writing_ = false;
+        if (result.fatal) {
+            if (result.fatal != errc::halted)
+                callbacks_.fatal("writing to " + root_.native_path + " failed, this node stops (" + result.detail +
+                                 ": " + result.fatal.message() + ")");
+            return;
+        }
+        if (result.root_error) {
+            for (const auto& action : actions) unconfirmed_.add_again(action);
+            return callbacks_.root_trouble(result.root_error);
+        }
+        using status = sync::disk_outcome::status;
+        std::set<entry_id> unfinished;
+        for (std::size_t i = 0; i < actions.size(); ++i)
+            if (result.outcomes[i].what == status::failed || result.outcomes[i].what == status::not_tried)
+                unfinished.insert(actions[i].entry);
+        for (std::size_t i = 0; i < actions.size(); ++i) {
+            const auto& outcome = result.outcomes[i];
+            if (outcome.displaced && outcome.what != status::done) callbacks_.add_displaced(*outcome.displaced);
+            // The entry's large file may have failed to build during this step. Once off the unwritable list, the entry
+            // would never be retried, so queue it again.
+            if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
+                backlog_.add(actions[i].entry, callbacks_.committed_index());
+            const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
+            if (outcome.what == status::done) step_done(actions[i], outcome);
+            else if (outcome.what == status::not_tried) defer(actions[i]);
+            else if (outcome.what == status::retry && confirm) wait_for_event(actions[i]);
+            else if (outcome.what == status::retry) scan_and_retry(actions[i], outcome.lost);
+            else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
+                trouble(actions[i], outcome.error);
+        }
+        if (auto over = unwritable_.batch_ended()) callbacks_.observe(std::move(*over));
+        forget_lost();
+        callbacks_.written();
+        callbacks_.progress();
+    }
+
+    void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
+        using kind = sync::disk_action::kind;
+        progress_at_ = rt_.now();
+        const std::string& path = action.to_path.empty() ? action.path : action.to_path;
+        if (outcome.returned) {
+            tracker_.placed(outcome.record);
+            scans_.scan_for_edit({.path = tracker_.local().path_of(outcome.record.id).value_or(""), .deep = true});
+            return plan_deferred();
+        }
+        if (action.what == kind::remove_file || action.what == kind::remove_directory) {
+            volumes_.removed(action.entry);
+            tracker_.removed(action.entry);
+            // Discard the file's proposals in proposal_log. Otherwise a restart would conclude from them that the file
+            // is on this disk, find it missing, and propose its removal.
+            callbacks_.recorded(action.entry);
+        } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
+        else if (action.what != kind::forget) tracker_.placed(outcome.record);
+        scans_.done(action, outcome, tracker_.local());
+        if (outcome.displaced) callbacks_.add_displaced(*outcome.displaced);
+        if (outcome.rights_dropped)
+            callbacks_.observe(
+                {report::level::warning,
+                 path + ": lost its set-id bits and capabilities, because another node changed the file"});
+        // A newer version may have been committed during the step. The disk now holds all changes up to the written
+        // version, so barriers for these need not wait for the newer one.
+        const auto* wanted = committed_.find(action.entry);
+        if (action.what == kind::write && wanted && wanted->where == outcome.record.where)
+            backlog_.reached(action.entry, outcome.record.content_version);
+        plan_deferred();
+    }
+
+    void confirmed(entry_id entry, const sync::local_record& record) {
+        unconfirmed_.done(entry);
+        tracker_.recorded(entry);
+        if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
+    }
+
+    /// Call when a step found that the disk differs from the local tree. Scans the step's paths, and retries later.
+    /// `lost`: the file or directory was neither at its path nor in staging (see forget_lost()).
+    void scan_and_retry(const sync::disk_action& action, bool lost) {
+        scans_.found_difference(action);
+        defer(action);
+        if (lost) lost_.push_back(action.entry);
+    }
+
+    /// Call after a batch. No scan can look for a missing file whose directory is in staging. So drop the file from the
+    /// local tree, and it is written again. If the old file still exists elsewhere, a scan finds it as a new one.
+    void forget_lost() {
+        for (entry_id id : std::exchange(lost_, {}))
+            if (!tracker_.local().path_of(id)) tracker_.removed(id);
+        callbacks_.collect();
+    }
+
+    /// Call when a user's file was not at its path for the fsync. It may have been renamed, which a polling watcher
+    /// reports late. Scanning only the old path would propose a removal, and the cluster would drop the content. A
+    /// power failure could then destroy the only copy. So wait three retry intervals for the watcher before scanning.
+    void wait_for_event(const sync::disk_action& action) {
+        const time_point since = unconfirmed_.missed(action.entry, rt_.now());
+        if (rt_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, /*lost=*/false);
+        defer(action);
+    }
+
+    void trouble(const sync::disk_action& action, error_code why) {
+        if (why == errc::halted) return;
+        unconfirmed_.add_again(action);
+        if (why == errc::cross_device) scans_.scan({});  // look for a newly mounted volume
+        if (why == errc::cross_device && volumes_.learn_immovable(action)) return defer(action);
+        cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why);
+    }
+
+    /// Gives the entry a temporary name, because this file system equates its name with another file's (`A` and `a`).
+    /// Returns false if the cluster has removed the entry, or if too many temporary names were taken as well.
+    bool rename_for_now(const sync::disk_action& action, const sync::disk_outcome& outcome) {
+        const folder::entry* const wanted = committed_.find(action.entry);
+        if (!wanted) return false;
+        const sync::local_tree& local = tracker_.local();
+        const auto* other = outcome.taken_by ? local.find_inode(*outcome.taken_by, wanted->where.parent) : nullptr;
+        const bool is_known = other && !other->parked && other->where.parent == wanted->where.parent &&
+                              sync::may_be_one_name(other->where.name, wanted->where.name);
+        const bool is_new = !names_.contains(wanted->id);
+        if (!names_.add(*wanted, is_known ? other->where.name : std::string{})) return false;
+        if (is_new && names_.size() <= unwritable_paths::named_max)
+            callbacks_.observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
+                                                          ": cannot be written: " + outcome.error.message()});
+        if (!is_known && write_again_at_ == never)
+            write_again_at_ = rt_.now() + unwritable_paths::pause_max * options_.retry_after;
+        unconfirmed_.add_again(action);
+        backlog_.add(wanted->id, callbacks_.committed_index());
+        return true;
+    }
+
+    void cannot_write(entry_id entry, const std::string& path, error_code why) {
+        if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
+            callbacks_.observe(std::move(*said));
+        backlog_.suspend(entry);
+        write_again_later();
+    }
+
+    void write_again_later() {
+        if (write_again_at_ == never) write_again_at_ = rt_.now() + unwritable_.next_pause() * options_.retry_after;
+    }
+
+    void defer(const sync::disk_action& action) {
+        unconfirmed_.add_again(action);
+        backlog_.defer(action.entry);
+        retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
+    }
+
+    Runtime& rt_;
+    FileSystem& fs_;
+    std::shared_ptr<Journal> journal_;
+    sync::root_location root_;
+    const mirror_options& options_;
+    const folder::tree& committed_;
+    sync::edit_tracker& tracker_;
+    Large& large_;
+    unconfirmed_edits& unconfirmed_;
+    step_scans& scans_;
+    folder_writer_callbacks callbacks_;
+
+    /// If no step succeeds for this long, delayed symlinks and directory renames stop waiting for their files.
+    static constexpr duration publication_wait_max = std::chrono::seconds(10);
+
+    sync::backlog backlog_;
+    sync::publications publications_;
+    std::vector<entry_id> lost_;
+    unwritable_paths unwritable_;
+    taken_names names_;
+    write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
+    cross_volume_steps volumes_{tracker_, options_.batch_actions_max, callbacks_for_volumes()};
+    batch_contents<Large> contents_{committed_, large_, callbacks_for_contents()};
+    bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
+    time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
+    time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()
+    time_point retry_at_ = never;
+    time_point write_again_at_ = never;
+    std::uint64_t nonce_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,264 @@
+// Writes committed changes to the disk. Idempotent, atomic for readers and crash-safe. Blocking: runs on a lane.
+//
+// A batch of steps goes through these phases:
+// 1. Build the new files in staging, and fsync them.
+// 2. Write intents to the journal: records that announce the steps.
+// 3. Rename files into or out of place, and check each old file for a user's edit.
+// 4. Fsync the directories.
+// 5. Write the new local records to the journal.
+// After a crash in between, recovery.hpp uses the intents to find out what happened.
+#pragma once
+
+#include <lockstep/mirror/local/directory_sync.hpp>
+#include <lockstep/mirror/local/disk_types.hpp>
+#include <lockstep/mirror/local/file_system_probe.hpp>
+#include <lockstep/mirror/local/journal_records.hpp>
+#include <lockstep/mirror/local/keep.hpp>
+#include <lockstep/mirror/local/volume_identity.hpp>
+#include <lockstep/mirror/local/volumes.hpp>
+#include <lockstep/mirror/write/failed_paths.hpp>
+#include <lockstep/mirror/write/steps/attributes.hpp>
+#include <lockstep/mirror/write/steps/confirm.hpp>
+#include <lockstep/mirror/write/steps/directories.hpp>
+#include <lockstep/mirror/write/steps/move.hpp>
+#include <lockstep/mirror/write/steps/put_content.hpp>
+#include <lockstep/mirror/write/steps/take_away.hpp>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sync {
+
+/// `Journal` has a member  result<> append(const std::vector<byte_buffer>& records, bool sync).
+template <file_system FileSystem, class Journal>
+class materialiser {
+public:
+    using directory = typename FileSystem::directory;
+
+    materialiser(FileSystem& fs, Journal& journal, disk_request request)
+        : fs_(fs), journal_(journal), request_(std::move(request)), batch_{fs, request_, out_,
+                                                                           temporary_permissions<FileSystem, Journal>(
+                                                                               fs, journal, request_.nonce)} {}
+    materialiser(const materialiser&) = delete;
+    materialiser& operator=(const materialiser&) = delete;
+
+    disk_result run() {
+        out_.outcomes.resize(request_.actions.size());
+        for (std::size_t i = 0; i < request_.actions.size(); ++i)
+            steps_.push_back({request_.actions[i], out_.outcomes[i]});
+        if (!open_directories()) return std::move(out_);
+        for (std::size_t i = 0; i < steps_.size(); ++i)
+            if (steps_[i].is_done()) build(steps_[i], i);
+        if (!write_intents()) return std::move(out_);
+        for (disk_step& step : steps_) take(step);
+        if (!sync_directories() || !restore_rights()) return std::move(out_);
+        write_records();
+        return std::move(out_);
+    }
+
+private:
+    using kind = disk_action::kind;
+
+    static constexpr const char* journal_named = "the journal in the state directory";
+
+    /// Whether another file system was mounted over the batch's volume. A file written there would vanish with the
+    /// unmount, and would look removed by a user. Call after opening the volume's staging directory. A mount after that
+    /// is harmless, because a rename from staging to another file system fails.
+    bool is_covered(directory& root) { return is_other_volume(fs_, root, request_.volume, request_.volume_number); }
+
+    static bool changes_nothing(const disk_action& action) {
+        return action.what == kind::confirm || action.what == kind::forget;
+    }
+    static bool builds(const disk_action& action) {
+        return action.what == kind::write || action.what == kind::make_directory;
+    }
+
+    /// Opens the root and the staging directory. Returns false if nothing can be done.
+    bool open_directories() {
+        auto root = open_root(fs_, request_.root);
+        if (!root) {
+            out_.root_error = root.error();
+            return false;
+        }
+        auto staging = open_staging(fs_, *root, request_.volume, /*make=*/true);
+        const bool is_read_only = !staging && !request_.volume.empty() &&
+                                  (staging.error() == errc::read_only || staging.error() == errc::permission_denied);
+        if (!staging && !is_read_only) {
+            // For a volume below the root, fail only these steps; a scan will show whether it was unmounted. For the
+            // root's own file system, report an error of the root too.
+            if (request_.volume.empty()) out_.root_error = staging.error();
+            for (disk_step& step : steps_) step.fail(staging.error());
+            return false;
+        }
+        if (is_covered(root->root)) {
+            for (disk_step& step : steps_) step.fail(make_error_code(errc::not_found));
+            return false;
+        }
+        batch_.root = std::make_shared<directory>(std::move(root->root));
+        batch_.rights.set_root(batch_.root);
+        if (staging) batch_.staging = std::make_shared<directory>(std::move(*staging));
+        else refuse_changes(staging.error());
+        if (staging && !is_usable()) refuse_changes(make_error_code(errc::unsupported));
+        return true;
+    }
+    /// Fails all steps that change the disk. `confirm` and `forget` steps still run, so edits that users made before a
+    /// volume became read-only still reach the journal.
+    void refuse_changes(error_code why) {
+        for (disk_step& step : steps_)
+            if (!changes_nothing(step.action)) step.fail(why);
+    }
+    /// Whether the volume supports the operations that the steps need. Only network and other shared file systems may
+    /// lack some, so only those are probed. The root's file system was probed when the node started.
+    bool is_usable() {
+        if constexpr (tells_sharing<FileSystem>) {
+            if (request_.volume.empty() || fs_.sharing(*batch_.staging).empty()) return true;
+            const auto able = probe_file_system(fs_, *batch_.staging);
+            return !able || refusal(*able).empty();
+        }
+        return true;
+    }
+
+    /// `number` is the index of the step in its batch.
+    void build(disk_step& step, std::size_t number) {
+        const disk_action& action = step.action;
+        if (request_.keep_bytes == 0 && !may_begin(batch_, action)) {
+            if (!action.built.empty()) (void)fs_.remove_file(*batch_.staging, action.built);
+            return step.fail(make_error_code(errc::kept_files_full));
+        }
+        if (builds(action) || action.what == kind::remove_file)
+            step.staged.name =
+                std::string(staged_prefix) + std::to_string(request_.nonce) + "-" + std::to_string(number);
+        if (builds(action)) build_in_staging(batch_, step);
+    }
+
+    bool write_intents() {
+        std::vector<byte_buffer> records;
+        for (const disk_step& step : steps_) {
+            if (step.staged.name.empty() || !step.is_done()) continue;
+            intent_record intent;
+            intent.staged = step.staged.name;
+            intent.path = step.action.path;
+            intent.removal = step.action.what == kind::remove_file;
+            intent.built = step.staged.disk;
+            intent.record = step.action.record;
+            intent.expected = step.action.expected;
+            records.push_back(encode_record(intent));
+        }
+        if (out_.fatal) return false;
+        if (records.empty()) return true;
+        if (auto written = journal_.append(records, /*sync=*/true); !written) {
+            if (written.error() != errc::no_space) return batch_.stop(written.error(), journal_named);
+            give_up(written.error());
+            return false;
+        }
+        for (disk_step& step : steps_) step.staged.intended = !step.staged.name.empty() && step.is_done();
+        return true;
+    }
+
+    /// Fails all steps, and deletes the files that they built in staging. Precondition: no step has changed users'
+    /// files.
+    void give_up(error_code why) {
+        for (disk_step& step : steps_) {
+            if (!step.is_done()) continue;
+            if (builds(step.action)) batch_.drop(step);
+            step.fail(why);
+        }
+    }
+
+    /// Runs a step, unless it depends on one that failed.
+    void take(disk_step& step) {
+        if (step.is_done() && failed_.affects(step.action)) {
+            if (builds(step.action)) batch_.drop(step);
+            step.skip();
+        } else if (step.is_done()) {
+            // If an earlier step of this batch changed the same file, expect the file status that resulted.
+            const auto at = latest_.find(step.action.entry);
+            if (at != latest_.end() && step.action.expected) step.action.expected->disk = at->second;
+            if (step.action.moves_by_copy) batch_.carried.save(*batch_.root, step.action);
+            perform(step);
+            if (step.is_done() && builds(step.action)) batch_.carried.arrived(step.action.entry);
+            if (step.placed) latest_[step.action.entry] = *step.placed;
+        }
+        if (!step.is_done()) failed_.add(step.action);
+    }
+
+    void perform(disk_step& step) {
+        switch (step.action.what) {
+            case kind::make_directory: return make_directory(batch_, step);
+            case kind::write: return put_content(batch_, step);
+            case kind::move: return move_entry(batch_, step);
+            case kind::park: return park(batch_, step);
+            case kind::set_attributes: return set_attributes(batch_, step);
+            case kind::remove_file: return remove_file(batch_, step);
+            case kind::remove_directory: return remove_directory(batch_, step);
+            case kind::confirm: return confirm(batch_, step);
+            case kind::forget: return;
+        }
+    }
+
+    bool sync_directories() {
+        if (batch_.staging_touched)
+            if (auto synced = fs_.sync_directory(*batch_.staging); !synced)
+                return batch_.stop(synced.error(), "staging directory");
+        if (const error_code why = batch_.rights.unrecorded()) return batch_.stop(why, journal_named);
+        auto& touched = batch_.touched;
+        touched.insert(batch_.rights.touched().begin(), batch_.rights.touched().end());
+        // Fsync all ancestors too. A user may have just created one, and a power failure could lose it with everything
+        // below. A parent sorts before its children, so the loop does not visit the paths that it inserts.
+        for (std::string above : touched)
+            while (!above.empty()) touched.insert(above = split_path(above).parent);
+        batch_.staging.reset();  // frees a descriptor for the loop, in case the process is at its limit
+        for (const auto& path : touched)
+            if (auto synced = sync_directory_at(fs_, *batch_.root, path); !synced)
+                return batch_.stop(synced.error(), path);
+        return !out_.fatal;
+    }
+
+    bool restore_rights() {
+        if (auto restored = batch_.rights.restore(); !restored)
+            return batch_.stop(restored.error(), batch_.rights.place());
+        return true;
+    }
+
+    void write_records() {
+        std::vector<byte_buffer> records;
+        for (const disk_step& step : steps_) {
+            const disk_action& action = step.action;
+            const disk_outcome& outcome = step.outcome;
+            if (step.is_done()) {
+                const bool removal = action.what == kind::remove_file || action.what == kind::remove_directory ||
+                                     action.what == kind::forget;
+                if (removal && !outcome.returned) records.push_back(encode_record(erased_record{action.entry}));
+                else records.push_back(encode_record(outcome.record));
+            }
+            if (!step.staged.intended) continue;
+            // End the intent. If the old file is still in staging, replace the intent with one that protects that file.
+            if (outcome.displaced) records.push_back(encode_record(displaced_intent(*outcome.displaced)));
+            else records.push_back(encode_record(intent_done_record{step.staged.name}));
+        }
+        batch_.rights.append_done(records);
+        if (records.empty()) return;
+        auto written = journal_.append(records, /*sync=*/false);
+        if (written) return;
+        // If the batch changed no files, a full disk is harmless: the steps fail and are retried later. Otherwise the
+        // journal no longer describes the disk, and the node must stop.
+        const bool nothing_changed = std::ranges::all_of(request_.actions, changes_nothing);
+        if (written.error() == errc::no_space && nothing_changed) give_up(written.error());
+        else batch_.stop(written.error(), journal_named);
+    }
+
+    FileSystem& fs_;
+    Journal& journal_;
+    disk_request request_;
+    disk_result out_;
+    disk_batch<FileSystem, Journal> batch_;
+    std::vector<disk_step> steps_;
+    failed_paths failed_;
+    std::map<entry_id, file_status> latest_;  ///< the file status of each entry after earlier steps of this batch
+};
+
+}  // namespace lockstep::sync

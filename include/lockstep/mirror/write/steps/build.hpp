@@ -1,0 +1,122 @@
+// Builds a new file, link or directory in staging, and fsyncs it. Also sets the attributes that are not replicated,
+// such as the owner (local_attributes.hpp).
+#pragma once
+
+#include <lockstep/mirror/local/local_attributes.hpp>
+#include <lockstep/mirror/local/sparse.hpp>
+#include <lockstep/mirror/write/steps/batch.hpp>
+
+#include <string>
+
+namespace lockstep::sync {
+
+namespace detail {
+
+/// Gives the owner full access, so that the directory can be filled. temporary_permissions sets its final mode at the
+/// end of the batch.
+template <file_system FileSystem, class Journal>
+result<file_status> build_directory(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
+    LOCKSTEP_TRY(batch.fs.make_directory(*batch.staging, step.staged.name, step.action.record.mode | 0700));
+    return batch.fs.status_at(*batch.staging, step.staged.name);
+}
+
+template <file_system FileSystem, class Journal>
+result<file_status> build_link(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
+    LOCKSTEP_TRY(batch.fs.make_symlink(*batch.staging, step.staged.name, as_text(step.action.content.view())));
+    return batch.fs.status_at(*batch.staging, step.staged.name);
+}
+
+/// Writes a small file from `action.content`. A large file is already in staging as `action.built`, and only gets its
+/// name, mode and mtime here.
+template <file_system FileSystem, class Journal>
+result<file_status> build_file(disk_batch<FileSystem, Journal>& batch, const disk_step& step) {
+    FileSystem& fs = batch.fs;
+    const disk_action& action = step.action;
+    const std::string& name = step.staged.name;
+    if (!action.built.empty())
+        LOCKSTEP_TRY(fs.rename(*batch.staging, action.built, *batch.staging, name, rename_mode::replace));
+    auto file =
+        fs.open_file(*batch.staging, name, action.built.empty() ? open_mode::create_new : open_mode::read_write, 0600);
+    if (!file) return file.error();
+    const auto data = write_with_holes(fs, *file, 0, action.content.view());
+    if (!data) return data.error();
+    if (*data < action.content.size()) LOCKSTEP_TRY(fs.resize(*file, action.content.size()));
+    LOCKSTEP_TRY(fs.set_mode(*file, action.record.mode));
+    LOCKSTEP_TRY(fs.set_mtime(*file, action.record.mtime_ns));
+    if (auto synced = fs.sync_file(*file); !synced) {
+        batch.stop(synced.error(), action.path);
+        return synced.error();
+    }
+    return fs.status(*file);
+}
+
+/// Fsyncs the new file or directory again after a change of its attributes.
+template <file_system FileSystem, class Journal>
+result<> sync_staged(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+    FileSystem& fs = batch.fs;
+    staged_thing& staged = step.staged;
+    result<> synced;
+    if (staged.disk.type == file_type::directory) {
+        auto opened = fs.open_directory_at(*batch.staging, staged.name);
+        if (!opened) return opened.error();
+        synced = fs.sync_directory(*opened);
+    } else if (staged.disk.type == file_type::regular) {
+        auto opened = fs.open_file(*batch.staging, staged.name, open_mode::read, 0);
+        if (!opened) return opened.error();
+        synced = fs.sync_file(*opened);
+    }
+    if (!synced) {
+        batch.stop(synced.error(), step.action.path);
+        return synced;
+    }
+    auto now = fs.status_at(*batch.staging, staged.name);
+    if (!now) return now.error();
+    staged.disk = *now;
+    return {};
+}
+
+}  // namespace detail
+
+/// Builds the file or directory of a `make_directory` or `write` step, as `step.staged.name`.
+template <file_system FileSystem, class Journal>
+void build_in_staging(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+    const disk_action& action = step.action;
+    if (action.what == disk_action::kind::make_directory) {
+        auto made = detail::build_directory(batch, step);
+        if (!made) return step.fail(made.error());
+        step.staged.disk = *made;
+        return;
+    }
+    auto built = action.record.type == folder::entry_type::symlink ? detail::build_link(batch, step)
+                                                                   : detail::build_file(batch, step);
+    // Remove a half-built file at once: on a full disk, the next attempt needs its space.
+    if (!built) {
+        sometimes(probe::no_room_in_staging, built.error() == errc::no_space);
+        return batch.drop_and_fail(step, built.error());
+    }
+    step.staged.disk = *built;
+    if (action.built.empty() && sha256(action.content.view()) != action.record.hash)
+        batch.drop_and_fail(step, make_error_code(errc::corrupt));
+}
+
+/// Gives the new file the attributes of the file that it replaces, or those that it inherits from its directory. On an
+/// error, fails the step and returns false. Call this before is_as_expected(), so that the latter detects a chown or
+/// similar change made after the attributes were copied.
+template <file_system FileSystem, class Journal>
+bool give_attributes_to_staged(disk_batch<FileSystem, Journal>& batch, disk_step& step,
+                               typename FileSystem::directory& parent, const std::string& name) {
+    const bool was_carried =
+        !step.action.expected && batch.carried.give(*batch.root, step.action.record, *batch.staging, step.staged.name);
+    const auto given =
+        was_carried ? attributes_given{.changed = true}
+                    : give_attributes(batch.fs, parent, name, step.action.expected, *batch.staging, step.staged.name);
+    const auto synced = given && given->changed ? detail::sync_staged(batch, step) : result<>();
+    if (!given || !synced) {
+        batch.drop_and_fail(step, given ? synced.error() : given.error());
+        return false;
+    }
+    step.outcome.rights_dropped = given->rights_dropped;
+    return true;
+}
+
+}  // namespace lockstep::sync

@@ -1,0 +1,96 @@
+// Moves removed and replaced files from the replicated directory to staging. There, an old file is deleted only if it
+// is unchanged and closed. Otherwise it stays, because it holds a user's edit or a program may still write to it.
+#pragma once
+
+#include <lockstep/mirror/local/keep.hpp>
+#include <lockstep/mirror/write/steps/batch.hpp>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace lockstep::sync {
+
+/// Whether the file may be moved to staging. If the kernel cannot tell whether a file is open, the file must stay in
+/// staging for a while. Returns false for such a file once the space for them (`keep_bytes`) is used up.
+template <file_system FileSystem, class Journal>
+bool may_take_away(disk_batch<FileSystem, Journal>& batch, typename FileSystem::directory& parent,
+                   const std::string& name, const local_record& expected) {
+    if (batch.kept_bytes < batch.request.keep_bytes || expected.type != folder::entry_type::file) return true;
+    auto file = batch.fs.open_file(parent, name, open_mode::read, 0);
+    return !file || batch.fs.has_writers(*file).has_value();
+}
+
+/// Checks may_take_away() early, before anything is built for the step.
+template <file_system FileSystem, class Journal>
+bool may_begin(disk_batch<FileSystem, Journal>& batch, const disk_action& action) {
+    const bool takes_away = action.what == disk_action::kind::write || action.what == disk_action::kind::remove_file;
+    if (!takes_away || !action.expected || action.path.empty()) return true;
+    const split_path at(action.path);
+    auto parent = batch.fs.open_directory_at(*batch.root, at.parent);
+    return !parent || may_take_away(batch, *parent, at.name, *action.expected);
+}
+
+/// Deletes the old file, now at `step.staged.name` in staging, if it is unchanged and closed. Otherwise reports it in
+/// `step.outcome.displaced`, to be checked again later.
+template <file_system FileSystem, class Journal>
+void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+    const disk_action& action = step.action;
+    const auto state = check_displaced(batch.fs, *batch.staging, step.staged.name, *action.expected);
+    if (state == displaced_state::gone) return;
+    if (state == displaced_state::expected && batch.fs.remove_file(*batch.staging, step.staged.name)) return;
+    const bool keeps = state == displaced_state::maybe_open;
+    sometimes(keeps                               ? probe::old_version_kept
+              : state == displaced_state::written ? probe::displaced_file_still_open
+                                                  : probe::edit_between_exchange_and_look);
+    displaced_item item{step.staged.name, action.path, *action.expected};
+    item.volume = batch.request.volume;
+    item.volume_number = batch.request.volume_number;
+    // For a file in staging, `doubted` means that it was moved there before a reboot, and so cannot be open. This file
+    // was moved just now.
+    item.expected.doubted = false;
+    if (keeps) {
+        item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
+        batch.kept_bytes += item.expected.disk.size / std::max<std::uint64_t>(1, item.expected.disk.links);
+    }
+    step.outcome.displaced = std::move(item);
+}
+
+namespace detail {
+
+/// Removes a file that is already in staging.
+template <file_system FileSystem, class Journal>
+void remove_parked_file(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+    const std::string name = parked_name(step.action.entry);
+    if (!step.action.expected) return step.retry();
+    if (!may_take_away(batch, *batch.staging, name, *step.action.expected))
+        return step.fail(make_error_code(errc::kept_files_full));
+    auto taken = batch.fs.rename(*batch.staging, name, *batch.staging, step.staged.name, to_staged_name);
+    if (!taken && taken.error() != errc::not_found) return step.fail(taken.error());
+    batch.staging_touched = true;
+    if (taken) dispose_of_old(batch, step);
+}
+
+}  // namespace detail
+
+/// Removes a file or link.
+template <file_system FileSystem, class Journal>
+void remove_file(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
+    const disk_action& action = step.action;
+    if (action.path.empty()) return detail::remove_parked_file(batch, step);
+    const split_path at(action.path);
+    auto parent = batch.rights.open(at.parent);
+    if (!parent) return step.fail(parent.error());
+    if (!action.expected || !is_as_expected(batch.fs, **parent, at.name, action)) return step.retry();
+    if (!may_take_away(batch, **parent, at.name, *action.expected))
+        return step.fail(make_error_code(errc::kept_files_full));
+    auto taken = batch.rights.writable(at.parent, **parent, [&] {
+        return batch.fs.rename(**parent, at.name, *batch.staging, step.staged.name, to_staged_name);
+    });
+    if (!taken) return step.fail(taken.error());
+    batch.touched.insert(at.parent);
+    batch.staging_touched = true;
+    dispose_of_old(batch, step);
+}
+
+}  // namespace lockstep::sync

@@ -1,0 +1,297 @@
+// What a barrier waits for, which failures it reports, and how it works with nodes of an older release.
+#include <tests/catch.hpp>
+
+#include <lockstep/mirror/barrier/barriers.hpp>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+using namespace lockstep;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Node 1 of three, and by default their leader. The test supplies the answers of the other nodes.
+struct fake_host {
+    barriers make_barriers() {
+        barriers_callbacks callbacks;
+        callbacks.now = [this] { return at; };
+        callbacks.later = [](auto f) { f(); };
+        callbacks.turn_soon = [] {};
+        callbacks.leader = [this] { return leads; };
+        callbacks.is_leader = [this] { return leads == node_id(1); };
+        callbacks.peers = [] { return std::set{node_id(2), node_id(3)}; };
+        callbacks.reachable = [] { return std::set{node_id(1), node_id(2), node_id(3)}; };
+        callbacks.send = [this](node_id to, const envelope_body& m) { sent.emplace_back(to, m); };
+        callbacks.confirm_committed = [this](auto done) { done(true, log_index(10 + ++confirmed)); };
+        callbacks.can_sync = [] { return true; };
+        callbacks.flush_edits = [this](auto until, auto done) {
+            flushes.push_back(std::move(done));
+            ends.push_back(std::move(until));
+        };
+        callbacks.edits_left_out = [this] {
+            left_out edits;
+            for (const auto& path : unreadable)
+                edits.add(path, barrier_failure::unreadable, "this node cannot read it");
+            return edits;
+        };
+        callbacks.undecided = [] { return "undecided"; };
+        callbacks.waiting_for = [this] { return waits; };
+        callbacks.synced_index = [this] { return synced; };
+        callbacks.unwritable_at = [this](log_index) { return unwritable; };
+        callbacks.finally_unwritable_at = [this](log_index) { return unwritable; };
+        callbacks.retry_writes = [this] { ++retries; };
+        return {node_id(1), 200ms, std::move(callbacks)};
+    }
+
+    node_id leads{1};
+    std::uint64_t confirmed = 0;
+    int retries = 0;
+    log_index synced{100};
+    std::string unwritable;
+    std::string waits;
+    std::set<std::string> unreadable;
+    std::vector<unique_function<void()>> flushes;
+    std::vector<std::shared_ptr<const time_point>> ends;  // deadlines of all requested flushes
+    std::vector<std::pair<node_id, envelope_body>> sent;
+    time_point at = time_point(1h);
+};
+
+struct asked {
+    asked() {
+        barriers_.add(host.at + 30s, [this](barrier_result r) { results.push_back(std::move(r)); });
+        flushed();
+    }
+    void flushed() {
+        for (auto& done : std::exchange(host.flushes, {})) done();
+        barriers_.turn();
+    }
+    /// The id of the leader's latest query to the other nodes.
+    std::uint64_t number() const {
+        for (auto at = host.sent.rbegin(); at != host.sent.rend(); ++at)
+            if (const auto* q = std::get_if<synced_query>(&at->second)) return q->id;
+        return 0;
+    }
+    void report(std::uint64_t node, log_index synced, const std::string& unwritable = {}) {
+        barriers_.handle(node_id(node), synced_report{number(), synced, unwritable});
+        barriers_.turn();
+    }
+
+    fake_host host;
+    barriers barriers_ = host.make_barriers();
+    std::vector<barrier_result> results;
+};
+
+constexpr log_index all{100};
+
+}  // namespace
+
+TEST_CASE("a barrier passes once every reachable node is in sync") {
+    asked a;
+    a.report(2, all);
+    CHECK(a.results.empty());
+    a.report(3, all);
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].ok);
+}
+
+TEST_CASE("a barrier reports an unwritable path once the other nodes are in sync") {
+    asked a;
+    a.report(2, log_index(1), "d/f: permission denied");
+    CHECK(a.results.empty());
+    a.report(3, all);
+    REQUIRE(a.results.size() == 1);
+    CHECK_FALSE(a.results[0].ok);
+    CHECK(a.results[0].why == barrier_failure::unwritable);
+    CHECK(a.results[0].missing == "node 2 cannot write d/f: permission denied");
+}
+
+TEST_CASE("a barrier that times out says what its own node waits for") {
+    asked a;
+    a.host.waits = "a leader";
+    a.host.at += 31s;
+    a.barriers_.turn();
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].missing == "this node waits for a leader");
+}
+
+TEST_CASE("a barrier that times out names the late nodes and the unwritable paths") {
+    asked a;
+    a.report(2, log_index(1), "d/f: permission denied");
+    a.host.at += 31s;
+    a.barriers_.turn();
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].why == barrier_failure::late);
+    CHECK(a.results[0].missing == "node 3 is not in sync yet; node 2 lacks d/f: permission denied");
+}
+
+TEST_CASE("a barrier reports an unreadable file once all other edits are replicated") {
+    asked a;
+    a.host.unreadable = {"secret"};
+    a.barriers_.add(a.host.at + 30s, [&](barrier_result r) { a.results.push_back(std::move(r)); });
+    a.flushed();
+    for (std::uint64_t node : {2u, 3u}) a.report(node, all);
+    // The first barrier began before the file was unreadable.
+    REQUIRE(a.results.size() == 1);
+    CHECK_FALSE(a.results[0].ok);
+    CHECK(a.results[0].why == barrier_failure::unreadable);
+    CHECK(a.results[0].missing.starts_with("secret: "));
+}
+
+TEST_CASE("a barrier waits for a file that becomes readable before the other edits are replicated") {
+    fake_host host;
+    host.unreadable = {"a", "b"};
+    barriers asks = host.make_barriers();
+    std::vector<barrier_result> results;
+    asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
+    const auto flush = [&] {
+        for (auto& done : std::exchange(host.flushes, {})) done();
+        asks.turn();
+    };
+    const auto in_step = [&] {
+        std::uint64_t number = 0;
+        for (const auto& [to, m] : host.sent)
+            if (const auto* q = std::get_if<synced_query>(&m)) number = q->id;
+        for (std::uint64_t node : {2u, 3u}) asks.handle(node_id(node), synced_report{number, all, {}});
+        asks.turn();
+    };
+    flush();
+    host.unreadable = {"b", "later"};
+    in_step();
+    CHECK(results.empty());
+    REQUIRE(host.flushes.size() == 1);
+    flush();
+    SECTION("only files that have been unreadable since the start are reported") {
+        in_step();
+        REQUIRE(results.size() == 1);
+        CHECK(results[0].missing.starts_with("b: "));
+        CHECK(results[0].missing.find("later") == std::string::npos);
+    }
+    SECTION("all of those files become readable") {
+        host.unreadable = {"later"};
+        in_step();
+        flush();
+        in_step();
+        REQUIRE(results.size() == 1);
+        CHECK(results[0].ok);
+    }
+}
+
+TEST_CASE("a cancelled barrier sends no more queries, and its flush ends") {
+    fake_host host;
+    host.unreadable = {"a"};
+    barriers asks = host.make_barriers();
+    std::vector<barrier_result> results;
+    const auto keep = [&](barrier_result r) { results.push_back(std::move(r)); };
+    const std::uint64_t first = asks.add(host.at + 1h, keep);
+    const std::uint64_t second = asks.add(host.at + 1h, keep);
+    CHECK(first != second);
+    for (auto& done : std::exchange(host.flushes, {})) done();
+    asks.turn();
+
+    asks.give_up(first);
+    REQUIRE(host.ends.size() == 2);
+    CHECK(*host.ends[0] <= host.at);
+    CHECK(*host.ends[1] == host.at + 1h);
+    asks.give_up(second);
+    asks.give_up(second);
+    host.sent.clear();
+    host.at += 2h;
+    asks.turn();
+    CHECK(host.sent.empty());
+    CHECK(results.empty());
+}
+
+TEST_CASE("an unwritable path is recognised from the text of an older leader's answer") {
+    fake_host host;
+    host.leads = node_id(2);
+    barriers asks = host.make_barriers();
+    std::vector<barrier_result> results;
+    asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
+    for (auto& done : std::exchange(host.flushes, {})) done();
+    asks.turn();
+    REQUIRE(host.sent.size() == 1);
+    const auto id = std::get<barrier_query>(host.sent[0].second).id;
+    asks.handle(node_id(2), barrier_answer{id, false, "node 3 is not in step yet"});
+    CHECK(results.empty());
+    asks.handle(node_id(2), barrier_answer{id, false, "node 3 cannot write f; node 1 is not in step yet"});
+    REQUIRE(results.size() == 1);
+    CHECK(results[0].why == barrier_failure::unwritable);
+}
+
+TEST_CASE("an unwritable path is recognised from the state in a leader's verdict, whatever its text") {
+    fake_host host;
+    host.leads = node_id(2);
+    barriers asks = host.make_barriers();
+    std::vector<barrier_result> results;
+    asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
+    for (auto& done : std::exchange(host.flushes, {})) done();
+    asks.turn();
+    const auto id = std::get<barrier_query>(host.sent.at(0).second).id;
+    asks.handle(node_id(2), barrier_verdict{id, barrier_state::unwritable, "words that may change"});
+    REQUIRE(results.size() == 1);
+    CHECK(results[0].why == barrier_failure::unwritable);
+    CHECK(results[0].missing == "words that may change");
+}
+
+TEST_CASE("a leader's answer ends an older node's barrier only once the other nodes are in sync") {
+    fake_host host;
+    barriers leads = host.make_barriers();
+    leads.handle(node_id(2), barrier_query{7, log_index(5)});
+    leads.turn();
+    std::uint64_t number = 0;
+    for (const auto& [to, m] : host.sent)
+        if (const auto* q = std::get_if<synced_query>(&m)) number = q->id;
+    const auto answer = [&] { return std::get<barrier_answer>(host.sent.back().second); };
+    leads.handle(node_id(3), synced_report{number, log_index(1), "f: permission denied"});
+    leads.turn();
+    CHECK(answer().missing.find("cannot write") == std::string::npos);
+    leads.handle(node_id(2), synced_report{number, all, {}});
+    leads.turn();
+    CHECK(answer() == barrier_answer{7, false, "node 3 cannot write f: permission denied"});
+    const auto& verdict = host.sent.at(host.sent.size() - 2);
+    CHECK(verdict == std::pair(node_id(2), envelope_body(barrier_verdict{7, barrier_state::unwritable,
+                                                                         "node 3 cannot write f: permission denied"})));
+}
+
+TEST_CASE("a node that is asked for its progress answers at once, with what it waits for") {
+    fake_host host;
+    host.synced = log_index(3);
+    host.waits = "its directory, which is gone";
+    barriers answers = host.make_barriers();
+    answers.handle(node_id(2), synced_query{7, {}});
+    REQUIRE(host.sent.size() == 1);
+    CHECK(host.sent[0] == std::pair(node_id(2), envelope_body(synced_report{7, log_index(3), host.waits})));
+}
+
+TEST_CASE("a node tries an unwritable path once more before it names the path to a barrier") {
+    fake_host host;
+    host.synced = log_index(1);
+    host.unwritable = "f: permission denied";
+    barriers answers = host.make_barriers();
+    answers.handle(node_id(2), synced_query{7, all});
+    CHECK(host.sent.empty());
+    host.at += 200ms;
+    answers.handle(node_id(2), synced_query{7, all});
+    CHECK(host.retries == 1);
+    REQUIRE(host.sent.size() == 1);
+    CHECK(std::get<synced_report>(host.sent[0].second).unwritable == host.unwritable);
+}
+
+TEST_CASE("a node that is behind forgets the queries that the leader no longer repeats") {
+    fake_host host;
+    host.leads = node_id(2);
+    host.synced = log_index(1);
+    barriers follower = host.make_barriers();
+    for (std::uint64_t number = 1; number <= 100; ++number) follower.handle(host.leads, synced_query{number, all});
+    host.at += 1min;
+    follower.handle(host.leads, synced_query{100, all});
+    host.synced = all;
+    follower.turn();
+    REQUIRE(host.sent.size() == 1);
+    CHECK(std::get<synced_report>(host.sent[0].second).id == 100);
+}

@@ -1,0 +1,246 @@
+// Files that are cut and built a piece at a time.
+#include <tests/mirror/disk_fixture.hpp>
+
+#include <lockstep/mirror/large/large_file.hpp>
+
+using namespace lockstep;
+using namespace sync_test;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::size_t piece = 256 << 10;
+
+struct large_world : disk_world {
+    explicit large_world(std::size_t size = 1 << 20) : content(size, 'a') {
+        random_generator next(size);
+        for (char& c : content) c = static_cast<char>(next());
+        write("f", content);
+        wait(200ms);
+    }
+    sync::file_cutter<files> cutter(std::optional<content_hash> expected = {}, bool held = false) {
+        sync::finding found;
+        found.what = sync::finding::kind::large;
+        found.path = "f";
+        found.disk = status("f");
+        found.has_writer = held;
+        return {fs(), root(), std::move(found), "", expected, content::chunking{}, piece};
+    }
+    /// Cuts the whole file. Calls `between` before piece number `at`.
+    sync::cut_progress cut(sync::file_cutter<files>& cutter, int at = -1, const std::function<void()>& between = {}) {
+        sync::cut_progress last;
+        for (pieces = 0; !last.done && !last.changed && !last.error; ++pieces) {
+            if (pieces == at) between();
+            last = cutter.next();
+            for (const auto& chunk : last.chunks) cut_bytes += chunk.bytes.size();
+        }
+        return last;
+    }
+    content_hash hash() const { return sha256(as_bytes(content)); }
+
+    std::string content;
+    int pieces = 0;
+    std::size_t cut_bytes = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a file is cut a piece at a time, and hashed as a whole") {
+    large_world w;
+    auto cutter = w.cutter();
+    REQUIRE(w.cut(cutter).done);
+    CHECK(w.pieces == 4);
+    CHECK(w.cut_bytes == w.content.size());
+    const auto found = cutter.take_found();
+    CHECK(found.hash == w.hash());
+    CHECK(found.size == w.content.size());
+    CHECK(found.stamps_trusted);
+}
+
+TEST_CASE("a file with the expected hash is read once and not cut; any other is read again and cut") {
+    large_world w;
+    auto same = w.cutter(w.hash());
+    REQUIRE(w.cut(same).done);
+    CHECK(same.as_expected());
+    CHECK(w.pieces == 4);
+    CHECK(w.cut_bytes == 0);
+    const auto found = same.take_found();
+    CHECK(found.hash == w.hash());
+    CHECK(found.size == w.content.size());
+    CHECK(found.stamps_trusted);
+
+    auto other = w.cutter(sha256(as_bytes("another")));
+    REQUIRE(w.cut(other).done);
+    CHECK_FALSE(other.as_expected());
+    CHECK(w.pieces == 8);
+    CHECK(w.cut_bytes == w.content.size());
+    CHECK(other.take_found().hash == w.hash());
+}
+
+TEST_CASE("a file that is written during the read is reported as changed") {
+    for (const bool expected : {false, true}) {
+        large_world w;
+        auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt);
+        const auto last = w.cut(cutter, 2, [&] {
+            w.wait(100ms);
+            auto changed = w.content;
+            changed[0] = static_cast<char>(changed[0] + 1);
+            w.write("f", changed);
+        });
+        CHECK(last.changed);
+        CHECK_FALSE(last.done);
+    }
+}
+
+TEST_CASE("a file with untrusted timestamps is read twice, to detect a write in the same clock tick") {
+    for (const bool expected : {false, true}) {
+        for (const bool written : {false, true}) {
+            large_world w;
+            w.write("f", w.content);
+            const auto before = w.status("f");
+            auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt);
+            const auto last = w.cut(cutter, written ? 2 : -1, [&] {
+                auto changed = w.content;
+                changed.front() = static_cast<char>(changed.front() + 1);
+                if (!expected) changed.back() = static_cast<char>(changed.back() + 1);  // mixes old and new bytes
+                w.write("f", changed);
+            });
+            CHECK(sync::same_state(before, w.status("f")));
+            CHECK(last.changed == written);
+            CHECK(last.done != written);
+            if (written) continue;
+            CHECK(w.pieces == 8);
+            const auto found = cutter.take_found();
+            CHECK(found.hash == w.hash());
+            CHECK_FALSE(found.stamps_trusted);
+        }
+    }
+}
+
+TEST_CASE("a file that is open for writing is read twice") {
+    for (const bool expected : {false, true}) {
+        large_world w;
+        auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt, true);
+        REQUIRE(w.cut(cutter).done);
+        CHECK(w.pieces == 8);
+        CHECK_FALSE(cutter.take_found().stamps_trusted);
+    }
+}
+
+TEST_CASE("an open file that grows during the read is read to its new end") {
+    for (const bool expected : {false, true}) {
+        large_world w;
+        const auto old = w.content;
+        auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt, true);
+        const auto writer = w.hold("f");
+        REQUIRE(w.cut(cutter, 2, [&] {
+                     w.content.replace(w.content.size() - 4, 4,
+                                       "over");  // the file never has this edit at its old length
+                     w.content += "and more";
+                     w.write("f", w.content);
+                 }).done);
+        CHECK_FALSE(cutter.as_expected());
+        const auto found = cutter.take_found();
+        CHECK(found.hash == w.hash());
+        CHECK(found.size == w.content.size());
+        CHECK(found.disk.size == w.content.size());
+        w.disk().close(writer);
+    }
+}
+
+TEST_CASE("reading an open file stops early if the file keeps being overwritten") {
+    for (const bool expected : {false, true}) {
+        large_world w;
+        auto cutter = w.cutter(expected ? std::optional(w.hash()) : std::nullopt, true);
+        const auto writer = w.hold("f");
+        sync::cut_progress last;
+        int pieces = 0;
+        for (; !last.done && !last.changed; ++pieces) {
+            w.wait(20ms);
+            w.write("f", std::string(w.content.size(), static_cast<char>('a' + pieces)));
+            last = cutter.next();
+        }
+        CHECK(last.changed);
+        CHECK(pieces <= 3);
+        w.disk().close(writer);
+    }
+}
+
+TEST_CASE("an open file that shrinks during the read is reported as changed") {
+    large_world w;
+    auto cutter = w.cutter({}, true);
+    const auto writer = w.hold("f");
+    CHECK(w.cut(cutter, 4, [&] { w.write("f", w.content.substr(1)); }).changed);
+    w.disk().close(writer);
+}
+
+TEST_CASE("a file that was opened for writing since the scan is reported as changed") {
+    large_world w;
+    auto cutter = w.cutter();
+    const auto writer = w.hold("f");
+    const auto last = w.cut(cutter);
+    CHECK(last.changed);
+    CHECK_FALSE(last.done);
+    w.disk().close(writer);
+}
+
+TEST_CASE("the timestamps of a large file become trusted even if its mtime is in the future") {
+    large_world w;
+    w.set_mtime("f", w.fs().clock_ns() + 3'600'000'000'000);
+    auto early = w.cutter();
+    REQUIRE(w.cut(early).done);
+    CHECK_FALSE(early.take_found().stamps_trusted);
+    w.wait(200ms);
+    auto late = w.cutter();
+    REQUIRE(w.cut(late).done);
+    CHECK(late.take_found().stamps_trusted);
+}
+
+TEST_CASE("a file that was built survives a power failure once its last piece is written") {
+    large_world w(40 << 20);
+    w.make_durable();
+    sync::file_builder<files> builder(w.fs(), w.root(), "large-1", w.content.size());
+    const shared_bytes all = shared_bytes::copy_of(w.content);
+    constexpr std::size_t step = 4 << 20;
+    for (std::size_t at = 0; at < all.size(); at += step)
+        REQUIRE(builder.append({all.slice(at, step)}, at + step == all.size()));
+    CHECK(builder.finish(w.hash()));
+    {
+        auto staging = w.fs().open_directory("/r/.lockstep/staging").value();
+        REQUIRE(w.fs().sync_directory(staging));
+    }
+    w.box().crash(crash_kind::power);
+    CHECK(w.staging().at("large-1") == w.content);
+}
+
+TEST_CASE("a file that does not fit on the disk is not started, and uses no space") {
+    large_world w;
+    sync::file_builder<files> builder(w.fs(), w.root(), "large-1", w.content.size());
+    const shared_bytes all = shared_bytes::copy_of(w.content);
+    const std::uint64_t used = (std::uint64_t{1} << 32) - w.disk().available_bytes();
+    w.disk().set_capacity(used + w.content.size() - 1);
+    CHECK(builder.append({all.slice(0, piece)}, false).error() == errc::no_space);
+    CHECK_FALSE(builder.sync_failed());
+    CHECK(w.staging().empty());
+    w.disk().set_capacity(used + w.content.size());
+    CHECK(builder.append({all}, true));
+    CHECK(builder.finish(w.hash()));
+}
+
+TEST_CASE("still_there is true until the file is removed, replaced or truncated") {
+    large_world w;
+    const auto found = w.status("f");
+    const auto there = [&] { return sync::still_there(w.fs(), w.root(), "f", "", found); };
+    CHECK(there());
+    CHECK_FALSE(sync::still_there(w.fs(), w.root(), "g", "", found));
+    CHECK_FALSE(sync::still_there(w.fs(), w.root(), "f", "f", found));
+    w.write("f", w.content + "more");
+    CHECK(there());
+    SECTION("truncated") { w.write("f", "short"); }
+    SECTION("replaced") {
+        w.remove("f");
+        w.write("f", w.content);
+    }
+    SECTION("removed") { w.remove("f"); }
+    CHECK_FALSE(there());
+}
