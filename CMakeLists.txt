@@ -61,6 +61,8 @@ target_include_directories(lockstep SYSTEM INTERFACE
 if(LOCKSTEP_DEVELOPER)
     find_package(CLI11 REQUIRED)
     find_package(spdlog REQUIRED)
+    find_package(range-v3 REQUIRED)
+    find_package(Catch2 REQUIRED)   # 2.13 or 3
     if(LOCKSTEP_BENCHMARKS)
         find_package(benchmark REQUIRED)
     endif()
@@ -100,7 +102,7 @@ include(${CMAKE_CURRENT_LIST_DIR}/lockstep-targets.cmake)
 target_include_directories(lockstep::lockstep SYSTEM INTERFACE ${XXHASH_INCLUDE_DIR} ${CEREAL_INCLUDE_DIR})
 ]])
     write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
-        COMPATIBILITY SameMinorVersion ARCH_INDEPENDENT)
+        COMPATIBILITY SameMajorVersion ARCH_INDEPENDENT)
     install(FILES ${PROJECT_BINARY_DIR}/lockstep-config.cmake ${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
         DESTINATION ${package_dir} COMPONENT development)
 endif()
@@ -111,8 +113,6 @@ endif()
 
 # --- build settings for the project's programs and tests ---
 
-find_path(CATCH_INCLUDE_DIR NAMES catch2/catch.hpp catch2/catch_all.hpp REQUIRED)
-
 add_library(lockstep_warnings INTERFACE)
 target_compile_options(lockstep_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
@@ -122,20 +122,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
     target_compile_options(lockstep_warnings INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 endif()
 
-# -O1 for the simulator, which is no slower with it.
+# -O1 for the simulator, which is no slower with it, and for the commands of the program.
 add_library(lockstep_quick_build INTERFACE)
 target_compile_options(lockstep_quick_build INTERFACE $<$<CONFIG:Release>:-O1>)
 
 # -Og for tests and small examples. g++ compiles it faster than both -O0 and -O1.
 add_library(lockstep_quickest_build INTERFACE)
 target_compile_options(lockstep_quickest_build INTERFACE $<$<CONFIG:Release>:-Og>)
-
-add_library(lockstep_catch INTERFACE)
-target_include_directories(lockstep_catch SYSTEM INTERFACE ${CATCH_INCLUDE_DIR})
-find_library(CATCH_LIBRARY NAMES Catch2)
-if(CATCH_LIBRARY AND NOT EXISTS ${CATCH_INCLUDE_DIR}/catch2/catch.hpp)
-    target_link_libraries(lockstep_catch INTERFACE ${CATCH_LIBRARY})
-endif()
 
 # The implementation files of Boost and of the library are compiled once for all targets below. One source file per
 # layer keeps rebuilds short, and lets a mutant (sim/mutants) replace a single layer.
@@ -164,11 +157,11 @@ foreach(layer IN LISTS layers)
     file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/${layer}.cpp @ONLY CONTENT "${bodies_of_${layer}}")
     target_sources(lockstep_compiled PRIVATE ${PROJECT_BINARY_DIR}/generated/${layer}.cpp)
 endforeach()
-target_compile_definitions(lockstep_compiled PUBLIC LOCKSTEP_SEPARATE_COMPILATION)
+target_compile_definitions(lockstep_compiled PUBLIC LOCKSTEP_SEPARATE_COMPILATION LOCKSTEP_SEPARATE_DISK_JOBS)
 target_link_libraries(lockstep_compiled PUBLIC lockstep::lockstep lockstep_boost PRIVATE lockstep_warnings)
 
 enable_testing()
-include(tests/long.cmake)
+include(tests/tiers.cmake)
 add_subdirectory(examples)
 add_subdirectory(tests)
 if(LOCKSTEP_BENCHMARKS)

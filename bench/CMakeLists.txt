@@ -30,13 +30,11 @@ target_link_libraries(bench_many_files PRIVATE lockstep_program CLI11::CLI11 loc
 add_executable(bench_simulator ${CMAKE_CURRENT_SOURCE_DIR}/simulator/main.cpp
     ${PROJECT_SOURCE_DIR}/sim/commands/operator_new.cpp)
 set_target_properties(bench_simulator PROPERTIES OUTPUT_NAME simulator)
-target_link_libraries(bench_simulator PRIVATE lockstep_sim_program CLI11::CLI11 lockstep_warnings)
+target_link_libraries(bench_simulator PRIVATE lockstep_sim_program CLI11::CLI11 range-v3::range-v3 lockstep_warnings)
 
 add_dependencies(benchmarks bench_replication_latency bench_many_files bench_simulator)
 
 # Smoke tests: each benchmark must run and print all its fields. They do not check speed.
-add_test(NAME benchmarks_built COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR} --target benchmarks --parallel 2)
-set_tests_properties(benchmarks_built PROPERTIES TIMEOUT 600 LABELS thorough PROCESSORS 2 FIXTURES_SETUP benchmarks)
 add_test(NAME bench
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_replication_latency>
         -DDIRECTORY=${CMAKE_CURRENT_BINARY_DIR} -P ${CMAKE_CURRENT_SOURCE_DIR}/smoke_test.cmake)
@@ -45,4 +43,5 @@ add_test(NAME bench_many_files
         -DDIRECTORY=${CMAKE_CURRENT_BINARY_DIR} -P ${CMAKE_CURRENT_SOURCE_DIR}/many_files/smoke_test.cmake)
 add_test(NAME bench_simulator
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_simulator> -P ${CMAKE_CURRENT_SOURCE_DIR}/simulator/smoke_test.cmake)
-set_tests_properties(bench bench_many_files bench_simulator PROPERTIES TIMEOUT 300 LABELS thorough FIXTURES_REQUIRED benchmarks)
+set_tests_properties(bench bench_many_files bench_simulator PROPERTIES TIMEOUT 300 LABELS bench)
+set_tier(thorough bench bench_many_files bench_simulator NEEDS benchmarks)

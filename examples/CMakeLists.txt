@@ -12,34 +12,28 @@ target_link_libraries(lockstep-simulate-your-storage PRIVATE lockstep_sim_compil
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/storage)
 add_test(NAME example_simulate_your_storage COMMAND lockstep-simulate-your-storage ${CMAKE_CURRENT_BINARY_DIR}/storage 200)
 set_tests_properties(example_simulate_yours example_simulate_your_storage PROPERTIES TIMEOUT 300 LABELS sim)
-long_tests(example_simulate_yours example_simulate_your_storage)
+set_tier(long example_simulate_yours NEEDS lockstep-simulate-yours)
+set_tier(long example_simulate_your_storage NEEDS lockstep-simulate-your-storage)
 
-# The program `lockstep`. Everything but its main() is a library too, so that tests use the one
-# translation unit that instantiates the real node.
+# The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
+# instantiation of the real node. Only the node is fully optimised.
 
-set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/main.cpp)
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/*.cpp)
-list(REMOVE_ITEM sources ${main_source})
+set(node_sources lockstep/real_node.cpp lockstep/disk_jobs.cpp lockstep/describe_entry.cpp)
+add_library(lockstep_real_node STATIC ${node_sources})
+target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
+target_link_libraries(lockstep_real_node PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
 
-if(sources)
-    add_library(lockstep_program STATIC ${sources})
-    target_include_directories(lockstep_program PUBLIC ${PROJECT_SOURCE_DIR})
-    target_link_libraries(lockstep_program
-        PUBLIC lockstep_compiled CLI11::CLI11 spdlog::spdlog PRIVATE lockstep_warnings)
-    # The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
-    set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON)
-    foreach(alone describe_entry printable real_node run_log status_text)
-        set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${alone}.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-    endforeach()
-endif()
+file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
+list(REMOVE_ITEM sources lockstep/main.cpp ${node_sources})
+add_library(lockstep_program STATIC ${sources})
+target_link_libraries(lockstep_program
+    PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog range-v3::range-v3 PRIVATE lockstep_warnings lockstep_quick_build)
+# The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
+set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON)
+set_source_files_properties(lockstep/printable.cpp lockstep/run_log.cpp lockstep/status_text.cpp
+    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-if(EXISTS ${main_source})
-    add_executable(lockstep_main ${main_source})
-    set_target_properties(lockstep_main PROPERTIES
-        OUTPUT_NAME lockstep RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-    target_link_libraries(lockstep_main PRIVATE lockstep_compiled CLI11::CLI11 spdlog::spdlog lockstep_warnings lockstep_quickest_build)
-    if(TARGET lockstep_program)
-        target_link_libraries(lockstep_main PRIVATE lockstep_program)
-    endif()
-    install(TARGETS lockstep_main)
-endif()
+add_executable(lockstep_main lockstep/main.cpp)
+set_target_properties(lockstep_main PROPERTIES OUTPUT_NAME lockstep RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+target_link_libraries(lockstep_main PRIVATE lockstep_program lockstep_warnings lockstep_quickest_build)
+install(TARGETS lockstep_main)

@@ -19,16 +19,18 @@ if(NOT LOCKSTEP_DEVELOPER)
     return()
 endif()
 
-# The implementation files (*.ipp), compiled once.
+# The implementation files (*.ipp) and the disk jobs of the simulated file system, compiled once.
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp @ONLY CONTENT "#include <sim/src.hpp>\n")
-add_library(lockstep_sim_compiled STATIC ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp)
-target_link_libraries(lockstep_sim_compiled PUBLIC lockstep_compiled lockstep_sim PRIVATE lockstep_warnings)
+set(jobs_source ${CMAKE_CURRENT_SOURCE_DIR}/disk_jobs.cpp)
+add_library(lockstep_sim_compiled STATIC ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp ${jobs_source})
+target_link_libraries(lockstep_sim_compiled
+    PUBLIC lockstep_compiled lockstep_sim PRIVATE lockstep_warnings lockstep_quick_build)
 
 set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 # Only the program replaces operator new.
 set(operator_new_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/operator_new.cpp)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
-list(REMOVE_ITEM sources ${main_source} ${operator_new_source})
+list(REMOVE_ITEM sources ${main_source} ${operator_new_source} ${jobs_source})
 # Each report names the commit that the simulator was built from.
 set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 add_custom_target(lockstep_sim_version BYPRODUCTS ${version_source} VERBATIM
@@ -44,23 +46,16 @@ set(probe_source ${CMAKE_CURRENT_BINARY_DIR}/probe_scenarios.cpp)
 file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.scenario)
 embed_probe_scenarios(${probe_source} ${scenarios})
 
-if(sources)
-    add_library(lockstep_sim_program STATIC ${sources} ${version_source} ${view_source} ${probe_source})
-    # The commands are compiled together, because headers take most of the time. The simulations stay separate.
-    set_target_properties(lockstep_sim_program PROPERTIES UNITY_BUILD ON)
-    set_source_files_properties(${CMAKE_CURRENT_SOURCE_DIR}/simulation.cpp ${CMAKE_CURRENT_SOURCE_DIR}/replicated/consensus.cpp
-        ${CMAKE_CURRENT_SOURCE_DIR}/commands/explore.cpp
-        ${version_source} ${view_source} ${probe_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-    add_dependencies(lockstep_sim_program lockstep_sim_version)
-    target_link_libraries(lockstep_sim_program PUBLIC lockstep_sim_compiled PRIVATE CLI11::CLI11 lockstep_warnings lockstep_quick_build)
-endif()
+add_library(lockstep_sim_program STATIC ${sources} ${version_source} ${view_source} ${probe_source})
+# The commands are compiled together, because headers take most of the time. The simulations stay separate.
+set_target_properties(lockstep_sim_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+set_source_files_properties(simulation.cpp replicated/consensus.cpp commands/explore.cpp
+    ${version_source} ${view_source} ${probe_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+add_dependencies(lockstep_sim_program lockstep_sim_version)
+target_link_libraries(lockstep_sim_program
+    PUBLIC lockstep_sim_compiled PRIVATE CLI11::CLI11 range-v3::range-v3 lockstep_warnings lockstep_quick_build)
 
-if(EXISTS ${main_source})
-    add_executable(lockstep-sim ${main_source} ${operator_new_source})
-    set_target_properties(lockstep-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-    target_link_libraries(lockstep-sim PRIVATE lockstep_sim_compiled lockstep_warnings)
-    if(TARGET lockstep_sim_program)
-        target_link_libraries(lockstep-sim PRIVATE lockstep_sim_program)
-    endif()
-    install(TARGETS lockstep-sim)
-endif()
+add_executable(lockstep-sim ${main_source} ${operator_new_source})
+set_target_properties(lockstep-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+target_link_libraries(lockstep-sim PRIVATE lockstep_sim_program lockstep_warnings)
+install(TARGETS lockstep-sim)

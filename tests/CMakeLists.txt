@@ -1,80 +1,72 @@
-# One executable and one ctest entry per area: test_<area> from tests/<area>/*.cpp.
+# One executable for each area: test_<area> from tests/<area>/. One ctest entry for each test file: <area>_<name> runs
+# the cases of <name>_test.cpp.
 
 include(batch.cmake)
 
 add_library(lockstep_test_main STATIC main.cpp)
 target_include_directories(lockstep_test_main PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(lockstep_test_main PUBLIC lockstep_compiled lockstep_catch lockstep_quickest_build PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_test_main
+    PUBLIC lockstep_compiled Catch2::Catch2 lockstep_quickest_build PRIVATE lockstep_warnings)
 
-# Extra libraries that each area links; absent targets are skipped. The real node and the simulated node are each
-# instantiated once, in the libraries of their programs.
-set(lockstep_test_needs_node lockstep_program)
-set(lockstep_test_needs_http lockstep_program)
-set(lockstep_test_needs_program lockstep_program)
-set(lockstep_test_needs_sim lockstep_sim_program)
-# The longest time that an area may take, in seconds, on two slow cores with sanitizers.
-set(lockstep_test_timeout 900)
-set(lockstep_test_timeout_layers 300)
-# These test files get their own ctest entries, so that they run in parallel. Their tests mostly wait.
-set(lockstep_test_parts_program barrier embed file_systems full_disk limits mounts publish restored_state status)
+# Extra libraries that each area links. The real node and the simulated node are each instantiated once, in the
+# libraries of their programs.
+set(libraries_of_explore lockstep_sim_compiled)
+set(libraries_of_mirror lockstep_sim_compiled)
+set(libraries_of_node lockstep_program)
+set(libraries_of_program lockstep_program)
+set(libraries_of_sim lockstep_sim_program)
+
+# Areas and entries that take long to build or to run. All others are everyday tests.
+set(long_tests sim traps program_embed program_file_systems program_full_disk program_mounts)
+
+# The tests of real nodes mostly wait, so they start first.
+set(properties_of_program COST 1900)
+set(properties_of_released COST 1900)
 # Some tests in traps/ limit the latency of an edit, so they must not overlap with the write-heavy live_replication.
-set(lockstep_test_properties_traps RESOURCE_LOCK much_written COST 2500)
-set(lockstep_test_properties_program COST 1900)
-set(lockstep_test_properties_released SKIP_REGULAR_EXPRESSION "skipped: ")
-# Tests that need much CPU run at low priority beside the tests of real nodes, which mostly wait.
+set(properties_of_traps RESOURCE_LOCK much_written COST 2500)
+# Tests that need much CPU run at low priority beside the tests of real nodes.
 set(lockstep_in_the_background nice -n 19)
 
-file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true
-    RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/*)
-foreach(area IN LISTS areas)
-    if(NOT IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${area} OR area MATCHES "^(consumer|failpoints)$")
-        continue()
+# add_file_test(AREA FILE): adds the ctest entry of a test file. Files of one name in one area share an entry.
+function(add_file_test area file)
+    cmake_path(GET file STEM stem)
+    string(REGEX REPLACE "_test$" "" name ${area}_${stem})
+    if(TEST ${name})
+        return()
     endif()
-    file(GLOB_RECURSE tests CONFIGURE_DEPENDS ${area}/*_test.cpp)
-    if(NOT tests)
+    # Time out before ctest does, so that Catch names the hanging case and earlier failures.
+    add_test(NAME ${name} COMMAND timeout --foreground --signal=ABRT 890
+        $<TARGET_FILE:test_${area}> --filenames-as-tags "[#${stem}]")
+    set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS ${area} ${properties_of_${area}})
+    set(tier everyday)
+    if(area IN_LIST long_tests OR name IN_LIST long_tests)
+        set(tier long)
+    endif()
+    set_tier(${tier} ${name} NEEDS test_${area} ${programs_of_${name}})
+endfunction()
+set(programs_of_program_embed lockstep-embed)
+
+file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *)
+list(REMOVE_ITEM areas consumer failpoints)
+foreach(area IN LISTS areas)
+    if(NOT IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${area})
         continue()
     endif()
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${area}/*.cpp)
+    set(tests ${sources})
+    list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
     list(REMOVE_ITEM sources ${tests})
     batch_tests(batches ${area} ${tests})   # the other sources are compiled separately
     add_executable(test_${area} ${sources} ${batches})
-    target_link_libraries(test_${area} PRIVATE lockstep_test_main lockstep_sim_compiled lockstep_warnings)
-    foreach(needed IN LISTS lockstep_test_needs_${area})
-        if(TARGET ${needed})
-            target_link_libraries(test_${area} PRIVATE ${needed})
-        endif()
+    target_link_libraries(test_${area} PRIVATE lockstep_test_main ${libraries_of_${area}} lockstep_warnings)
+    foreach(test IN LISTS tests)
+        add_file_test(${area} ${test})
     endforeach()
-    set(timeout ${lockstep_test_timeout})
-    if(DEFINED lockstep_test_timeout_${area})
-        set(timeout ${lockstep_test_timeout_${area}})
-    endif()
-    # Time out before ctest does, so that Catch names the hanging test and earlier failures.
-    math(EXPR told "${timeout} - 10")
-    set(command timeout --foreground --signal=ABRT ${told} $<TARGET_FILE:test_${area}> --filenames-as-tags)
-    set(entries ${area})
-    set(others "")
-    foreach(part IN LISTS lockstep_test_parts_${area})
-        add_test(NAME ${area}_${part} COMMAND ${command} "[#${part}_test]")
-        list(APPEND entries ${area}_${part})
-        string(APPEND others "~[#${part}_test]")
-    endforeach()
-    add_test(NAME ${area} COMMAND ${command} ${others})
-    set_tests_properties(${entries} PROPERTIES TIMEOUT ${timeout} LABELS ${area} ${lockstep_test_properties_${area}})
-    if(area MATCHES "^(sim|traps)$")   # one takes minutes to compile, the other to run
-        long_tests(${area})
-    else()
-        add_dependencies(everyday_tests test_${area})
-    endif()
 endforeach()
-long_tests(program_embed program_file_systems program_full_disk program_mounts)
 
 # The thread sanitizer preset builds this target: the areas whose tests use several threads.
 add_custom_target(tests_with_threads)
-foreach(area os node)
-    if(TARGET test_${area})
-        add_dependencies(tests_with_threads test_${area})
-    endif()
-endforeach()
+add_dependencies(tests_with_threads test_os test_node)
 
 add_subdirectory(consumer)
 add_subdirectory(failpoints)

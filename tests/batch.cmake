@@ -6,6 +6,10 @@
 set(LOCKSTEP_TESTS_AT_A_TIME 13 CACHE STRING "Test sources that are compiled together, at most")
 
 function(batch_tests out area)
+    if(LOCKSTEP_TESTS_AT_A_TIME EQUAL 1)
+        set(${out} ${ARGN} PARENT_SCOPE)
+        return()
+    endif()
     set(batches "")
     list(LENGTH ARGN left)
     math(EXPR count "(${left} + ${LOCKSTEP_TESTS_AT_A_TIME} - 1) / ${LOCKSTEP_TESTS_AT_A_TIME}")

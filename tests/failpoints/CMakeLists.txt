@@ -1,7 +1,7 @@
 # Runs the real program on a real disk, and kills it or injects an error at the Nth intercepted call. This spot-checks
 # the simulator's results. Sanitizer builds omit the test, because their runtime must be loaded before the shim.
 
-if(NOT TARGET lockstep_main OR CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     return()
 endif()
 
@@ -15,4 +15,4 @@ target_compile_definitions(test_failpoints PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_FAILPOINTS="$<TARGET_FILE:lockstep_failpoints>")
 add_test(NAME failpoints COMMAND test_failpoints)
 set_tests_properties(failpoints PROPERTIES TIMEOUT 300 LABELS program COST 2000)
-long_tests(failpoints)
+set_tier(long failpoints NEEDS test_failpoints)

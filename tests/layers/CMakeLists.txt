@@ -1,10 +1,6 @@
 # Gives the layer test the source directory and, for each area, a list of all files that its headers include
 # transitively. The compiler writes these lists with -M, without compiling.
 
-if(NOT TARGET test_layers)
-    return()
-endif()
-
 set(dependency_dir ${CMAKE_CURRENT_BINARY_DIR}/reached)
 file(MAKE_DIRECTORY ${dependency_dir})
 file(GLOB_RECURSE all_files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.hpp ${PROJECT_SOURCE_DIR}/include/*.ipp)

@@ -5,9 +5,9 @@
 #include <sim/machine/machine.hpp>
 
 #include <lockstep/mirror/displaced/examine_displaced.hpp>
-#include <lockstep/mirror/recovery/recovery.hpp>
-#include <lockstep/mirror/scan/scanner.hpp>
-#include <lockstep/mirror/write/materialiser.hpp>
+#include <lockstep/mirror/recovery/recovery_job.hpp>
+#include <lockstep/mirror/scan/scan_job.hpp>
+#include <lockstep/mirror/write/write_job.hpp>
 #include <lockstep/storage/journal.hpp>
 
 #include <tests/catch.hpp>
@@ -148,11 +148,11 @@ public:
         journal_.emplace(fs(), fs().open_directory("/s").value(), "synced", "synced");
         const auto opened = journal_->open();
         REQUIRE_FALSE(opened.error.code);
-        return sync::disk_recovery<files>(fs(), root_, sync::replay_journal(opened.records).value()).run();
+        return sync::run_recovery(fs(), root_, sync::replay_journal(opened.records).value(), {});
     }
 
     sync::disk_result materialise(std::vector<sync::disk_action> actions) {
-        return sync::materialiser<files, journal_type>(fs(), *journal_, {root_, std::move(actions), ++nonce_}).run();
+        return sync::run_batch(fs(), *journal_, {root_, std::move(actions), ++nonce_});
     }
     sync::scan_result<files::directory> scan(const sync::local_tree& local, std::vector<sync::scan_target> targets,
                                              const std::function<void(sync::scan_request&)>& change = {}) {
@@ -162,7 +162,7 @@ public:
         request.targets = std::move(targets);
         request.inline_max = 1 << 20;
         if (change) change(request);
-        return sync::scanner<files>(fs(), std::move(request)).run();
+        return sync::run_scan(fs(), std::move(request));
     }
     /// Returns all findings of a full scan. Descends into each directory that a scan returns, as the node does.
     std::vector<sync::finding> scan_all(const sync::local_tree& local, bool grace_over = true) {

@@ -10,6 +10,7 @@
 #include <lockstep/testing/manual_runtime.hpp>
 #include <lockstep/transfer/content_exchange.hpp>
 
+#include <tests/mirror/memory_journal.hpp>
 #include <tests/mirror/memory_store.hpp>
 
 #include <algorithm>
@@ -27,15 +28,6 @@ using namespace lockstep;
 namespace native = std::filesystem;
 
 using disk_type = testing::faulty_file_system<os::posix_file_system>;
-
-/// Records kept in memory: a journal that outlives its node.
-struct memory_journal {
-    result<> append(const std::vector<byte_buffer>& more, bool) {
-        records.insert(records.end(), more.begin(), more.end());
-        return {};
-    }
-    std::vector<byte_buffer> records;
-};
 
 struct no_watcher {
     template <class Directory>
@@ -256,7 +248,7 @@ private:
             sync::with_decided_edits(state->synced, sync::read_proposals(s.proposals->records), s.ended, s.committed);
         auto changes = sync::changed_since(known.local, s.committed);
         const auto synced = std::exchange(state->synced, known.local);
-        auto recovered = sync::disk_recovery<disk_type>(fs_, root, std::move(*state), std::move(changes)).run();
+        auto recovered = sync::run_recovery(fs_, root, std::move(*state), std::move(changes));
         (void)sync::durable_part(recovered.state.synced, synced, known);
         s.proposals->records = sync::encode_unsynced(recovered.state.synced, synced, known.unsynced);
         recovered.unsynced = std::move(known.unsynced);

@@ -1,9 +1,5 @@
 # End-to-end tests: test_program and the live example's test script both start the real program.
 
-if(NOT TARGET test_program)
-    return()
-endif()
-
 add_dependencies(test_program lockstep_main)
 target_compile_definitions(test_program PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_EMBED="$<TARGET_FILE:lockstep-embed>"
@@ -17,20 +13,22 @@ add_test(NAME live_replication
 set_tests_properties(live_replication PROPERTIES TIMEOUT 600 LABELS program COST 3000 RESOURCE_LOCK much_written ENVIRONMENT
     "LOCKSTEP_DEMO_PROGRAM=$<TARGET_FILE:lockstep_main>;LOCKSTEP_DEMO_DATA=${PROJECT_BINARY_DIR}/live_replication;\
 LOCKSTEP_DEMO_RAFT_PORT=8050;LOCKSTEP_DEMO_ADMIN_PORT=9050;LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
-long_tests(live_replication)
+set_tier(long live_replication NEEDS lockstep_main)
 
 # The same on other file systems; skipped where they cannot be mounted.
 set(port 8060)
 foreach(kind tmpfs btrfs xfs overlay)
     math(EXPR admin_port "${port} + 1000")
     add_test(NAME live_replication_${kind} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on_file_system.sh ${kind})
-    set_tests_properties(live_replication_${kind} PROPERTIES TIMEOUT 1800 LABELS thorough SKIP_RETURN_CODE 77 RESOURCE_LOCK much_written
+    set_tests_properties(live_replication_${kind} PROPERTIES TIMEOUT 1800 LABELS program RESOURCE_LOCK much_written
         ENVIRONMENT "LOCKSTEP_DEMO_PROGRAM=$<TARGET_FILE:lockstep_main>;LOCKSTEP_DEMO_RAFT_PORT=${port};\
 LOCKSTEP_DEMO_ADMIN_PORT=${admin_port};LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
+    set_tier(thorough live_replication_${kind} NEEDS lockstep_main)
     math(EXPR port "${port} + 10")
 endforeach()
 
 # Cases from real use, kept beside the checkout. Some measure how long a directory is missing, so they run alone.
 add_test(NAME fault_cases COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fault_cases.sh)
-set_tests_properties(fault_cases PROPERTIES TIMEOUT 1200 LABELS thorough SKIP_RETURN_CODE 77 RUN_SERIAL ON
+set_tests_properties(fault_cases PROPERTIES TIMEOUT 1200 LABELS program RUN_SERIAL ON
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+set_tier(thorough fault_cases NEEDS lockstep_main)

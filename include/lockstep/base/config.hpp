@@ -3,6 +3,9 @@
 // For separate compilation, define LOCKSTEP_SEPARATE_COMPILATION in all translation units of the program, and include
 // <lockstep/src.hpp> in exactly one. The functions in impl/*.ipp are then compiled only there. The macro does not
 // change layout or behaviour.
+//
+// Lockstep's own build also defines LOCKSTEP_SEPARATE_DISK_JOBS. The headers mirror/*/*_job.hpp then only declare their
+// templates, and one source for each file system instantiates them. Other projects leave this macro undefined.
 #pragma once
 
 #ifdef LOCKSTEP_SEPARATE_COMPILATION

@@ -19,7 +19,7 @@
 #include <lockstep/mirror/local/callbacks.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
-#include <lockstep/mirror/recovery/recovery.hpp>
+#include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/scan/folder_reader.hpp>
 #include <lockstep/mirror/scan/scan_records.hpp>
 #include <lockstep/mirror/write/folder_writer.hpp>

@@ -6,7 +6,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/mirror/edits/proposed_edits.hpp>
-#include <lockstep/mirror/recovery/recovery.hpp>
+#include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/seen_versions.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/state_directory.hpp>
@@ -86,7 +86,7 @@ public:
                     changes = sync::changed_since(known.local, changes.now);
                 }
             const auto synced = std::exchange(disk.synced, known.local);
-            auto recovered = sync::disk_recovery<FileSystem>(fs, root, std::move(disk), std::move(changes)).run();
+            auto recovered = sync::run_recovery(fs, root, std::move(disk), std::move(changes));
             if (recovered.root_error) return attempt{std::move(recovered), root.native_path};
             auto written = state->record(recovered, synced, std::move(known));
             if (!written) {

@@ -9,7 +9,7 @@
 #include <lockstep/mirror/local/file_system_probe.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
 #include <lockstep/mirror/local/root.hpp>
-#include <lockstep/mirror/recovery/recovery.hpp>
+#include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/relocated_records.hpp>
 #include <lockstep/mirror/recovery/stray_files.hpp>
 #include <lockstep/node/copied_state.hpp>

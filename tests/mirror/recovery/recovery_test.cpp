@@ -28,7 +28,7 @@ struct parked_world : disk_world {
     recovered_disk recover(const folder::tree& committed) {
         journal_state state;
         auto changes = changed_since(state.synced, committed);
-        return disk_recovery<files>(fs(), root(), std::move(state), std::move(changes)).run();
+        return run_recovery(fs(), root(), std::move(state), std::move(changes));
     }
 };
 
@@ -122,14 +122,14 @@ TEST_CASE("staged files without an intent are removed, unless intents may have b
     journal_state state;
     SECTION("after a journal was damaged") {
         state.damaged = true;
-        (void)disk_recovery<files>(w.fs(), w.root(), std::move(state)).run();
+        (void)run_recovery(w.fs(), w.root(), std::move(state), {});
         CHECK(w.disk().find("/r/" + staging + "kept-1-1-1"));
         CHECK(w.disk().find("/r/" + staging + "kept-1-2"));
         // The next start leaves them alone.
-        (void)disk_recovery<files>(w.fs(), w.root(), {}).run();
+        (void)run_recovery(w.fs(), w.root(), {}, {});
         CHECK(w.disk().find("/r/" + staging + "kept-1-1-1"));
     }
-    SECTION("otherwise") { (void)disk_recovery<files>(w.fs(), w.root(), std::move(state)).run(); }
+    SECTION("otherwise") { (void)run_recovery(w.fs(), w.root(), std::move(state), {}); }
     CHECK(w.disk().find("/r/" + staging + "kept-1-1"));
     CHECK(!w.disk().find("/r/" + staging + "new-1-1"));
     CHECK(!w.disk().find("/r/" + staging + "new-1-2"));
@@ -155,7 +155,7 @@ TEST_CASE("a file that moved keeps its entry, unless its old path holds a newer 
         folder::tree committed;
         committed.put(committed_file(newer ? "decided, and not recorded" : "recorded"));
         auto changes = changed_since(state.synced, committed);
-        const auto recovered = disk_recovery<files>(w.fs(), w.root(), std::move(state), std::move(changes)).run();
+        const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
         const local_record* at_v = recovered.state.synced.find_inode(w.status("v"));
         CHECK((at_v == nullptr) == newer);  // otherwise a scan would report a move
         REQUIRE(recovered.state.synced.find(lost));
@@ -178,7 +178,7 @@ TEST_CASE("an edit from another node follows a moved file, unless the edit may b
     committed.put(committed_file("edited since"));
     auto changes = changed_since(state.synced, committed);
     if (is_own) changes.own_edits.insert(lost);
-    const auto recovered = disk_recovery<files>(w.fs(), w.root(), std::move(state), std::move(changes)).run();
+    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
     const bool follows = recovered.state.synced.find_inode(w.status("v")) != nullptr;
     CHECK(follows == (knows_own && !is_own));
 }
@@ -205,7 +205,7 @@ TEST_CASE("after a power failure, a new file at the old path of a moved file is 
     auto changes = changed_since(state.synced, committed);
     REQUIRE(changes.moved.size() == 1);
     changes.moved.front().maybe_done = maybe_done;
-    const auto recovered = disk_recovery<files>(w.fs(), w.root(), std::move(state), std::move(changes)).run();
+    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
     CHECK((recovered.state.synced.find(lost) == nullptr) == (doubted && maybe_done));
 }
 
@@ -231,7 +231,7 @@ TEST_CASE("recovery syncs the directory of a completed step before it records th
         journal_state state;
         state.synced.put(*intent.expected);
         state.intents.emplace(intent.staged, intent);
-        const auto recovered = disk_recovery<files>(w.fs(), w.root(), std::move(state)).run();
+        const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), {});
         CHECK_FALSE(recovered.root_error);
         CHECK(w.disk().is_durable_name(*w.disk().find("/r/d"), "f"));
     }
@@ -270,7 +270,7 @@ TEST_CASE("recovery records no cycle when a directory and its parent have change
         stood(b, {a, "b"}, {root_entry, "b"}, "b");
         stood(f, {a, "f"}, {a, "f"}, "b/a/f");
         auto changes = changed_since(state.synced, committed);
-        const auto recovered = disk_recovery<files>(w.fs(), w.root(), std::move(state), std::move(changes)).run();
+        const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
         const local_tree& known = recovered.state.synced;
         known.for_each([&](const local_record& r) { CHECK(known.is_rooted(r.id)); });
         CHECK(known.path_of(a) == (another ? std::nullopt : std::optional<std::string>("b/a")));

@@ -163,8 +163,7 @@ TEST_CASE("another disk at a mount point is detected even if its top has the sam
     sync::disk_request request{w.root(), {confirm}, 77};
     request.volume = "media";
     request.volume_entry = id(1);
-    const auto told =
-        sync::materialiser<files, disk_world::journal_type>(w.fs(), w.journal(), std::move(request)).run();
+    const auto told = sync::run_batch(w.fs(), w.journal(), std::move(request));
     REQUIRE(told.outcomes.at(0).record.volume == 77);
     local.put(told.outcomes.at(0).record);
     CHECK(missing() == sync::hold::none);
@@ -187,8 +186,7 @@ TEST_CASE("another disk at a mount point is detected even if its top has the sam
     request.volume = "media";
     request.volume_entry = id(1);
     request.volume_number = 77;
-    const auto refused =
-        sync::materialiser<files, disk_world::journal_type>(w.fs(), w.journal(), std::move(request)).run();
+    const auto refused = sync::run_batch(w.fs(), w.journal(), std::move(request));
     CHECK(refused.outcomes.at(0).what == sync::disk_outcome::status::retry);
     CHECK_FALSE(w.disk().find("/r/media/album"));
     REQUIRE(w.disk().unmount(second, sim::unmount_mode::lazy));

@@ -131,7 +131,7 @@ TEST_CASE("after a restart, a file that replaced another spelling of its new nam
     e.placement_version = log_index(4);
     committed.put(e);
     auto changes = changed_since(state.synced, committed);
-    const auto recovered = disk_recovery<files>(w.fs(), w.root(), std::move(state), std::move(changes)).run();
+    const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
     CHECK(recovered.state.synced.path_of(id(3)) == "draft");
 }
 

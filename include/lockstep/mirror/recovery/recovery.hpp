@@ -127,4 +127,9 @@ private:
     committed_changes changes_;
 };
 
+template <file_system FileSystem>
+recovered_disk run_recovery(FileSystem& fs, root_location where, journal_state state, committed_changes changes) {
+    return disk_recovery<FileSystem>(fs, std::move(where), std::move(state), std::move(changes)).run();
+}
+
 }  // namespace lockstep::sync

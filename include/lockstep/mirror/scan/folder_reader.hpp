@@ -14,9 +14,9 @@
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/scan/incomplete_moves.hpp>
 #include <lockstep/mirror/scan/open_file_pace.hpp>
+#include <lockstep/mirror/scan/scan_job.hpp>
 #include <lockstep/mirror/scan/scan_queue.hpp>
 #include <lockstep/mirror/scan/scan_records.hpp>
-#include <lockstep/mirror/scan/scanner.hpp>
 #include <lockstep/mirror/scan/stale_listings.hpp>
 #include <lockstep/mirror/scan/unseen_changes.hpp>
 #include <lockstep/mirror/scan/waiting_links.hpp>
@@ -184,9 +184,7 @@ public:
         std::erase_if(targets, [](const sync::scan_target& target) { return target.names_only; });
         offload(
             rt_, lane::scan,
-            [&fs = fs_, request = std::move(request)]() mutable {
-                return sync::scanner<FileSystem>(fs, std::move(request)).run();
-            },
+            [&fs = fs_, request = std::move(request)]() mutable { return sync::run_scan(fs, std::move(request)); },
             alive_.guard([this, in_background, generation = batch.generation,
                           targets = std::move(targets)](sync::scan_result<directory> result) mutable {
                 scanned(std::move(result), std::move(targets), generation, in_background);

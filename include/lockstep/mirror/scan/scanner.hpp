@@ -490,4 +490,9 @@ private:
     std::size_t bytes_read_ = 0;
 };
 
+template <file_system FileSystem>
+scan_result<typename FileSystem::directory> run_scan(FileSystem& fs, scan_request request) {
+    return scanner<FileSystem>(fs, std::move(request)).run();
+}
+
 }  // namespace lockstep::sync

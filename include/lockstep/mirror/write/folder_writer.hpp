@@ -18,11 +18,11 @@
 #include <lockstep/mirror/write/batch_contents.hpp>
 #include <lockstep/mirror/write/cross_volume_steps.hpp>
 #include <lockstep/mirror/write/disk_steps.hpp>
-#include <lockstep/mirror/write/materialiser.hpp>
 #include <lockstep/mirror/write/publications.hpp>
 #include <lockstep/mirror/write/step_scans.hpp>
 #include <lockstep/mirror/write/taken_names.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
+#include <lockstep/mirror/write/write_job.hpp>
 #include <lockstep/mirror/write/write_obstacles.hpp>
 
 #include <algorithm>
@@ -296,7 +296,7 @@ private:
         offload(
             rt_, lane::files,
             [&fs = fs_, journal = journal_, request = std::move(request)]() mutable {
-                return sync::materialiser<FileSystem, Journal>(fs, *journal, std::move(request)).run();
+                return sync::run_batch(fs, *journal, std::move(request));
             },
             alive_.guard([this, copy](sync::disk_result result) { materialised(*copy, std::move(result)); }));
     }

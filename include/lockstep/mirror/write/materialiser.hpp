@@ -261,4 +261,9 @@ private:
     std::map<entry_id, file_status> latest_;  ///< the file status of each entry after earlier steps of this batch
 };
 
+template <file_system FileSystem, class Journal>
+disk_result run_batch(FileSystem& fs, Journal& journal, disk_request request) {
+    return materialiser<FileSystem, Journal>(fs, journal, std::move(request)).run();
+}
+
 }  // namespace lockstep::sync

@@ -1,0 +1,16 @@
+// Instantiates the scanner, the materialiser and recovery for the real file system (base/config.hpp).
+#include <lockstep/mirror/recovery/recovery.hpp>
+#include <lockstep/mirror/scan/scanner.hpp>
+#include <lockstep/mirror/write/materialiser.hpp>
+#include <lockstep/os/posix_file_system.hpp>
+#include <lockstep/storage/journal.hpp>
+
+namespace lockstep::sync {
+
+using disk = os::posix_file_system;
+
+template scan_result<disk::directory> run_scan(disk&, scan_request);
+template disk_result run_batch(disk&, storage::journal<disk>&, disk_request);
+template recovered_disk run_recovery(disk&, root_location, journal_state, committed_changes);
+
+}  // namespace lockstep::sync
