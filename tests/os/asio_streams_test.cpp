@@ -104,7 +104,7 @@ TEST_CASE("asio_streams resolves names") {
     boost::system::error_code unknown;
     boost::asio::ip::tcp::resolver(f.runtime_.context()).resolve("localhost", "", unknown);
     if (unknown) {
-        WARN("this machine has no name to resolve");
+        report_skip("this machine has no name to resolve");
         return;
     }
     REQUIRE(f.listener().listen("localhost:0", [&](std::shared_ptr<asio_stream>) { accepted = true; }));

@@ -78,7 +78,7 @@ TEST_CASE("next_data() finds the data after a hole") {
     CHECK(w.fs.next_data(file, 0).value() == 0);
     const std::uint64_t next = w.fs.next_data(file, far / 2).value();
     if (next == far / 2) {
-        WARN("not run: this file system tells of no holes");
+        report_skip("this file system tells of no holes");
         return;
     }
     CHECK(next == far);

@@ -61,7 +61,7 @@ struct world {
     /// Returns false if the file system does not support such attributes.
     bool set(const std::string& name, const char* attribute, const std::string& value) const {
         if (::setxattr(path(name).c_str(), attribute, value.data(), value.size(), 0) == 0) return true;
-        WARN("not run: " << attribute << " cannot be set here");
+        report_skip(std::string(attribute) + " cannot be set here");
         return false;
     }
     std::string get(const std::string& name, const char* attribute) const {
@@ -81,7 +81,7 @@ struct world {
 
 bool is_root() {
     if (::geteuid() == 0) return true;
-    WARN("not run: it needs root");
+    report_skip("it needs root");
     return false;
 }
 
@@ -182,7 +182,7 @@ TEST_CASE("a new file gets the exact mtime of the old one, even outside the 64-b
     const std::array<timespec, 2> times{timespec{in_2300, 0}, timespec{in_2300, 0}};
     REQUIRE(::utimensat(AT_FDCWD, w.path("place/file").c_str(), times.data(), 0) == 0);
     if (w.status("place/file").st_mtim.tv_sec != in_2300) {
-        WARN("not run: this file system does not hold the year 2300");
+        report_skip("this file system does not hold the year 2300");
         return;
     }
     CHECK(w.fs.status_at(w.open("place"), "file").value().mtime_ns == last);

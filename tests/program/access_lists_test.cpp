@@ -12,10 +12,10 @@ namespace fs = std::filesystem;
 namespace {
 
 struct nodes : cluster {
-    /// Runs setfacl. Warns and returns false if it fails, so that the test can be skipped.
+    /// Runs setfacl. Reports a skip and returns false if it fails, so that the test can be skipped.
     static bool set(const std::string& change, const fs::path& path) {
         if (std::system(("setfacl " + change + " " + path.string() + " >/dev/null 2>&1").c_str()) == 0) return true;
-        WARN("not run: setfacl fails here");
+        report_skip("setfacl fails here");
         return false;
     }
     static std::string list(const fs::path& path) {

@@ -147,7 +147,7 @@ TEST_CASE("a directory or state directory without read or write permission is re
         as_user = {"setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"};
         const std::string can = "setpriv --reuid 65534 --regid 65534 --clear-groups test -x '" LOCKSTEP_PROGRAM "'";
         if (std::system((can + " 2>/dev/null").c_str()) != 0) {
-            WARN("not run: the program cannot be run as another user here");
+            report_skip("the program cannot be run as another user here");
             return;
         }
     }
@@ -172,7 +172,7 @@ TEST_CASE("a directory or state directory without read or write permission is re
 TEST_CASE("without inotify instances a node names the limit and polls, but --watcher inotify is refused") {
     const std::string limit = "echo 0 >/proc/sys/user/max_inotify_instances";
     if (std::system(("unshare --user --map-root-user sh -c '" + limit + "' 2>/dev/null").c_str()) != 0) {
-        WARN("not run: a user namespace with a limit of its own cannot be made here");
+        report_skip("a user namespace with a limit of its own cannot be made here");
         return;
     }
     const arguments limited{"unshare", "--user", "--map-root-user", "sh", "-c", limit + " && exec \"$@\"", "sh"};

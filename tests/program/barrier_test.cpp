@@ -33,11 +33,11 @@ struct writer {
     int fd;
 };
 
-/// Sets `wrapper` to run a node as root without the capabilities that bypass file permissions. Warns and returns false
+/// Sets `wrapper` to run a node as root without the capabilities that bypass file permissions. Reports a skip and returns false
 /// if that is not possible here.
 bool limit_rights(arguments& wrapper) {
     if (::geteuid() != 0 || std::system("command -v setpriv >/dev/null") != 0) {
-        WARN("not run: it needs root and setpriv");
+        report_skip("it needs root and setpriv");
         return false;
     }
     wrapper = {"setpriv", "--bounding-set=-dac_override,-dac_read_search,-fowner"};
@@ -52,7 +52,7 @@ public:
         const std::string make = "truncate -s 64M " + image + " && mkfs.ext4 -q -I 128 " + image +
                                  " && mount -o loop " + image + " " + at.string();
         mounted_ = ::geteuid() == 0 && std::system(("(" + make + ") >/dev/null 2>&1").c_str()) == 0;
-        if (!mounted_) WARN("not run: no ext4 with small inodes can be mounted here");
+        if (!mounted_) report_skip("no ext4 with small inodes can be mounted here");
     }
     coarse_disk(const coarse_disk&) = delete;
     coarse_disk& operator=(const coarse_disk&) = delete;

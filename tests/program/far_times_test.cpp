@@ -34,7 +34,7 @@ struct old_disk {
         const std::string command = "(truncate -s 32M " + image.string() + " && mkfs.ext4 -q -I 128 " + image.string() +
                                     " && mount -o loop " + image.string() + " " + at.string() + ") >/dev/null 2>&1";
         is_mounted = ::geteuid() == 0 && std::system(command.c_str()) == 0;
-        if (!is_mounted) WARN("not run: no ext4 file system can be mounted here");
+        if (!is_mounted) report_skip("no ext4 file system can be mounted here");
     }
     old_disk(const old_disk&) = delete;
     old_disk& operator=(const old_disk&) = delete;
@@ -53,7 +53,7 @@ TEST_CASE("an mtime in the year 2300 survives a restart and a chmod on another n
     nodes.write(1, "file", "one\n");
     set_time(nodes.dir[1] / "file", in_2300, 0);
     if (time_of(nodes.dir[1] / "file").tv_sec != in_2300) {
-        WARN("not run: this file system does not hold the year 2300");
+        report_skip("this file system does not hold the year 2300");
         return;
     }
     nodes.start();

@@ -17,7 +17,7 @@ public:
     /// `make` is a shell command that mounts a file system on `at`.
     mounted(const std::string& make, fs::path at) : at_(std::move(at)) {
         is_mounted_ = ::geteuid() == 0 && std::system(("(" + make + ") >/dev/null 2>&1").c_str()) == 0;
-        if (!is_mounted_) WARN("not run: this fails here: " + make);
+        if (!is_mounted_) report_skip("this fails here: " + make);
     }
     mounted(const mounted&) = delete;
     mounted& operator=(const mounted&) = delete;
@@ -404,7 +404,7 @@ TEST_CASE("a barrier names a file that belongs on a FUSE mount whose process has
     fs::create_directory(at);
     std::ofstream(below / "old") << "old";
     if (::geteuid() != 0 || !fs::exists("/usr/bin/bindfs")) {
-        WARN("not run: it needs root and bindfs");
+        report_skip("it needs root and bindfs");
         return;
     }
     process daemon(n.host, {"-f", below.string(), at.string()}, {}, "/usr/bin/bindfs");

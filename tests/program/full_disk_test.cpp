@@ -16,7 +16,7 @@ public:
     small_disk(const fs::path& at, int megabytes) : at_(at) {
         fs::create_directories(at);
         mounted_ = ::mount("tmpfs", at.c_str(), "tmpfs", 0, size(megabytes).c_str()) == 0;
-        if (!mounted_) WARN("not run: nothing can be mounted here");
+        if (!mounted_) report_skip("nothing can be mounted here");
         else fs::permissions(at, fs::perms(0755));
     }
     small_disk(const small_disk&) = delete;

@@ -98,7 +98,7 @@ TEST_CASE("a peer is reached by a name whose first address does not answer") {
     std::ofstream(hosts) << "127.0.0.1 localhost\n127.0.0.1 peer.test\n127.0.0.2 peer.test\n";
     const std::string mount = "mount --bind " + hosts.string() + " /etc/hosts";
     if (::geteuid() != 0 || std::system(("unshare --mount sh -c '" + mount + "' >/dev/null 2>&1").c_str()) != 0) {
-        WARN("not run: it needs a mount name space of its own");
+        report_skip("it needs a mount name space of its own");
         return;
     }
     // The peer's first address either has a full listen queue, or accepts connections and never answers.

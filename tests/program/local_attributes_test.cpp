@@ -30,7 +30,7 @@ std::string note_on(const fs::path& path) {
 
 bool is_root() {
     if (::geteuid() == 0) return true;
-    WARN("not run: it needs root");
+    report_skip("it needs root");
     return false;
 }
 
@@ -127,7 +127,7 @@ TEST_CASE("a directory that another node moves to a mounted disk keeps its owner
     const fs::path top = nodes.dir[2];
     for (const char* name : {"disk", "uploads"}) fs::create_directory(top / name);
     if (::mount("none", (top / "disk").c_str(), "tmpfs", 0, "mode=755") != 0) {
-        WARN("not run: nothing can be mounted here");
+        report_skip("nothing can be mounted here");
         return;
     }
     nodes.write(2, "uploads/photo", "a photo");

@@ -22,13 +22,13 @@ public:
     disk& operator=(const disk&) = delete;
     ~disk() { unmount(); }
 
-    /// Warns and returns false if mounting is not possible here.
+    /// Reports a skip and returns false if mounting is not possible here.
     bool mount(const fs::path& at, const std::string& options = "loop") {
         unmount();
         const std::string command =
             "mount -o " + options + " " + image_.string() + " " + at.string() + " >/dev/null 2>&1";
         if (!made_ || std::system(command.c_str()) != 0) {
-            WARN("not run: no ext4 file system can be mounted here");
+            report_skip("no ext4 file system can be mounted here");
             return false;
         }
         at_ = at;
@@ -235,7 +235,7 @@ TEST_CASE("mounting a device over a file removes nothing on other nodes") {
     REQUIRE(n.barrier(1).code == 0);
     const std::string report = (n.dir[1] / "full/report").string();
     if (::mount("/dev/null", report.c_str(), nullptr, MS_BIND, nullptr) != 0) {
-        WARN("not run: nothing can be mounted here");
+        report_skip("nothing can be mounted here");
         return;
     }
     CHECK(within(seconds(20), [&] { return n.names("full/report"); }));
@@ -253,7 +253,7 @@ TEST_CASE("a file that is mounted over two others is replicated under both names
     for (const char* name : {"x", "y"}) {
         n.write(1, name, "");
         if (::mount(outside.c_str(), (n.dir[1] / name).c_str(), nullptr, MS_BIND, nullptr) != 0) {
-            WARN("not run: nothing can be mounted here");
+            report_skip("nothing can be mounted here");
             return;
         }
     }

@@ -15,7 +15,7 @@ TEST_CASE("a barrier lists ten unwritable paths and counts the rest") {
     REQUIRE(n.barrier(1).code == 0);
     const std::string all = (n.dir[2] / "page*").string();
     if (::geteuid() != 0 || std::system(("chattr +i " + all + " 2>/dev/null").c_str()) != 0) {
-        WARN("not run: no file can be made immutable here");
+        report_skip("no file can be made immutable here");
         return;
     }
     for (int i = 0; i < count; ++i) n.write(1, page(i), "two\n");

@@ -23,7 +23,7 @@ struct btrfs_cluster : cluster {
         is_made = ::geteuid() == 0 &&
                   shell("truncate -s 300M " + image + " && mkfs.btrfs -q " + image + " && mount -o loop " + image +
                         " " + disk.string() + " && btrfs subvolume create " + dir[2].string());
-        if (!is_made) WARN("not run: no Btrfs can be mounted here");
+        if (!is_made) report_skip("no Btrfs can be mounted here");
     }
     ~btrfs_cluster() { (void)::umount2(disk.c_str(), MNT_DETACH); }
     void make_snapshot() const { REQUIRE(shell("btrfs subvolume snapshot " + dir[2].string() + " " + backup)); }

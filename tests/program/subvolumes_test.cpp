@@ -17,7 +17,7 @@ struct nodes : cluster {
                                  image + " " + at + " && btrfs subvolume create " + at + "/sub";
         is_made = ::geteuid() == 0 && shell(make);
         if (!is_made) {
-            WARN("not run: no Btrfs can be mounted here");
+            report_skip("no Btrfs can be mounted here");
             return;
         }
         write(2, "sub/file", "one\n");

@@ -4,7 +4,6 @@
 
 #include <cstdlib>
 #include <fstream>
-#include <iostream>
 #include <map>
 #include <sstream>
 #include <string>
@@ -157,7 +156,7 @@ TEST_CASE("a joint quorum needs both of its majorities") {
 TEST_CASE("the quorums agree with etcd's cases") {
     const char* const folder = std::getenv("LOCKSTEP_CONFORMANCE_DIR");
     if (folder == nullptr) {
-        std::cout << "skipped: the quorums agree with etcd's cases (LOCKSTEP_CONFORMANCE_DIR is not set)\n";
+        report_skip("LOCKSTEP_CONFORMANCE_DIR is not set");
         return;
     }
     for (const auto* name : {"majority_commit", "majority_vote", "joint_commit", "joint_vote"}) {

@@ -5,7 +5,6 @@
 
 #include <cstdlib>
 #include <filesystem>
-#include <iostream>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,7 +15,7 @@ using namespace program_test;
 namespace fs = std::filesystem;
 
 /// Returns one directory per release. Each has the binary `lockstep` and `state.tar.xz`, an archive of three nodes'
-/// directories. Prints a "skipped" message if there are none.
+/// directories. Reports a skip if there are none.
 inline std::vector<fs::path> releases() {
     const char* const said = std::getenv("LOCKSTEP_RELEASED_DIR");
     const fs::path all = said ? fs::path(said) : fs::path(LOCKSTEP_SOURCE_DIR) / "../shared/released";
@@ -24,7 +23,7 @@ inline std::vector<fs::path> releases() {
     std::error_code missing;
     for (const auto& item : fs::directory_iterator(all, missing))
         if (fs::exists(item.path() / "state.tar.xz")) found.push_back(item.path());
-    if (found.empty()) std::cout << "skipped: no state of a release in " << all.lexically_normal().string() << '\n';
+    if (found.empty()) report_skip("no state of a release in " + all.lexically_normal().string());
     return found;
 }
 

@@ -67,7 +67,7 @@ TEST_CASE("a disk that is not mounted at the first start after an upgrade remove
         const fs::path disk = c.host.make("disk"), media = c.dir[1] / "media";
         fs::create_directory(media);
         if (::mount(disk.c_str(), disk.c_str(), "tmpfs", is_same_device ? MS_BIND : 0, "mode=755") != 0) {
-            WARN("not run: nothing can be mounted here");
+            report_skip("nothing can be mounted here");
             return;
         }
         const auto plug_in = [&] { REQUIRE(::mount(disk.c_str(), media.c_str(), nullptr, MS_BIND, nullptr) == 0); };

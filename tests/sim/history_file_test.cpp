@@ -6,7 +6,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 #include <sstream>
 
 using namespace lockstep;
@@ -102,11 +101,10 @@ TEST_CASE("describe formats an operation with its client and lines") {
     CHECK(check(h, {}).what == verdict::linearizable);
 }
 
-/// A separate ctest test, so that ctest reports it as skipped if the collection is missing.
-TEST_CASE("every history of Porcupine's collection gets its expected verdict", "[.porcupine]") {
+TEST_CASE("every history of Porcupine's collection gets its expected verdict") {
     const char* conformance = std::getenv("LOCKSTEP_CONFORMANCE_DIR");
     if (conformance == nullptr) {
-        std::cout << "skipped: LOCKSTEP_CONFORMANCE_DIR is not set\n";
+        report_skip("LOCKSTEP_CONFORMANCE_DIR is not set");
         return;
     }
     const std::filesystem::path top = std::filesystem::path(conformance) / "porcupine";

@@ -239,7 +239,7 @@ TEST_CASE("mounts give the same results and events as on the real kernel") {
     own_mounts.join();
     std::filesystem::remove_all(top);
     if (!possible) {
-        WARN("skipped: mounts need root");
+        report_skip("mounts need root");
         return;
     }
     CHECK(on_a_simulated_one() == real);

@@ -47,7 +47,7 @@ TEST_CASE("row 1: files created before their directory is watched are replicated
 
 TEST_CASE("row 1: a new git repository is replicated intact") {
     if (std::system("git --version >/dev/null 2>&1") != 0) {
-        WARN("skipped: there is no git here");
+        report_skip("there is no git here");
         return;
     }
     three_nodes nodes;

@@ -15,7 +15,7 @@ arguments without_leases(const std::string& options) {
 
 bool can_be_tried() {
     const bool can = ::geteuid() == 0 && std::system("setpriv --bounding-set=-lease true 2>/dev/null") == 0;
-    if (!can) WARN("skipped: it needs root, and setpriv");
+    if (!can) report_skip("it needs root, and setpriv");
     return can;
 }
 

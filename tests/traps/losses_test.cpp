@@ -147,7 +147,7 @@ TEST_CASE("row 6: an unmounted root is an error until it is mounted again, and d
     const auto mount = [&] { return ::mount(source.c_str(), nodes.dir(2).c_str(), nullptr, MS_BIND, nullptr) == 0; };
     const auto unmount = [&] { return ::umount2(nodes.dir(2).c_str(), MNT_DETACH) == 0; };
     if (!mount()) {
-        WARN("skipped: nothing can be mounted here (" << std::strerror(errno) << ")");
+        report_skip(std::string("nothing can be mounted here: ") + std::strerror(errno));
         return;
     }
     nodes.start(2);
@@ -172,7 +172,7 @@ TEST_CASE("row 7: a node with too few watches reports it, polls, and converges w
     const arguments wrapper{"unshare", "--user", "--map-root-user", "sh", "-c", limited, "sh"};
     if (std::system("unshare --user --map-root-user sh -c 'echo 20 >/proc/sys/user/max_inotify_watches' "
                     "2>/dev/null") != 0) {
-        WARN("skipped: a user namespace with a limit of its own cannot be made here");
+        report_skip("a user namespace with a limit of its own cannot be made here");
         return;
     }
     three_nodes nodes({{2, wrapper}});
