@@ -91,82 +91,105 @@ std::string judge_numbered(const std::string& text, std::uint64_t steps_max) {
     return {};
 }
 
+/// One editor's saves of a document on node 1.
+struct editor {
+    fs::path beside(const char* name) const { return nodes.dir(1) / name; }
+    /// Runs the part of a save in which the document has no name. If that takes longer than the grace period, the file
+    /// counts as removed, and disappears on peers too.
+    void without_a_name(const std::function<void()>& f) {
+        const auto begun = steady::now();
+        f();
+        if (steady::now() - begun > milliseconds(15)) was_held_up = true;
+    }
+
+    three_nodes nodes;
+    const fs::path file = beside("document");
+    int version = 1;
+    bool was_held_up = false;  ///< the machine paused the editor for so long that peers may see half a save
+};
+
+/// Checks that a reader on a peer sees only complete versions while `save_many` runs. An attempt in which the editor
+/// was held up and the reader saw an error proves nothing, and is repeated.
+void check_saves(const std::function<void(editor&)>& save_many) {
+    constexpr int attempts_max = 8;
+    std::string wrong;
+    for (int attempt = 0; attempt < attempts_max; ++attempt) {
+        editor e;
+        write(e.file, document(e.version));
+        e.nodes.settle();
+        reader there(e.nodes.dir(3) / "document", judge_document);
+        save_many(e);
+        e.nodes.settle();
+        CHECK(text_of(e.nodes.dir(3) / "document") == document(e.version - 1));
+        for (int id : {1, 2, 3}) CHECK(tree_of(e.nodes.dir(id)).size() == 1);
+        CHECK(e.nodes.number(1, "conflicts") == 0);
+        wrong = there.wrong();
+        if (wrong.empty() || !e.was_held_up) break;
+    }
+    CHECK(wrong == "");
+}
+
+void save_like_vim(editor& e) {
+    for (; e.version < 60; ++e.version) {
+        write(e.beside("4913"), "");
+        fs::remove(e.beside("4913"));
+        e.without_a_name([&] {
+            fs::rename(e.file, e.beside("document~"));
+            write(e.file, document(e.version));
+        });
+        fs::permissions(e.file, fs::perms(0644));
+        fs::remove(e.beside("document~"));
+        if (e.version % 4 == 0) REQUIRE(e.nodes.barrier(1).code == 0);
+    }
+}
+
+void save_like_nano(editor& e) {
+    for (; e.version < 60; ++e.version) {
+        auto last = steady::now();
+        const std::string text = document(e.version);
+        const opened out(e.file, O_WRONLY | O_TRUNC);
+        for (std::size_t at = 0; at < text.size(); at += 512) {
+            const auto size = std::min<std::size_t>(512, text.size() - at);
+            REQUIRE(::write(out.fd, text.data() + at, size) == static_cast<ssize_t>(size));
+            if (at % 2048 == 0) pause(milliseconds(e.version % 12));
+            // An open file that is not written for half a second counts as completely saved.
+            if (steady::now() - last > milliseconds(400)) e.was_held_up = true;
+            last = steady::now();
+        }
+    }
+}
+
+void save_like_gedit(editor& e) {
+    for (; e.version < 200; ++e.version) {
+        write(e.beside(".goutputstream-X"), document(e.version));
+        fs::rename(e.beside(".goutputstream-X"), e.file);
+        if (e.version % 20 == 0) REQUIRE(e.nodes.barrier(1).code == 0);
+    }
+}
+
+void save_like_libreoffice(editor& e) {
+    for (; e.version < 60; ++e.version) {
+        write(e.beside(".~lock.document#"), "me");
+        write(e.beside("lu1.tmp"), document(e.version));
+        e.without_a_name([&] {
+            fs::rename(e.file, e.beside("lu2.tmp"));
+            fs::rename(e.beside("lu1.tmp"), e.file);
+        });
+        fs::remove(e.beside("lu2.tmp"));
+        fs::remove(e.beside(".~lock.document#"));
+        if (e.version % 4 == 0) REQUIRE(e.nodes.barrier(1).code == 0);
+    }
+}
+
 }  // namespace
 
 TEST_CASE("row 8: a reader on a peer sees only complete files, whichever way an editor saves") {
-    three_nodes nodes;
-    const auto file = nodes.dir(1) / "document";
-    const auto beside = [&](const char* name) { return nodes.dir(1) / name; };
-    int version = 1;
-    write(file, document(version));
-    nodes.settle();
-    reader there(nodes.dir(3) / "document", judge_document);
-    // If the file is missing for longer than the grace period, it counts as removed and disappears on peers too.
-    bool slow = false;
-    const auto without_a_name = [&](const std::function<void()>& f) {
-        const auto begun = steady::now();
-        f();
-        slow = slow || steady::now() - begun > milliseconds(15);
-    };
-
     SECTION("vim: rename the old file to a backup, write the new file, remove the backup") {
-        for (; version < 60; ++version) {
-            write(beside("4913"), "");
-            fs::remove(beside("4913"));
-            without_a_name([&] {
-                fs::rename(file, beside("document~"));
-                write(file, document(version));
-            });
-            fs::permissions(file, fs::perms(0644));
-            fs::remove(beside("document~"));
-            if (version % 4 == 0) REQUIRE(nodes.barrier(1).code == 0);
-        }
+        check_saves(save_like_vim);
     }
-    // An open file that is not written for half a second counts as completely saved.
-    bool stalled = false;
-    SECTION("nano: in place, in small pieces") {
-        for (; version < 60; ++version) {
-            auto last = steady::now();
-            const std::string text = document(version);
-            const opened out(file, O_WRONLY | O_TRUNC);
-            for (std::size_t at = 0; at < text.size(); at += 512) {
-                const auto size = std::min<std::size_t>(512, text.size() - at);
-                REQUIRE(::write(out.fd, text.data() + at, size) == static_cast<ssize_t>(size));
-                if (at % 2048 == 0) pause(milliseconds(version % 12));
-                stalled = stalled || steady::now() - last > milliseconds(400);
-                last = steady::now();
-            }
-        }
-    }
-    SECTION("gedit: a new file is renamed over the old one") {
-        for (; version < 200; ++version) {
-            write(beside(".goutputstream-X"), document(version));
-            fs::rename(beside(".goutputstream-X"), file);
-            if (version % 20 == 0) REQUIRE(nodes.barrier(1).code == 0);
-        }
-    }
-    SECTION("LibreOffice: a lock file, a temporary file, and two renames") {
-        for (; version < 60; ++version) {
-            write(beside(".~lock.document#"), "me");
-            write(beside("lu1.tmp"), document(version));
-            without_a_name([&] {
-                fs::rename(file, beside("lu2.tmp"));
-                fs::rename(beside("lu1.tmp"), file);
-            });
-            fs::remove(beside("lu2.tmp"));
-            fs::remove(beside(".~lock.document#"));
-            if (version % 4 == 0) REQUIRE(nodes.barrier(1).code == 0);
-        }
-    }
-    nodes.settle();
-    CHECK(text_of(nodes.dir(3) / "document") == document(version - 1));
-    const std::string wrong = there.wrong();
-    if (stalled) WARN("this machine held the editor up in the midst of a save: " << wrong);
-    else if (slow && wrong.ends_with("missing"))
-        WARN("this machine held the editor up while its file had no name: " << wrong);
-    else CHECK(wrong == "");
-    for (int id : {1, 2, 3}) CHECK(tree_of(nodes.dir(id)).size() == 1);
-    CHECK(nodes.number(1, "conflicts") == 0);
+    SECTION("nano: in place, in small pieces") { check_saves(save_like_nano); }
+    SECTION("gedit: a new file is renamed over the old one") { check_saves(save_like_gedit); }
+    SECTION("LibreOffice: a lock file, a temporary file, and two renames") { check_saves(save_like_libreoffice); }
 }
 
 TEST_CASE("row 9: a log that stays open is replicated promptly, and peers see only prefixes of it") {
