@@ -105,6 +105,7 @@ done
 remove_data
 mkdir -p "$data/run"
 source "$top/tests/packages.sh"
+source "$top/tests/skip.sh"
 ensure_packages git tar diffutils findutils perl-base || exit 1
 build_program || exit 1
 mkdir -p "$work"
@@ -123,8 +124,8 @@ for one in "${checks[@]}"; do run_check "$one"; done
 stop_all
 if [ "$failed" = 0 ]; then
     remove_data
-    [ "$skipped" = 0 ] || echo "$skipped checks were skipped"
-    echo "all $((${#checks[@]} - skipped)) checks passed"
+    [ "$skipped" = 0 ] || skip "$skipped of ${#checks[@]} checks; the others passed"
+    echo "all ${#checks[@]} checks passed"
 else
     echo "$failed of ${#checks[@]} checks failed; the data and the nodes' logs are in $data"
     exit 1

@@ -151,7 +151,7 @@ TEST_CASE("an event queue overflow causes a full scan, and a flush still ends") 
     world w;
     std::size_t queue = 16384;
     std::ifstream("/proc/sys/fs/inotify/max_queued_events") >> queue;
-    if (queue > 100'000) return;  // the queue is too long to fill in a test
+    if (queue > 100'000) return report_skip("the event queue of this kernel is too long to fill");
     for (std::size_t i = 0; i <= queue / 3 + 1; ++i) w.write("tree/f" + std::to_string(i));
     for (std::size_t i = 0; i <= queue / 3 + 1; ++i) files::remove(w.at("tree/f" + std::to_string(i)));
     w.flush();

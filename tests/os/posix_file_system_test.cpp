@@ -93,7 +93,7 @@ TEST_CASE("has_writers() detects a shared mapping whose descriptor is closed") {
         return w.open("f", open_mode::read);
     }();
     const auto none = w.fs.has_writers(reader);
-    if (!none) return;  // this process may not request leases here
+    if (!none) return report_skip("this process may not request leases here");
     CHECK_FALSE(*none);
     void* mapped = MAP_FAILED;
     {

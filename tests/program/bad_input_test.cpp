@@ -141,18 +141,18 @@ TEST_CASE("a --dir that is missing or is a file is refused") {
 }
 
 TEST_CASE("a directory or state directory without read or write permission is refused") {
-    // Root bypasses permission checks, so run the program as another user.
+    // Root bypasses permission checks, so run the program as another user. That user may be unable to reach the build
+    // directory, and gets a copy.
     arguments as_user;
     if (::geteuid() == 0) {
         as_user = {"setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"};
-        const std::string can = "setpriv --reuid 65534 --regid 65534 --clear-groups test -x '" LOCKSTEP_PROGRAM "'";
-        if (std::system((can + " 2>/dev/null").c_str()) != 0) {
-            report_skip("the program cannot be run as another user here");
-            return;
-        }
+        if (std::system("setpriv --reuid 65534 --regid 65534 --clear-groups true 2>/dev/null") != 0)
+            return report_skip("no program can be run as another user here");
     }
     scratch s;
-    ::chmod(s.path.c_str(), 0755);
+    const auto program = s.path / "lockstep";
+    fs::copy_file(LOCKSTEP_PROGRAM, program);
+    for (const auto& path : {s.path, program}) ::chmod(path.c_str(), 0755);
     const auto make = [&](const char* name) {
         const auto path = s.make(name);
         if (!as_user.empty()) REQUIRE(::chown(path.c_str(), 65534, 65534) == 0);
@@ -161,8 +161,8 @@ TEST_CASE("a directory or state directory without read or write permission is re
     const auto closed = make("closed"), open = make("open");
     for (const unsigned mode : {0u, 0500u}) {
         ::chmod(closed.c_str(), mode);
-        check_refused(process(s, run_with(closed), as_user).wait(), {"--dir", closed, "permission denied"});
-        check_refused(process(s, run_with(open, "--state", closed), as_user).wait(),
+        check_refused(process(s, run_with(closed), as_user, program).wait(), {"--dir", closed, "permission denied"});
+        check_refused(process(s, run_with(open, "--state", closed), as_user, program).wait(),
                       {"--state", closed, "permission denied"});
     }
     ::chmod(closed.c_str(), 0700);

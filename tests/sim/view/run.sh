@@ -4,11 +4,12 @@
 #
 #   tests/sim/view/run.sh LOCKSTEP_SIM SCRATCH_DIRECTORY
 #
-# Exits with 77 (skipped) if Chromium is not installed.
+# It is skipped if Chromium is not installed.
 set -uo pipefail
+source "$(dirname "$(readlink -f "$0")")/../../skip.sh"
 sim=$1
 at=$2
-chromium=$(command -v chromium || command -v chromium-browser) || { echo "chromium is not installed"; exit 77; }
+chromium=$(command -v chromium || command -v chromium-browser) || skip "chromium is not installed"
 rm -rf "$at" && mkdir -p "$at" || exit 1
 
 fail() {
