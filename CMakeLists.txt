@@ -122,6 +122,14 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
     target_compile_options(lockstep_warnings INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 endif()
 
+# g++ spends up to a quarter of its time collecting garbage. With enough memory it need not start before 2 GiB.
+cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
+list(POP_FRONT machine memory_mib cores)
+math(EXPR mib_per_core "${memory_mib} / ${cores}")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND mib_per_core GREATER_EQUAL 4096)
+    target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-heapsize=2097152)
+endif()
+
 # -O1 for the simulator, which is no slower with it, and for the commands of the program.
 add_library(lockstep_quick_build INTERFACE)
 target_compile_options(lockstep_quick_build INTERFACE $<$<CONFIG:Release>:-O1>)
@@ -161,7 +169,7 @@ target_compile_definitions(lockstep_compiled PUBLIC LOCKSTEP_SEPARATE_COMPILATIO
 target_link_libraries(lockstep_compiled PUBLIC lockstep::lockstep lockstep_boost PRIVATE lockstep_warnings)
 
 enable_testing()
-include(tests/tiers.cmake)
+include(tests/suites.cmake)
 add_subdirectory(examples)
 add_subdirectory(tests)
 if(LOCKSTEP_BENCHMARKS)

@@ -44,4 +44,4 @@ add_test(NAME bench_many_files
 add_test(NAME bench_simulator
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_simulator> -P ${CMAKE_CURRENT_SOURCE_DIR}/simulator/smoke_test.cmake)
 set_tests_properties(bench bench_many_files bench_simulator PROPERTIES TIMEOUT 300 LABELS bench)
-set_tier(thorough bench bench_many_files bench_simulator NEEDS benchmarks)
+add_to_suites(thorough bench bench_many_files bench_simulator NEEDS benchmarks)

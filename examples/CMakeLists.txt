@@ -12,8 +12,8 @@ target_link_libraries(lockstep-simulate-your-storage PRIVATE lockstep_sim_compil
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/storage)
 add_test(NAME example_simulate_your_storage COMMAND lockstep-simulate-your-storage ${CMAKE_CURRENT_BINARY_DIR}/storage 200)
 set_tests_properties(example_simulate_yours example_simulate_your_storage PROPERTIES TIMEOUT 300 LABELS sim)
-set_tier(long example_simulate_yours NEEDS lockstep-simulate-yours)
-set_tier(long example_simulate_your_storage NEEDS lockstep-simulate-your-storage)
+add_to_suites(thorough example_simulate_yours NEEDS lockstep-simulate-yours)
+add_to_suites(thorough example_simulate_your_storage NEEDS lockstep-simulate-your-storage)
 
 # The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
 # instantiation of the real node. Only the node is fully optimised.

@@ -1,4 +1,4 @@
-# The include paths of release 0.1 for headers that have moved. CMake writes a header of one line at each former path.
+# The former include paths of headers that have moved. CMake writes a header of one line at each former path.
 
 set(lockstep_former_dir ${PROJECT_BINARY_DIR}/former_paths)
 set(lockstep_former_headers "")

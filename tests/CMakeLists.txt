@@ -5,6 +5,7 @@ include(batch.cmake)
 
 add_library(lockstep_test_main STATIC main.cpp)
 target_include_directories(lockstep_test_main PUBLIC ${PROJECT_SOURCE_DIR})
+target_compile_definitions(lockstep_test_main PUBLIC CATCH_CONFIG_FAST_COMPILE)
 target_link_libraries(lockstep_test_main
     PUBLIC lockstep_compiled Catch2::Catch2 lockstep_quickest_build PRIVATE lockstep_warnings)
 
@@ -17,7 +18,11 @@ set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 
 # Areas and entries that take long to build or to run. All others are everyday tests.
-set(long_tests sim traps program_embed program_file_systems program_full_disk program_mounts)
+set(long_tests explore sim traps program_file_systems program_full_disk program_mounts)
+set(thorough_tests program_embed)
+# The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
+set(address_tests codec content http node os storage transport watch)
+set(threads_tests node os)
 
 # The tests of real nodes mostly wait, so they start first.
 set(properties_of_program COST 1900)
@@ -26,6 +31,13 @@ set(properties_of_released COST 1900)
 set(properties_of_traps RESOURCE_LOCK much_written COST 2500)
 # Tests that need much CPU run at low priority beside the tests of real nodes.
 set(lockstep_in_the_background nice -n 19)
+
+# Some tests use conformance data of other projects, by default from beside the checkout.
+set(conformance_dir ${PROJECT_SOURCE_DIR}/../shared/conformance)
+if(NOT DEFINED ENV{LOCKSTEP_CONFORMANCE_DIR} AND IS_DIRECTORY ${conformance_dir})
+    set(properties_of_raft ENVIRONMENT LOCKSTEP_CONFORMANCE_DIR=${conformance_dir})
+    set(properties_of_sim ${properties_of_raft})
+endif()
 
 # add_file_test(AREA FILE): adds the ctest entry of a test file. Files of one name in one area share an entry.
 function(add_file_test area file)
@@ -38,11 +50,18 @@ function(add_file_test area file)
     add_test(NAME ${name} COMMAND timeout --foreground --signal=ABRT 890
         $<TARGET_FILE:test_${area}> --filenames-as-tags "[#${stem}]")
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS ${area} ${properties_of_${area}})
-    set(tier everyday)
-    if(area IN_LIST long_tests OR name IN_LIST long_tests)
-        set(tier long)
-    endif()
-    set_tier(${tier} ${name} NEEDS test_${area} ${programs_of_${name}})
+    set(suites everyday)
+    foreach(tier long thorough)
+        if(area IN_LIST ${tier}_tests OR name IN_LIST ${tier}_tests)
+            set(suites ${tier})
+        endif()
+    endforeach()
+    foreach(sanitizer address threads)
+        if(area IN_LIST ${sanitizer}_tests)
+            list(APPEND suites ${sanitizer})
+        endif()
+    endforeach()
+    add_to_suites("${suites}" ${name} NEEDS test_${area} ${programs_of_${name}})
 endfunction()
 set(programs_of_program_embed lockstep-embed)
 
@@ -63,10 +82,6 @@ foreach(area IN LISTS areas)
         add_file_test(${area} ${test})
     endforeach()
 endforeach()
-
-# The thread sanitizer preset builds this target: the areas whose tests use several threads.
-add_custom_target(tests_with_threads)
-add_dependencies(tests_with_threads test_os test_node)
 
 add_subdirectory(consumer)
 add_subdirectory(failpoints)

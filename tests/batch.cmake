@@ -3,7 +3,7 @@
 # batch_tests(OUT AREA TEST...): generates sources that include the tests, and lists those sources in OUT. Each test
 # gets its own namespace, so names cannot collide. The tests' headers are included first, outside these namespaces.
 
-set(LOCKSTEP_TESTS_AT_A_TIME 13 CACHE STRING "Test sources that are compiled together, at most")
+set(LOCKSTEP_TESTS_AT_A_TIME 20 CACHE STRING "Test sources that are compiled together, at most")
 
 function(batch_tests out area)
     if(LOCKSTEP_TESTS_AT_A_TIME EQUAL 1)

@@ -2,31 +2,27 @@
 # Looks for mistakes with clang-tidy (.clang-tidy names the checks), and prints what it finds.
 #
 #   tests/check_tidy.sh [COMMIT]    the sources that changed since COMMIT (default: in the last 10 commits)
-#   tests/check_tidy.sh --all       all sources
+#   tests/check_tidy.sh --all       all sources of the library, the simulator and the examples
 #
-# Checks the library, the simulator and the programs, but not the tests. The selected headers and their implementation
-# files are checked in one translation unit.
+# In tests and benchmarks, only the changed lines are checked. The selected headers and their implementation files are
+# checked in one translation unit.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
+source tests/changes.sh
 jobs=${LOCKSTEP_JOBS:-2}
 places=(include sim examples)
 flags=(-std=c++20 -Iinclude -I. -DBOOST_ASIO_SEPARATE_COMPILATION -DBOOST_BEAST_SEPARATE_COMPILATION)
+# A source file is checked without the library's implementation files. The build gives these paths to the tests.
+source_flags=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DCATCH_CONFIG_FAST_COMPILE)
+source_flags+=(-DLOCKSTEP_{PROGRAM,EMBED,FAILPOINTS,SOURCE_DIR,DEPENDENCY_DIR}='"path"')
 
-every_file() { find "${places[@]}" -name '*.[hi]pp' -o -name '*.cpp'; }
-every_header() { every_file | grep -v '\.cpp$'; }
-
+tests=()
 if [ "${1:-}" = --all ]; then
-    mapfile -t files < <(every_file)
+    mapfile -t files < <(find "${places[@]}" -name '*.[hic]pp')
 else
-    since=${1:-$(git rev-list --first-parent --max-count=11 HEAD 2>/dev/null | tail -n 1 || true)}
-    if [ -z "${1:-}" ] && [ "$since" = "$(git rev-parse HEAD 2>/dev/null)" ]; then
-        echo "There is no earlier commit to compare with: checking all headers."
-        mapfile -t files < <(every_header)
-    else
-        git rev-parse --quiet --verify "$since^{commit}" >/dev/null || { echo "$since is no commit" >&2; exit 2; }
-        changed=$(git diff --name-only --diff-filter=d "$since" -- "${places[@]}")
-        mapfile -t files < <(grep '\.[hic]pp$' <<<"$changed")
-    fi
+    base=$(base_commit "${1:-}")
+    mapfile -t files < <(changed_sources "$base" "${places[@]}")
+    mapfile -t tests < <(changed_sources "$base" tests bench | grep '\.cpp$')
 fi
 
 work=$(mktemp -d)
@@ -45,20 +41,32 @@ for file in "${files[@]}"; do
 done
 printf '%s\n' "${headers[@]}" | grep -v '/src\.hpp$' | sort -u | sed 's,^include/,,; s,.*,#include <&>,' >"$work/headers.cpp" || true
 
-# tidy FILE [OPTION...]: prints the findings for FILE, and creates $work/found if there are any.
+# tidy FILE [OPTION...]: starts a job that prints the findings for FILE, and creates $work/found if there are any.
 tidy() {
     local file=$1 said
     shift
-    said=$(clang-tidy-19 --quiet --config-file=.clang-tidy "$@" "$file" -- "${flags[@]}" 2>&1) && return
-    touch "$work/found"
-    grep -v '^[0-9]* warnings.* generated\.$' <<<"$said"
+    while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do wait -n || true; done
+    {
+        said=$(clang-tidy-19 --quiet --config-file=.clang-tidy "$@" "$file" -- "${flags[@]}" 2>&1) && exit
+        touch "$work/found"
+        grep -v '^[0-9]* warnings.* generated\.$' <<<"$said"
+    } &
 }
 
-echo "clang-tidy: ${#files[@]} files"
-[ ! -s "$work/headers.cpp" ] || tidy "$work/headers.cpp" --header-filter='.*' --line-filter="[$reported]" &
-for file in "${programs[@]}"; do
-    while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do wait -n || true; done
-    tidy "$file" &
+# added_lines FILE: prints the ranges of the lines that FILE has gained, such as [3,5],[9,9].
+added_lines() {
+    git diff --unified=0 "$base" -- "$1" |
+        awk '/^@@/ { n = split(substr($3, 2), at, ","); count = n == 2 ? at[2] : 1
+                     if (count > 0) printf "%s[%d,%d]", ranges++ ? "," : "", at[1], at[1] + count - 1 }'
+}
+
+echo "clang-tidy: $((${#files[@]} + ${#tests[@]})) files"
+[ ! -s "$work/headers.cpp" ] || tidy "$work/headers.cpp" --header-filter='.*' --line-filter="[$reported]"
+flags+=("${source_flags[@]}")
+for file in "${programs[@]}"; do tidy "$file"; done
+for file in "${tests[@]}"; do
+    lines=$(added_lines "$file")
+    [ -z "$lines" ] || tidy "$file" --line-filter="[{\"name\":\"$file\",\"lines\":[$lines]}]"
 done
 wait
 [ ! -e "$work/found" ]

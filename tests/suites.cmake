@@ -1,32 +1,40 @@
-# Sorts the tests into three tiers (docs/testing.md), and lets each test build the programs that it needs.
+# Sorts the tests into suites (docs/testing.md), and lets each test build the programs that it needs. A suite is a label
+# of ctest, and the target <suite>_tests builds its programs.
 #
-#   everyday   tests/run.sh runs them
-#   long       every run of .ci/run adds them
-#   thorough   slow tests that seldom fail: .ci/run --full adds them
+# Each test is in one of three tiers:
+#   everyday    tests/run.sh runs them
+#   long        every run of .ci/run adds them
+#   thorough    slow tests that seldom fail: .ci/run --full adds them
+# Some tests also run with sanitizers in every run of .ci/run:
+#   address     with the address and undefined-behaviour sanitizers
+#   threads     with the thread sanitizer
 
-# Each of these targets builds what the tests of its tier need.
-foreach(tier everyday long thorough)
-    add_custom_target(${tier}_tests)
+foreach(suite everyday long thorough address threads)
+    add_custom_target(${suite}_tests)
 endforeach()
 
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-set(LOCKSTEP_JOBS ${cores} CACHE STRING "Compilers that run at a time when a test builds its programs")
-
-# set_tier(TIER TEST... [NEEDS TARGET...]): call it once for each test, in the directory that adds the test.
-function(set_tier tier)
+# add_to_suites(SUITES TEST... [NEEDS TARGET...]): call it in the directory that adds the tests.
+function(add_to_suites suites)
     cmake_parse_arguments(PARSE_ARGV 1 arg "" "" NEEDS)
     set(tests ${arg_UNPARSED_ARGUMENTS})
-    set_property(TEST ${tests} APPEND PROPERTY LABELS ${tier})
+    set_property(TEST ${tests} APPEND PROPERTY LABELS ${suites})
     set_property(TEST ${tests} PROPERTY SKIP_RETURN_CODE 77)   # of tests/skip.hpp and tests/skip.sh
     foreach(target IN LISTS arg_NEEDS)
-        add_dependencies(${tier}_tests ${target})
+        foreach(suite IN LISTS suites)
+            add_dependencies(${suite}_tests ${target})
+        endforeach()
+        add_build_fixture(${target})
         set_property(TEST ${tests} APPEND PROPERTY FIXTURES_REQUIRED ${target})
-        get_property(has_fixture GLOBAL PROPERTY fixture_of_${target} SET)
-        if(NOT has_fixture)
-            set_property(GLOBAL PROPERTY fixture_of_${target} ON)
-            add_test(NAME build_${target}
-                COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR} --target ${target} --parallel ${LOCKSTEP_JOBS})
-            set_tests_properties(build_${target} PROPERTIES TIMEOUT 3600 RUN_SERIAL ON FIXTURES_SETUP ${target})
-        endif()
     endforeach()
+endfunction()
+
+function(add_build_fixture target)
+    get_property(exists GLOBAL PROPERTY fixture_of_${target} SET)
+    if(exists)
+        return()
+    endif()
+    set_property(GLOBAL PROPERTY fixture_of_${target} ON)
+    cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+    add_test(NAME build_${target} COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR} --target ${target} --parallel ${cores})
+    set_tests_properties(build_${target} PROPERTIES TIMEOUT 3600 RUN_SERIAL ON FIXTURES_SETUP ${target})
 endfunction()

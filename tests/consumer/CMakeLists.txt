@@ -20,7 +20,7 @@ function(add_consumer_test name)
         --build-options ${consumer_options} ${ARGN}
         --test-command ${CMAKE_CURRENT_BINARY_DIR}/${name}/consumer)
     set_tests_properties(consumer_${name} PROPERTIES TIMEOUT 600 LABELS consumer)
-    set_tier(thorough consumer_${name})
+    add_to_suites(thorough consumer_${name})
 endfunction()
 
 add_consumer_test(subdirectory -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
@@ -30,7 +30,7 @@ if(LOCKSTEP_INSTALL)
         "rm -rf '${consumer_prefix}' && '${CMAKE_COMMAND}' --install '${PROJECT_BINARY_DIR}' \
 --component development --prefix '${consumer_prefix}'")
     set_tests_properties(consumer_install PROPERTIES TIMEOUT 60 LABELS consumer FIXTURES_SETUP installed_lockstep)
-    set_tier(thorough consumer_install)
+    add_to_suites(thorough consumer_install)
     add_consumer_test(package -DCMAKE_PREFIX_PATH=${consumer_prefix} -DLOCKSTEP_PREFIX=${consumer_prefix})
     set_tests_properties(consumer_package PROPERTIES FIXTURES_REQUIRED installed_lockstep)
 endif()

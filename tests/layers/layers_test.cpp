@@ -98,6 +98,13 @@ TEST_CASE("every header starts with a comment and has #pragma once", "[layers]")
     }
 }
 
+TEST_CASE("every test case is in a file *_test.cpp, for which ctest has an entry", "[layers]") {
+    for (const auto& path : sources_under("tests")) {
+        INFO(path);
+        if (!path.ends_with("_test.cpp")) CHECK(read(source_dir / path).find("TEST_CASE") == std::string::npos);
+    }
+}
+
 TEST_CASE("area_of() derives the area from a path", "[layers][rules]") {
     CHECK(area_of("include/lockstep/raft/impl/core.ipp") == "raft");
     CHECK(area_of("include/lockstep/mirror/disk_turns.hpp") == "mirror");

@@ -13,7 +13,7 @@ add_test(NAME live_replication
 set_tests_properties(live_replication PROPERTIES TIMEOUT 600 LABELS program COST 3000 RESOURCE_LOCK much_written ENVIRONMENT
     "LOCKSTEP_DEMO_PROGRAM=$<TARGET_FILE:lockstep_main>;LOCKSTEP_DEMO_DATA=${PROJECT_BINARY_DIR}/live_replication;\
 LOCKSTEP_DEMO_RAFT_PORT=8050;LOCKSTEP_DEMO_ADMIN_PORT=9050;LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
-set_tier(long live_replication NEEDS lockstep_main)
+add_to_suites(long live_replication NEEDS lockstep_main)
 
 # The same on other file systems; skipped where they cannot be mounted.
 set(port 8060)
@@ -23,7 +23,7 @@ foreach(kind tmpfs btrfs xfs overlay)
     set_tests_properties(live_replication_${kind} PROPERTIES TIMEOUT 1800 LABELS program RESOURCE_LOCK much_written
         ENVIRONMENT "LOCKSTEP_DEMO_PROGRAM=$<TARGET_FILE:lockstep_main>;LOCKSTEP_DEMO_RAFT_PORT=${port};\
 LOCKSTEP_DEMO_ADMIN_PORT=${admin_port};LOCKSTEP_DEMO_ELECTION_MS=${election_ms}")
-    set_tier(thorough live_replication_${kind} NEEDS lockstep_main)
+    add_to_suites(thorough live_replication_${kind} NEEDS lockstep_main)
     math(EXPR port "${port} + 10")
 endforeach()
 
@@ -31,4 +31,4 @@ endforeach()
 add_test(NAME fault_cases COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fault_cases.sh)
 set_tests_properties(fault_cases PROPERTIES TIMEOUT 1200 LABELS program RUN_SERIAL ON
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
-set_tier(thorough fault_cases NEEDS lockstep_main)
+add_to_suites(thorough fault_cases NEEDS lockstep_main)

@@ -11,5 +11,5 @@ if(LOCKSTEP_INSTALL)
         -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS} -O0"
         -DCMAKE_CXX_COMPILER_LAUNCHER=${LOCKSTEP_CCACHE})
     set_tests_properties(released_user_program PROPERTIES TIMEOUT 900 LABELS released FIXTURES_REQUIRED installed_lockstep)
-    set_tier(thorough released_user_program)
+    add_to_suites(thorough released_user_program)
 endif()

@@ -6,21 +6,21 @@ set(LOCKSTEP_EXPLORED "--nodes;3;--terms;2;--entries;1;--crashes;1;--drops;1" CA
 
 set(sim ${lockstep_in_the_background} $<TARGET_FILE:lockstep-sim>)
 
-# add_sim_test(TIER NAME LABEL COMMAND...)
-function(add_sim_test tier name label)
+# add_sim_test(SUITES NAME LABEL COMMAND...)
+function(add_sim_test suites name label)
     add_test(NAME ${name} COMMAND ${ARGN})
     set_tests_properties(${name} PROPERTIES TIMEOUT 1800 LABELS ${label})
-    set_tier(${tier} ${name} NEEDS lockstep-sim)
+    add_to_suites("${suites}" ${name} NEEDS lockstep-sim)
 endfunction()
 
-add_sim_test(everyday sim_seeds sim ${sim} --seeds ${LOCKSTEP_SIM_SEEDS} --swarm-seeds ${LOCKSTEP_SWARM_SEEDS} --jobs 2)
+add_sim_test("everyday;address" sim_seeds sim ${sim} --seeds ${LOCKSTEP_SIM_SEEDS} --swarm-seeds ${LOCKSTEP_SWARM_SEEDS} --jobs 2)
 set_tests_properties(sim_seeds PROPERTIES COST 2000)
 
 # Schedules that are kept because they failed once, or are known to be hard.
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)
 foreach(scenario IN LISTS scenarios)
     cmake_path(GET scenario STEM name)
-    add_sim_test(everyday scenario_${name} scenario ${sim} --scenario ${scenario} --check-determinism)
+    add_sim_test("everyday;address" scenario_${name} scenario ${sim} --scenario ${scenario} --check-determinism)
 endforeach()
 
 add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_SIM_SEEDS} --swarm-seeds 0..39 --jobs 2 --check-determinism)
@@ -32,7 +32,7 @@ add_sim_test(long explore_bounds explore ${sim} explore ${LOCKSTEP_EXPLORED} --m
 
 add_test(NAME mutants_apply COMMAND ${PROJECT_SOURCE_DIR}/sim/mutants/run --check)
 set_tests_properties(mutants_apply PROPERTIES TIMEOUT 120 LABELS mutants)
-set_tier(everyday mutants_apply)
+add_to_suites(everyday mutants_apply)
 
 # The remaining tests do not depend on the compiler, and need an optimised simulator.
 if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release"))
@@ -52,7 +52,7 @@ set_tests_properties(sim_view PROPERTIES RUN_SERIAL ON)
 # Compares the simulated file system and inotify with the real kernel, in more and longer runs than the long tests do.
 add_test(NAME sim_replay_more COMMAND test_sim "*as on the real kernel,*as inotify*,*as with inotify")
 set_tests_properties(sim_replay_more PROPERTIES TIMEOUT 600 LABELS sim ENVIRONMENT LOCKSTEP_REPLAY_TIMES=4)
-set_tier(thorough sim_replay_more NEEDS test_sim)
+add_to_suites(thorough sim_replay_more NEEDS test_sim)
 
 # Checks that the simulator detects a sample of quickly found mutants. The sample has one from each category that has
 # such mutants in .ipp files, which compile in seconds. All others are run by hand (sim/mutants/README.md).

@@ -4,8 +4,6 @@
 #include <lockstep/testing/archetypes/transport.hpp>
 #include <lockstep/transport/stream_transport.hpp>
 
-#include <tests/catch.hpp>
-
 using namespace lockstep;
 using namespace lockstep::testing;
 
@@ -33,12 +31,3 @@ static_assert(!byte_streams<streams_that_throw_errors_away>);
 static_assert(!transport<transport_that_never_says_no>);
 
 }  // namespace
-
-TEST_CASE("stream_transport runs on the archetypes of its concepts") {
-    runtime_archetype rt;
-    byte_streams_archetype streams;
-    stream_transport<runtime_archetype, byte_streams_archetype> t(rt, streams);
-    REQUIRE(t.start({node_id(1), {}, {}}, "here:1", {{node_id(2), "there:1"}}, {}).has_value());
-    CHECK_FALSE(t.send(node_id(2), channel::control, {}));
-    t.stop();
-}
