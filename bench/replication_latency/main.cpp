@@ -5,6 +5,7 @@
 #include "output.hpp"
 
 #include <CLI/CLI.hpp>
+#include <range/v3/view/concat.hpp>
 
 #include <sys/utsname.h>
 #include <sys/vfs.h>
@@ -86,9 +87,8 @@ std::string names_of_cases(bool quick) {
 void expect(report& r, const std::string& what, double limit, const std::string& unit, const std::string& name,
             double (*value)(const case_result&), bool at_least = false) {
     expectation e{what, unit, limit, at_least, std::nullopt};
-    for (const auto* group : {&r.commits, &r.files})
-        for (const auto& c : *group)
-            if (c.name == name && c.measured()) e.measured = value(c);
+    for (const auto& c : ranges::views::concat(r.commits, r.files))
+        if (c.name == name && c.measured()) e.measured = value(c);
     r.expectations.push_back(std::move(e));
 }
 

@@ -2,6 +2,9 @@
 
 #include "json_fields.hpp"
 
+#include <range/v3/range/conversion.hpp>
+#include <range/v3/view/filter.hpp>
+
 #include <algorithm>
 #include <cstdint>
 #include <ctime>
@@ -100,10 +103,8 @@ struct cluster {
         return count;
     }
     std::vector<const object*> unreachable() const {
-        std::vector<const object*> nodes;
-        for (const auto* peer : peers)
-            if (standing_of(*peer) == standing::unreachable) nodes.push_back(peer);
-        return nodes;
+        const auto is_unreachable = [](const object* peer) { return standing_of(*peer) == standing::unreachable; };
+        return peers | ranges::views::filter(is_unreachable) | ranges::to_vector;
     }
     /// The time since the last of the unreachable nodes fell silent. Requires at least one such node.
     milliseconds shortest_silence() const {

@@ -7,6 +7,8 @@
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/sha256.hpp>
 
+#include <range/v3/view/zip.hpp>
+
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -216,18 +218,14 @@ void isolated_runs::start(scenario s, bool twice, const run_hooks& hooks) {
 
 std::optional<finished_run> isolated_runs::wait(int timeout_ms) {
     std::vector<pollfd> polled;
-    std::vector<pid_t> pids;
-    for (const auto& [pid, c] : running_) {
-        polled.push_back({c.pipe, POLLIN, 0});
-        pids.push_back(pid);
-    }
+    for (const auto& [pid, c] : running_) polled.push_back({c.pipe, POLLIN, 0});
     if (::poll(polled.data(), polled.size(), timeout_ms) <= 0) return std::nullopt;
-    for (std::size_t i = 0; i < polled.size(); ++i) {
-        if (polled[i].revents == 0) continue;
+    for (auto&& [source, run] : ranges::views::zip(polled, running_)) {
+        if (source.revents == 0) continue;
         char buffer[65536];
-        const ssize_t n = ::read(polled[i].fd, buffer, sizeof buffer);
-        if (n > 0) running_.at(pids[i]).said.append(buffer, static_cast<std::size_t>(n));
-        else return finish(pids[i]);
+        const ssize_t n = ::read(source.fd, buffer, sizeof buffer);
+        if (n <= 0) return finish(run.first);
+        run.second.said.append(buffer, static_cast<std::size_t>(n));
     }
     return std::nullopt;
 }

@@ -6,6 +6,9 @@
 #include <sim/features.hpp>
 #include <sim/trace/trace_file.hpp>
 
+#include <range/v3/range/conversion.hpp>
+#include <range/v3/view/zip.hpp>
+
 #include <algorithm>
 #include <cinttypes>
 #include <cstdarg>
@@ -231,25 +234,21 @@ std::string details_of(const totals& all, double seconds) {
            });
     const auto missing = all.not_reached();
     out += text("probes: %zu of %zu reached: ", probe_count - missing.size(), probe_count);
-    for (std::size_t p = 0, told = 0; p < probe_count; ++p)
-        if (s.probes[p] != 0)
-            out += text("%s%s %" PRIu64, told++ ? ", " : "", std::string(probe_names[p]).c_str(), s.probes[p]);
+    for (std::size_t told = 0; const auto& [name, count] : ranges::views::zip(probe_names, s.probes))
+        if (count != 0) out += text("%s%s %" PRIu64, told++ ? ", " : "", std::string(name).c_str(), count);
     for (const probe p : all.runs == 1 ? std::vector<probe>{} : missing)
         out += (p == missing.front() ? "; never: " : ", ") + std::string(to_string(p));
     return out + "\n";
 }
 
 std::string probes_of(const totals& all) {
-    std::vector<std::size_t> order(probe_count);
-    for (std::size_t i = 0; i < probe_count; ++i) order[i] = i;
-    std::sort(order.begin(), order.end(), [&](std::size_t a, std::size_t b) {
-        return std::pair(all.sum.probes[a], a) < std::pair(all.sum.probes[b], b);
-    });
+    auto counts = ranges::views::zip(all.sum.probes, probe_names) | ranges::to_vector;
+    std::ranges::stable_sort(counts, {}, [](const auto& counted) { return counted.first; });
     std::string out;
-    for (const std::size_t i : order) {
-        out += text("%12" PRIu64 "  %s", all.sum.probes[i], std::string(probe_names[i]).c_str());
-        const auto known = probe_scenarios.find(probe_names[i]);
-        if (all.sum.probes[i] == 0 && known != probe_scenarios.end())
+    for (const auto& [count, name] : counts) {
+        out += text("%12" PRIu64 "  %s", count, std::string(name).c_str());
+        const auto known = probe_scenarios.find(name);
+        if (count == 0 && known != probe_scenarios.end())
             out += "  (sim/scenarios/" + std::string(known->second) + " reaches it)";
         out += "\n";
     }
