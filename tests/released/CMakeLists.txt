@@ -1,15 +1,33 @@
-# Tests compatibility with releases: their stored data, their binaries, and a user's program written against them. These
+# Tests compatibility with releases: their stored data, their binaries, and users' programs written against them. These
 # files are in LOCKSTEP_RELEASED_DIR (default: ../shared/released). Without them the tests are skipped.
 
 add_dependencies(test_released lockstep_main)
 target_compile_definitions(test_released PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-if(LOCKSTEP_INSTALL)
-    add_test(NAME released_user_program COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/user_program.sh
-        ${PROJECT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/tests/consumer/prefix ${CMAKE_CURRENT_BINARY_DIR}/user_program
-        -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS} -O0"
-        -DCMAKE_CXX_COMPILER_LAUNCHER=${LOCKSTEP_CCACHE})
-    set_tests_properties(released_user_program PROPERTIES TIMEOUT 900 LABELS released FIXTURES_REQUIRED installed_lockstep)
-    add_to_suites(thorough released_user_program)
+add_test(NAME released_contents COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/contents.sh)
+set_tests_properties(released_contents PROPERTIES TIMEOUT 60 LABELS released)
+add_to_suites(everyday released_contents)
+
+if(NOT LOCKSTEP_INSTALL)
+    return()
 endif()
+
+# These tests compile the header-only library without optimisation, from the copy that tests/consumer installs.
+set(options -DCMAKE_PREFIX_PATH=${PROJECT_BINARY_DIR}/tests/consumer/prefix -DCMAKE_BUILD_TYPE=None
+    -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} "-DCMAKE_CXX_FLAGS=${CMAKE_CXX_FLAGS} -O0"
+    -DCMAKE_CXX_COMPILER_LAUNCHER=${LOCKSTEP_CCACHE})
+
+function(add_installed_test name)
+    add_test(NAME released_${name} COMMAND ${ARGN})
+    set_tests_properties(released_${name} PROPERTIES TIMEOUT 900 LABELS released FIXTURES_REQUIRED installed_lockstep)
+    add_to_suites(thorough released_${name})
+endfunction()
+
+foreach(check kv kv_directories embed)
+    add_installed_test(${check} ${CMAKE_CURRENT_SOURCE_DIR}/user_program.sh
+        ${check} ${CMAKE_CURRENT_BINARY_DIR}/${check} -G ${CMAKE_GENERATOR} ${options})
+endforeach()
+add_installed_test(former_paths ${CMAKE_CTEST_COMMAND}
+    --build-and-test ${CMAKE_CURRENT_SOURCE_DIR}/former_paths ${CMAKE_CURRENT_BINARY_DIR}/former_paths
+    --build-generator ${CMAKE_GENERATOR} --build-options ${options})

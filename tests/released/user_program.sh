@@ -1,17 +1,10 @@
 #!/usr/bin/env bash
-# Checks that a key-value store written against a release builds with the current headers, and that a cluster of three
-# keeps its data across a restart.
-#   user_program.sh SOURCES PREFIX BUILD_DIRECTORY [CMAKE_OPTION ...]
+# Builds the programs that users wrote against a release with an installed copy of the current library, and runs them.
+#   user_program.sh kv|kv_directories|embed BUILD_DIRECTORY [CMAKE_OPTION ...]
 set -euo pipefail
-sources=$1 prefix=$2 build=$3
-shift 3
-
-released=${LOCKSTEP_RELEASED_DIR:-$sources/../shared/released}
-programs=("$released"/*/kv)
-if [ ! -d "${programs[0]}" ]; then
-    echo "skipped: no program of a user in $released"
-    exit 77
-fi
+source "$(dirname "$0")/releases.sh"
+check=$1 build=$2
+cmake_options=("${@:3}")
 
 nodes=()
 end_nodes() {
@@ -19,7 +12,8 @@ end_nodes() {
     wait
     nodes=()
 }
-trap end_nodes EXIT
+work=$(mktemp -d)
+trap 'end_nodes; rm -rf "$work"' EXIT
 
 # port: prints a free local TCP port.
 port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
@@ -46,29 +40,78 @@ expect() {
     return 1
 }
 
-for program in "${programs[@]}"; do
-    name=$(basename "$(dirname "$program")")
-    cmake -S "$program" -B "$build/$name" -DCMAKE_PREFIX_PATH="$prefix" -DCMAKE_BUILD_TYPE=None "$@"
-    cmake --build "$build/$name"
-    state=$(mktemp -d "$build/state-XXXXXX")
+# build_program SOURCES: builds a CMake project in $binaries.
+build_program() {
+    cmake -S "$1" -B "$binaries" "${cmake_options[@]}"
+    cmake --build "$binaries"
+}
+
+# start_kv: starts three nodes of the key-value store on the directories n1 to n3 in $state.
+start_kv() {
+    local id members=("127.0.0.1:$(port)" "127.0.0.1:$(port)" "127.0.0.1:$(port)")
     clients=("$(port)" "$(port)" "$(port)")
-    members=("127.0.0.1:$(port)" "127.0.0.1:$(port)" "127.0.0.1:$(port)")
-    start_nodes() {
-        for id in 1 2 3; do
-            "$build/$name/kv-server" $id "$state/$id" "${clients[id - 1]}" "${members[@]}" &
-            nodes+=($!)
-        done
-    }
-    start_nodes
+    for id in 1 2 3; do
+        "$binaries/kv-server" $id "$state/n$id" "${clients[id - 1]}" "${members[@]}" &
+        nodes+=($!)
+    done
+}
+
+# A new cluster of the key-value store keeps its data across a restart.
+check_kv() {
+    build_program "$1"
+    start_kv
     expect "${clients[0]}" "PUT key one" OK
     expect "${clients[1]}" "CAS key one two" OK
     expect "${clients[2]}" "GET key" "OK two"
     end_nodes
-    start_nodes
+    start_kv
     expect "${clients[2]}" "GET key" "OK two"
     expect "${clients[0]}" "CAS key two three" OK
     expect "${clients[1]}" "GET key" "OK three"
     end_nodes
-    rm -r "$state"
-    echo "the program of $name works"
+}
+
+# The key-value store finds all data in the directories that it wrote with a release. kv-directories.md, beside the
+# archive, gives the program and the answers. Unpacked directories are copies, so the program must set state_moved.
+check_kv_directories() {
+    local client sources=$binaries/sources
+    mkdir -p "$sources"
+    cp --no-preserve=mode "$released"/bb7092d/kv/* "$sources"
+    sed -i 's/options.directory = argv\[2\];/& options.state_moved = true;/' "$sources/server.cpp"
+    build_program "$sources"
+    tar -xJf "$1" -C "$state"
+    start_kv
+    for client in "${clients[@]}"; do
+        expect "$client" "GET a" "OK 1x"
+        expect "$client" "GET b" "OK 20"
+        expect "$client" "GET c" "OK 3"
+        expect "$client" "GET k1099" "OK v1099"
+        expect "$client" "GET late" "OK 1"
+        expect "$client" SIZE "OK 1104"
+    done
+    expect "${clients[1]}" "PUT late 2" OK
+    expect "${clients[2]}" "GET late" "OK 2"
+    end_nodes
+}
+
+# The program checks folder nodes, policies of its own and the consensus core by itself.
+check_embed() {
+    build_program "$1"
+    "$binaries/embed"
+}
+
+case $check in
+    kv | embed) name=$check ;;
+    kv_directories) name=kv-directories.tar.xz ;;
+    *) echo "unknown check: $check" >&2; exit 2 ;;
+esac
+inputs=("$released"/*/"$name")
+[ ${#inputs[@]} -gt 0 ] || skip "no release in $released has $name"
+
+for input in "${inputs[@]}"; do
+    release=$(basename "$(dirname "$input")")
+    binaries=$build/$release state=$work/$release
+    mkdir "$state"
+    "check_$check" "$input"
+    echo "$name of $release works"
 done

@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Fails if the directory of releases holds anything that no test uses, or if a release lacks its program or its state.
+set -euo pipefail
+source "$(dirname "$0")/releases.sh"
+
+status=0
+complain() { echo "$released/$1" >&2; status=1; }
+
+# is_used RELEASE PATH: whether a test uses this path of a release.
+is_used() {
+    case $2 in
+        lockstep | state.tar.xz | moved-state.tar.xz) ;;                         # *_test.cpp
+        kv | kv/CMakeLists.txt | kv/kv.hpp | kv/server.cpp) ;;                   # user_program.sh kv
+        embed | embed/CMakeLists.txt | embed/main.cpp) ;;                        # user_program.sh embed
+        kv-directories.tar.xz | kv-directories.md) [ "$1" = deb6be92 ] ;;        # user_program.sh knows these answers
+        *) false ;;
+    esac
+}
+
+check_release() {
+    local path states=("$released/$1"/*state.tar.xz)
+    [ -x "$released/$1/lockstep" ] || complain "$1 has no program lockstep"
+    [ ${#states[@]} -eq 1 ] || complain "$1 needs either state.tar.xz or moved-state.tar.xz"
+    while IFS= read -r -d '' path; do
+        is_used "$1" "$path" || complain "$1/$path is used by no test: add one to tests/released"
+    done < <(find -L "$released/$1" -mindepth 1 -printf '%P\0')
+}
+
+shopt -s dotglob
+releases=()
+for item in "$released"/*; do
+    name=${item##*/}
+    if [ -d "$item" ]; then
+        releases+=("$name")
+        check_release "$name"
+    elif [ "$name" != make-state ] && [ "$name" != open-state ]; then   # tools that make and open the archives by hand
+        complain "$name belongs to no release"
+    fi
+done
+[ $status -eq 0 ] || exit 1
+[ ${#releases[@]} -gt 0 ] || skip "no release in $released"
+echo "the tests use every file of ${releases[*]}"

@@ -1,0 +1,22 @@
+# A program that includes every former path of a header from an installed copy, and uses types from two of them.
+cmake_minimum_required(VERSION 3.25)
+project(former_paths CXX)
+find_package(lockstep 0.1 REQUIRED)
+
+# Only the table is used. The headers that it writes are not on the include path.
+include(../../../include/former_paths.cmake)
+list(TRANSFORM lockstep_former_headers REPLACE "^.*/former_paths/(lockstep/.*)$" "#include <\\1>")
+list(JOIN lockstep_former_headers "\n" includes)
+
+file(CONFIGURE OUTPUT main.cpp CONTENT [[
+#include <lockstep/mirror/status.hpp>
+#include <lockstep/sync/scanner.hpp>
+@includes@
+
+lockstep::sync::scan_target target;
+lockstep::mirror_status status;
+
+int main() {}
+]] @ONLY)
+add_executable(program ${PROJECT_BINARY_DIR}/main.cpp)
+target_link_libraries(program PRIVATE lockstep::lockstep)

@@ -1,0 +1,49 @@
+// Tests upgrades from a release to the current program, one node at a time.
+#include <tests/released/release.hpp>
+
+using namespace released_test;
+
+TEST_CASE("a rolling upgrade works while files are written") {
+    for (const release& from : releases()) {
+        INFO(from.directory.string());
+        stored_cluster c(from);
+        c.program.fill(from.program());
+        c.start_first();
+        c.settle();
+        CHECK(tree_of(c.dir[1]) == c.files);
+        for (std::size_t replaced : {1u, 2u, 3u}) {
+            INFO("node " << replaced << " is replaced");
+            CHECK(c.node[replaced]->end(SIGTERM).code == 0);
+            const std::string name = "written" + std::to_string(replaced);
+            for (std::size_t id : {1u, 2u, 3u}) c.write(id, name + std::to_string(id), "on node " + std::to_string(id));
+            c.program[replaced] = LOCKSTEP_PROGRAM;
+            c.start(replaced);
+            fs::permissions(c.dir[replaced % 3 + 1] / "hello.txt", fs::perms(0600 + replaced));
+            c.settle();
+            CHECK(tree_of(c.dir[1]).size() == c.files.size() + 3 * replaced);
+        }
+    }
+}
+
+TEST_CASE("after the last node is upgraded, a concurrent chmod and content edit are both kept") {
+    for (const release& from : releases()) {
+        INFO(from.directory.string());
+        stored_cluster c(from);
+        c.program[3] = from.program();
+        c.start_first();
+        c.settle();
+        CHECK(c.node[3]->end(SIGTERM).code == 0);
+        c.program[3] = LOCKSTEP_PROGRAM;
+        c.start(3);
+        c.settle();
+        // Stop node 2, so that its edit is concurrent with the chmod on node 1.
+        CHECK(c.node[2]->end(SIGTERM).code == 0);
+        fs::permissions(c.dir[1] / "hello.txt", fs::perms(0640));
+        REQUIRE(c.barrier(1).code == 0);
+        c.write(2, "hello.txt", "hello again\n");
+        c.start(2);
+        c.settle();
+        CHECK(text_of(c.dir[1] / "hello.txt") == "hello again\n");
+        CHECK(fs::status(c.dir[2] / "hello.txt").permissions() == fs::perms(0640));
+    }
+}

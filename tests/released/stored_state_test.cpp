@@ -1,0 +1,28 @@
+// Tests that the current program opens the state that a release stored, on all nodes at once.
+#include <tests/released/release.hpp>
+
+using namespace released_test;
+
+TEST_CASE("the current program opens the state of a release without losing files") {
+    for (const release& from : releases()) {
+        INFO(from.directory.string());
+        stored_cluster c(from);
+        c.start_first();
+        c.settle();
+        CHECK(tree_of(c.dir[1]) == c.files);
+    }
+}
+
+TEST_CASE("a restored state of a release that marks its identity file votes only after --state-moved") {
+    for (const release& from : releases()) {
+        if (!from.needs_state_moved) continue;
+        INFO(from.directory.string());
+        stored_cluster c(from);
+        c.options[1] = c.options[2] = {"--state-moved"};
+        for (std::size_t id : {1u, 2u, 3u}) c.start(id);
+        REQUIRE(within(seconds(20), [&] { return c.is(3, "state", "following"); }));
+        for (std::size_t id : {1u, 2u}) REQUIRE(within(seconds(20), [&] { return c.is(id, "state", "ready"); }));
+        c.settle();
+        CHECK(tree_of(c.dir[3]) == c.files);
+    }
+}
