@@ -23,6 +23,7 @@
 #include <lockstep/mirror/edits/impl/edit_tracker.ipp>
 #include <lockstep/mirror/edits/impl/missing_entries.ipp>
 #include <lockstep/mirror/edits/impl/proposed_edits.ipp>
+#include <lockstep/mirror/edits/impl/tracker_invariants.ipp>
 #include <lockstep/mirror/local/impl/journal_records.ipp>
 #include <lockstep/os/impl/asio_runtime.ipp>
 #include <lockstep/os/impl/asio_streams.ipp>

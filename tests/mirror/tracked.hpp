@@ -81,6 +81,7 @@ struct tracked {
     }
     /// The commands that are proposed and not in the log yet.
     std::vector<folder::command>& proposed() {
+        tracker.check_invariants();
         for (auto& c : tracker.take_commands()) waiting.push_back(std::move(c));
         return waiting;
     }
@@ -91,6 +92,7 @@ struct tracked {
         for (const auto& c : std::exchange(waiting, {})) {
             const auto outcome = log.add(c);
             tracker.decided(log.last, c, outcome, log.committed);
+            tracker.check_invariants();
             kinds.push_back(outcome.kind);
         }
         return kinds;

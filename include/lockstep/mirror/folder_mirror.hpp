@@ -209,6 +209,12 @@ public:
                 std::to_string(displaced_.size());
         return text + writer_.explain();
     }
+    /// Asserts the invariants of the edit tracker, its local tree and the backlog. For the simulator: it visits every
+    /// local record.
+    void check_invariants() const {
+        tracker_.check_invariants();
+        writer_.check_invariants();
+    }
 
 private:
     static sync::tracker_options tracker_options_of(const mirror_options& o) {

@@ -75,6 +75,7 @@ TEST_CASE("a local tree matches a simple model after random changes", "[sync]") 
         });
     };
     for (int i = 0; i < 5000; ++i) {
+        tree.check_invariants();
         const std::uint64_t n = 1 + random.below(40);
         if (random.one_in(4)) {
             tree.erase(id_of(n));
@@ -85,6 +86,7 @@ TEST_CASE("a local tree matches a simple model after random changes", "[sync]") 
         if (const auto known = model.find(n); known != model.end() && random.one_in(2)) r = known->second;
         r.size = random.below(100);
         r.parked = random.one_in(5);
+        r.held = random.one_in(5) ? hold::unexplained : hold::none;
         if (!r.parked && !place_free(r)) continue;
         tree.put(r);
         model[n] = r;

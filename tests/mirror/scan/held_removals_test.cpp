@@ -38,6 +38,7 @@ struct held_world {
         found.grace_over = found.still = true;
         found.missing = missing;
         tracker.find(found, 1);
+        tracker.check_invariants();
     }
     void misses(const std::string& path, hold why) {
         for (int looks = 0; looks < 3 && tracker.local().resolve(path) && tracker.held().empty(); ++looks)

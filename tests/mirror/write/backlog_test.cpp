@@ -1,5 +1,6 @@
 #include <tests/catch.hpp>
 
+#include <lockstep/base/random.hpp>
 #include <lockstep/mirror/write/backlog.hpp>
 
 using namespace lockstep;
@@ -60,4 +61,25 @@ TEST_CASE("ready_all makes deferred entries ready, but not suspended ones") {
     b.done(entry(2));
     CHECK(b.empty());
     CHECK_FALSE(b.first());
+}
+
+TEST_CASE("a backlog keeps its invariants through any order of calls") {
+    random_generator random(1);
+    backlog b;
+    for (int i = 0; i < 2000; ++i) {
+        const entry_id id = entry(random.below(8));
+        const log_index index{1 + random.below(20)};
+        switch (random.below(8)) {
+            case 0: b.defer(id); break;
+            case 1: b.suspend(id); break;
+            case 2: b.ready_all(); break;
+            case 3: b.done(id); break;
+            case 4: b.reached(id, index); break;
+            case 5:
+                for (const entry_id taken : b.take(2)) REQUIRE(b.since(taken));
+                break;
+            default: b.add(id, index);
+        }
+        b.check_invariants();
+    }
 }

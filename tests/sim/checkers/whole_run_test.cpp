@@ -4,6 +4,7 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/exactly_once.hpp>
 #include <sim/checkers/idle_cluster.hpp>
+#include <sim/checkers/mirror_invariants.hpp>
 #include <sim/checkers/observed_log.hpp>
 #include <sim/checkers/pull_window.hpp>
 
@@ -71,6 +72,23 @@ TEST_CASE("a queue that outgrows its bound is named") {
     checker.after_event(w);
     REQUIRE(w.failed());
     CHECK(w.failed()->text == "node 2 keeps 9 in proposals_max, above the limit of 8");
+}
+
+TEST_CASE("invariants are checked less often as the nodes have more records") {
+    const auto checks_in_1000_events = [](std::size_t records) {
+        world w(1);
+        int checks = 0;
+        mirror_invariants checker([&] {
+            ++checks;
+            return records;
+        });
+        for (int event = 0; event < 1000; ++event) checker.after_event(w);
+        checker.at_end(w);
+        return checks;
+    };
+    CHECK(checks_in_1000_events(0) == 1000 / 8 + 1);
+    CHECK(checks_in_1000_events(92) == 10 + 1);
+    CHECK(checks_in_1000_events(5000) == 1 + 1);
 }
 
 TEST_CASE("a node may request more chunks after an answer, a reconnection or a timeout") {

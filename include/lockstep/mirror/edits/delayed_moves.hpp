@@ -3,6 +3,7 @@
 // that frees a name waits for another directory to take that name.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
@@ -109,6 +110,12 @@ public:
         for (const auto& [id, m] : moves_)
             if (!waiting.contains(leader(id))) add_steps(id, local, placed, steps);
         return steps;
+    }
+
+    /// Asserts that each moving directory has a record in `local`, and that each place being left belongs to a move.
+    void check_invariants(const local_tree& local) const {
+        for (const auto& [id, m] : moves_) LOCKSTEP_ASSERT(local.find(id));
+        for (const auto& [from, id] : leaving_) LOCKSTEP_ASSERT(contains(id) && place(id) == from);
     }
 
 private:

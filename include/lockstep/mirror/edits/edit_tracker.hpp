@@ -246,7 +246,13 @@ public:
     /// Entries whose decided state must still be fsynced and written to the journal.
     std::set<entry_id> take_unconfirmed() { return std::exchange(unconfirmed_, {}); }
 
+    /// Asserts that the undecided commands, the waiting scans, the holds and the local tree agree with each other. For
+    /// tests and the simulator. Complexity: O(n log n) in the number of local records and undecided commands.
+    LOCKSTEP_DECL void check_invariants() const;
+
 private:
+    LOCKSTEP_DECL void check_undecided() const;
+    LOCKSTEP_DECL void check_held() const;
     LOCKSTEP_DECL void take_mount(const finding& found);
     LOCKSTEP_DECL void scan_between_writes(const finding& found, std::uint64_t generation);
     LOCKSTEP_DECL void find_new(const finding& found, std::uint64_t generation);
@@ -376,4 +382,5 @@ private:
 #include <lockstep/mirror/edits/impl/directory_moves.ipp>
 #include <lockstep/mirror/edits/impl/edit_tracker.ipp>
 #include <lockstep/mirror/edits/impl/missing_entries.ipp>
+#include <lockstep/mirror/edits/impl/tracker_invariants.ipp>
 #endif

@@ -3,6 +3,7 @@
 // part that is committed and durable, as stored in the journal (journal_records.hpp).
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/persistent_map.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/folder/local_entry.hpp>
@@ -274,6 +275,27 @@ public:
     template <class F>
     void for_each(F f) const {
         for (auto it = by_id_.begin(); it != by_id_.end(); ++it) f(*it->second);
+    }
+
+    /// Asserts that the indexes by place, by inode and by mark list exactly the records. Complexity: O(n log n).
+    void check_invariants() const {
+        std::size_t placed = 0, marked = 0;
+        for (const auto& [id, record] : by_id_) {
+            LOCKSTEP_ASSERT(record->id == id);
+            LOCKSTEP_ASSERT(by_inode_.find(std::pair(record->disk.inode, id)));
+            if (!record->parked) {
+                LOCKSTEP_ASSERT(child(record->where.parent, record->where.name) == id);
+                ++placed;
+            }
+            if (is_mount_or_held(*record)) {
+                LOCKSTEP_ASSERT(marked_.find(id));
+                ++marked;
+            }
+        }
+        // Each record is in its indexes, so a larger index has an item without a record.
+        LOCKSTEP_ASSERT(by_inode_.size() == size());
+        LOCKSTEP_ASSERT(children_.size() == placed);
+        LOCKSTEP_ASSERT(marked_.size() == marked);
     }
 
 private:

@@ -3,6 +3,7 @@
 // oldest are planned first, so that entries that change constantly cannot delay the rest.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/ids.hpp>
 
 #include <map>
@@ -105,6 +106,14 @@ public:
     template <class F>
     void for_each(F f) const {
         for (const auto& [index, id] : by_index_) f(id, index);
+    }
+
+    /// Asserts that every entry is ordered by its own index, and is ready, deferred or neither. Complexity: O(n log n).
+    void check_invariants() const {
+        LOCKSTEP_ASSERT(by_index_.size() == since_.size());
+        for (const auto& [id, index] : since_) LOCKSTEP_ASSERT(by_index_.contains({index, id}));
+        for (const key& ready : ready_) LOCKSTEP_ASSERT(by_index_.contains(ready) && !deferred_.contains(ready.second));
+        for (const entry_id id : deferred_) LOCKSTEP_ASSERT(since_.contains(id));
     }
 
 private:

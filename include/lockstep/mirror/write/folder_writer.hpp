@@ -150,6 +150,7 @@ public:
     }
     /// Describes what the writer waits for, as text for debugging.
     std::string explain() const { return obstacles_.explain(); }
+    void check_invariants() const { backlog_.check_invariants(); }
 
 private:
     bool is_retrying() const {
