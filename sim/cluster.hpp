@@ -328,12 +328,16 @@ private:
     void expect(time_point end) {
         for (const expectation& e : what_.expected) {
             if (e.of_run()) continue;
-            w_.schedule(std::min(w_.now() + e.at, end), trace_kind::world, nullptr, e.number, [this, &e] {
-                const standing now = e.of_operation() ? standing() : standing_of(e.node);
-                const bool came = e.of_operation() ? is_answered(e.number) == (e.kind == expectation::what::answered)
-                                                   : holds(e, now.core, now.synced);
-                if (!came) missed(e, e.of_operation() ? std::string() : "; " + standing_in_words(now.core, now.synced));
-            });
+            w_.schedule(std::min(w_.now() + e.at, end), trace_kind::world, nullptr, e.number, [this, &e] { check(e); });
+        }
+    }
+    void check(const expectation& e) {
+        if (e.of_operation()) {
+            if (is_answered(e.number) != (e.kind == expectation::what::answered)) missed(e, {});
+        } else if (e.kind == expectation::what::has) {
+            if (!machines_[e.node.value - 1]->disk().find(std::string(root_path) + "/" + e.path)) missed(e, {});
+        } else if (const standing now = standing_of(e.node); !holds(e, now.core, now.synced)) {
+            missed(e, "; " + standing_in_words(now.core, now.synced));
         }
     }
     void expect_of_run() {

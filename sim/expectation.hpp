@@ -1,5 +1,5 @@
-// Expectations make a scenario fail if it does not reach the case that it was written for. They check a node's state or
-// an operation's answer at a given time, the probes reached, or the number of events.
+// Expectations make a scenario fail if it does not reach the case that it was written for. They check a node's state,
+// a path on its disk or an operation's answer at a given time, the probes reached, or the number of events.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -27,6 +27,7 @@ struct expectation {
         down,  ///< the node is not running
         leads,
         follows,    ///< the node is a follower or a candidate
+        has,        ///< the node's directory has something at `path`
         term,       ///< the node's current term is `number`
         last_term,  ///< the node's last log entry has term `number`
         committed,  ///< the node's commit index is at least `number`
@@ -38,6 +39,7 @@ struct expectation {
     node_id node;
     std::uint64_t number = 0;  ///< an operation number, term, entry count or event count, depending on `kind`
     probe place{};
+    std::string path{};  ///< relative to the replicated directory
     friend bool operator==(const expectation&, const expectation&) = default;
 
     bool of_run() const noexcept { return of_probe() || kind == what::events; }
@@ -47,15 +49,16 @@ struct expectation {
 };
 
 /// The keywords used in scenario files, indexed by expectation::what.
-inline constexpr std::string_view expectation_names[] = {"reached",   "not-reached", "answered", "unanswered",
-                                                         "down",      "leads",       "follows",  "term",
-                                                         "last-term", "committed",   "synced",   "events"};
+inline constexpr std::string_view expectation_names[] = {
+    "reached", "not-reached", "answered",  "unanswered", "down",   "leads", "follows",
+    "has",     "term",        "last-term", "committed",  "synced", "events"};
 
 inline std::string to_text(const expectation& e) {
     const std::string what(expectation_names[static_cast<std::size_t>(e.kind)]);
     if (e.of_probe()) return what + " " + std::string(to_string(e.place));
     if (e.of_run()) return what + " " + std::to_string(e.number);
     if (e.of_operation()) return "o" + std::to_string(e.number) + " " + what;
+    if (e.kind == expectation::what::has) return std::to_string(e.node.value) + " " + what + " " + e.path;
     return std::to_string(e.node.value) + " " + what + (e.has_number() ? " " + std::to_string(e.number) : "");
 }
 

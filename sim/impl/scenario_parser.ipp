@@ -296,11 +296,17 @@ private:
             return "expect: want a node or an operation and its state, such as \"2 leads\" or \"o7 answered\"";
         if (e.has_number() && !parse_whole(next(), e.number))
             return "expect " + std::string(expectation_names[*what]) + ": want a number";
+        if (e.kind == expectation::what::has) {
+            e.path = next();
+            if (!is_edited_path(e.path)) return "expect has: want a path below the directory";
+        }
         check_later([this, e] {
             if (e.of_operation() && !is_consensus()) return "expect: client operations need \"workload consensus\"";
             if (!e.of_operation() && !is_node(e.node)) return no_such_node;
             if (e.kind == expectation::what::synced && is_consensus())
                 return "expect synced: not available with \"workload consensus\"";
+            if (e.kind == expectation::what::has && is_consensus())
+                return "expect has: not available with \"workload consensus\"";
             return e.at <= out_.what.faulty + out_.what.calm
                        ? ""
                        : "expect: the time must not exceed \"faulty\" plus \"calm\"";

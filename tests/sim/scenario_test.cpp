@@ -94,6 +94,10 @@ TEST_CASE("an invalid scenario is refused with the line number") {
         {"scenario 1\nwithout 1 2", "line 2: without: the remaining nodes are not a majority"},
         {"scenario 1\nwithout 4 down", "line 2: there is no such node"},
         {"scenario 1\nat 1s ask 1 o1", "line 2: client operations need \"workload consensus\""},
+        {"scenario 1\nat 1s expect 1 has", "line 2: expect has: want a path below the directory"},
+        {"scenario 1\nat 1s expect 1 has ../a", "line 2: expect has: want a path below the directory"},
+        {"scenario 1\nworkload consensus\nat 1s expect 1 has a",
+         "line 3: expect has: not available with \"workload consensus\""},
         {"scenario 1\nat 141s expect 1 leads", "line 2: expect: the time must not exceed \"faulty\" plus \"calm\""},
     };
     for (const auto& [text, wrong] : cases) {
@@ -292,4 +296,16 @@ TEST_CASE("failures match if they differ only in numbers, but not if their cause
     CHECK(!is_alike(edits, down));
     const failure missed = stuck("at 1s expect 1 committed 1000\n");
     CHECK(missed.kind == "expected at 1s: 0 committed 1000");
+}
+
+TEST_CASE("a scenario can expect a path on a node's disk") {
+    const auto outcome = [](const std::string& expected) {
+        const auto read = parse_scenario("scenario 1\nquiet\nfaulty 3s\nat 2s edit 1 n1 write a 10\n" + expected);
+        REQUIRE(read.wrong == "");
+        CHECK(parse_scenario(to_text(read.what)).what.expected == read.what.expected);
+        return simulate(read.what).outcome;
+    };
+    CHECK(outcome("at 3s expect 2 has a").what == exit_class::passed);
+    CHECK(outcome("at 1s expect 2 has a").text == "expected at 1s: 2 has a");
+    CHECK(outcome("at 3s expect 2 has b").what == exit_class::liveness);
 }
