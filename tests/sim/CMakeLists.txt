@@ -20,9 +20,10 @@ set_tests_properties(sim_seeds PROPERTIES COST 2000)
 file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/scenarios/*.scenario)
 foreach(scenario IN LISTS scenarios)
     cmake_path(GET scenario STEM name)
-    add_sim_test("everyday;address" scenario_${name} scenario ${sim} --scenario ${scenario} --check-determinism)
+    add_sim_test("everyday;address" scenario_${name} scenario ${sim} --scenario ${scenario})
 endforeach()
 
+add_sim_test(long sim_repeats sim ${sim} --seeds 40..44 --swarm-seeds 210..214 --jobs 2 --check-determinism)
 add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_SIM_SEEDS} --swarm-seeds 0..39 --jobs 2 --check-determinism)
 # Tests the command line, including the messages for bad usage.
 add_sim_test(long sim_commands sim ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
@@ -39,7 +40,7 @@ if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Rele
     return()
 endif()
 
-# Each seed must give the same run twice, and together the runs must reach every probe.
+# Each seed and each scenario must give the same run twice, and together the runs must reach every probe.
 add_sim_test(thorough sim_determinism sim
     ${sim} --seeds 0..299 --swarm-seeds 200..315 --scenarios ${scenarios} --check-determinism --all-probes --jobs 2)
 add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --jobs 2 --check-determinism)
