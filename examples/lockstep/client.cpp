@@ -145,11 +145,9 @@ int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout) {
     return complain("barrier: " + missing, code);
 }
 
-int decide_removals(const address& admin, std::string path, lockstep::removal_choice choice) {
+int decide_removals(const address& admin, const std::string& path, lockstep::removal_choice choice) {
     const bool accepts = choice == lockstep::removal_choice::accept;
     const std::string command = accepts ? "accept-removals" : "restore-removals";
-    while (path.starts_with("./")) path.erase(0, 2);
-    while (path.ends_with("/")) path.pop_back();
     std::uint64_t count = 0;
     // The path may be a copy from `lockstep status`, where \xNN stands for a byte that a terminal cannot show.
     for (const std::string& name : {path, from_printable(path)}) {

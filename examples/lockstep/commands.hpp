@@ -38,7 +38,7 @@ int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout);
 /// Exit status of `barrier` if some paths need a user to act first, and everything else has arrived.
 constexpr int needs_person = 3;
 /// `path` is written as in the output of `status`. An empty path means all held removals.
-int decide_removals(const address& admin, std::string path, lockstep::removal_choice choice);
+int decide_removals(const address& admin, const std::string& path, lockstep::removal_choice choice);
 
 /// Prints one line to standard error, and returns `code`.
 int complain(const std::string& line, int code = 1);

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -123,29 +124,49 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     return {};
 }
 
-/// The first unknown argument; empty if there is none. It is reported before other errors, since a misspelt option
-/// often causes them.
-std::string first_unknown(CLI::App& app, const std::vector<std::string>& arguments) {
+/// The command line, divided before CLI11 sees it. CLI11 gives a meaning to words that can be file names, such as
+/// "barrier" and "++". A PATH that it took for one of those would be missing, and no PATH means all paths.
+struct command_line {
+    std::vector<std::string> words;  ///< the command and its options
+    std::optional<std::string> path;
+    /// The first unknown argument. It is reported before other errors, since a misspelt option often causes them.
+    std::optional<std::string> unknown;
+};
+
+command_line divide(CLI::App& app, const std::vector<std::string>& arguments) {
     const auto commands = app.get_subcommands([](const CLI::App*) { return true; });
     const CLI::App* command = &app;
-    std::size_t positional = 0;
-    for (std::size_t i = 0; i < arguments.size(); ++i) {
+    command_line line;
+    bool options_ended = false;
+    for (std::size_t i = 0; i < arguments.size() && !line.unknown; ++i) {
         const std::string& text = arguments[i];
-        const auto named =
-            std::find_if(commands.begin(), commands.end(), [&](const auto* c) { return c->get_name() == text; });
+        const bool has_next = i + 1 < arguments.size();
+        const bool takes_path = !line.path && command->get_option_no_throw("PATH") != nullptr;
+        const auto named = std::ranges::find_if(commands, [&](const auto* c) { return c->get_name() == text; });
         if (command == &app && named != commands.end()) {
             command = *named;
-            continue;
+            line.words.push_back(text);
+        } else if (options_ended || text.size() < 2 || text.front() != '-') {
+            (takes_path ? line.path : line.unknown) = text;
+            options_ended = false;  // options may follow the PATH
+        } else if (text == "--" && takes_path && has_next) {
+            options_ended = true;
+        } else if (const auto* option = command->get_option_no_throw(text.substr(0, text.find('=')))) {
+            line.words.push_back(text);
+            const bool has_value = text.find('=') != std::string::npos;
+            if (!has_value && has_next && option->get_expected_max() > 0) line.words.push_back(arguments[++i]);
+        } else {
+            line.unknown = text.substr(0, text.find('='));
         }
-        const auto takes = command->get_options([](const auto* option) { return option->get_positional(); }).size();
-        if ((text.size() < 2 || text.front() != '-') && positional++ < takes) continue;
-        if (text.size() < 2 || text.front() != '-') return text;
-        const auto equals = text.find('=');
-        const auto* option = command->get_option_no_throw(text.substr(0, equals));
-        if (!option) return text.substr(0, equals);
-        if (equals == std::string::npos && option->get_expected_max() > 0) ++i;  // skip the option's value
     }
-    return {};
+    return line;
+}
+
+/// Removes "./" before a path and "/" behind it. Empty if the path is absolute or names no entry of the directory.
+std::string entry_path(std::string path) {
+    while (path.starts_with("./")) path.erase(0, 2);
+    while (path.ends_with("/")) path.pop_back();
+    return path == "." || path.starts_with("/") ? std::string() : path;
 }
 
 }  // namespace
@@ -210,21 +231,22 @@ int main(int argc, char** argv) {
         "Exit status: 0 all edits are on every reachable node; 1 time-out, or the node does not answer;\n"
         "2 wrong usage; 3 the paths in the message could not be replicated, but all other edits were.");
 
-    std::string removal_path;
     auto* accept_command = app.add_subcommand(
         "accept-removals", "remove from all nodes the files that `status` lists as held (missing on this node)");
     auto* restore_command = app.add_subcommand(
         "restore-removals", "restore from the cluster the files that `status` lists as held (missing on this node)");
     for (auto* command : {accept_command, restore_command}) {
         add_admin(command);
-        command->add_option("PATH", removal_path,
-                            "a path as `status` prints it; limits the command to that path and all below it");
+        command->add_option("PATH")->description(
+            "a path as `status` prints it; limits the command to that path and all below it. Write -- or ./ before a "
+            "path that begins with a dash");
     }
 
-    if (auto unknown = first_unknown(app, {argv + 1, argv + argc}); !unknown.empty())
-        return complain("unknown argument " + unknown + " (see lockstep --help)", usage);
+    const command_line line = divide(app, {argv + 1, argv + argc});
+    if (line.unknown) return complain("unknown argument " + *line.unknown + " (see lockstep --help)", usage);
     try {
-        app.parse(argc, argv);
+        std::vector<std::string> reversed(line.words.rbegin(), line.words.rend());  // as CLI11 wants them
+        app.parse(reversed);
     } catch (const CLI::Success& help_or_version) {
         return app.exit(help_or_version);
     } catch (const CLI::ParseError& error) {
@@ -242,9 +264,9 @@ int main(int argc, char** argv) {
     const bool decides = accept_command->parsed() || restore_command->parsed();
     if (!status_command->parsed() && !barrier_command->parsed() && !decides)
         return complain("a command is required, such as run, status or barrier (see lockstep --help)", usage);
-    const bool names_path = accept_command->count("PATH") != 0 || restore_command->count("PATH") != 0;
-    if (names_path && (removal_path.empty() || removal_path.front() == '/'))
-        return complain("PATH is " + (removal_path.empty() ? std::string("empty") : removal_path) +
+    const std::string removal_path = entry_path(line.path.value_or(""));
+    if (line.path && removal_path.empty())
+        return complain("PATH is " + (line.path->empty() ? std::string("empty") : *line.path) +
                             ": expected a path as `lockstep status` prints it, or none for all paths",
                         usage);
     address admin;

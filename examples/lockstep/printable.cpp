@@ -18,8 +18,11 @@ std::size_t shown_bytes(std::string_view text) {
     if (length == 0 || length > text.size()) return 0;
     for (std::size_t i = 1; i < length; ++i)
         if (!is_continuation(text[i])) return 0;
-    const bool is_c1_control = lead == 0xc2 && static_cast<unsigned char>(text[1]) < 0xa0;
-    return is_c1_control ? 0 : length;
+    const auto next = static_cast<unsigned char>(text[1]);
+    const bool is_c1_control = lead == 0xc2 && next < 0xa0;
+    const bool is_overlong = (lead == 0xe0 && next < 0xa0) || (lead == 0xf0 && next < 0x90);
+    const bool is_no_character = (lead == 0xed && next >= 0xa0) || (lead == 0xf4 && next >= 0x90);
+    return is_c1_control || is_overlong || is_no_character ? 0 : length;
 }
 
 int digit_of(char c) {
@@ -59,7 +62,7 @@ std::string from_printable(std::string_view text) {
         out += static_cast<char>(digit_of(text[i + 2]) * 16 + digit_of(text[i + 3]));
         i += 3;
     }
-    return out;
+    return printable(out) == text ? out : std::string(text);
 }
 
 }  // namespace program

@@ -8,7 +8,8 @@ namespace program {
 
 std::string printable(std::string_view text);
 
-/// Converts text that was copied from the program's output back to the original bytes.
+/// Converts text that was copied from the program's output back to the original bytes. Text that printable() cannot
+/// have written stays as it is: a file may be called "\x41", and that is not the file "A".
 std::string from_printable(std::string_view text);
 
 }  // namespace program

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <list>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,7 @@ struct served {
             if (verdict) done(*verdict);
             else waiting.push_back(std::move(done));
         };
+        hooks.removals = [this](const std::string& path, removal_choice) { return held.erase(path); };
         server.emplace(context, std::move(hooks));
         REQUIRE(server->listen("127.0.0.1", "0"));
     }
@@ -51,6 +53,7 @@ struct served {
 
     asio::io_context context;
     node_status status;
+    std::set<std::string> held{""};  ///< the empty path stands for all paths
     std::vector<std::int64_t> timeouts;
     std::optional<barrier_result> verdict = barrier_result{true, {}};
     std::list<unique_function<void(barrier_result)>> waiting;
@@ -213,6 +216,23 @@ TEST_CASE("an invalid timeout is rejected") {
         CHECK(c.ask("POST", std::string("/barrier?") + bad).result_int() == 400);
     }
     CHECK(s.timeouts.empty());
+}
+
+TEST_CASE("a removal request with a query is refused") {
+    served s;
+    client c(s);
+    for (const std::string page : {"/accept-removals", "/restore-removals"})
+        for (const char* query : {"?path=draft", "?draft", "?"}) CHECK(c.ask("POST", page + query).result_int() == 400);
+    CHECK(s.held.contains(""));
+}
+
+TEST_CASE("a removal request takes a path as the status shows it, and no other spelling") {
+    served s;
+    s.held = {"caf\xe9", "A"};
+    client c(s);
+    CHECK(c.ask("POST", "/accept-removals", "\\x41").body() == R"({"paths":0})");
+    CHECK(c.ask("POST", "/accept-removals", "caf\\xe9").body() == R"({"paths":1})");
+    CHECK(s.held == std::set<std::string>{"A"});
 }
 
 TEST_CASE("a waiting barrier does not block other requests") {

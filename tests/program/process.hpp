@@ -155,6 +155,12 @@ public:
         ::kill(pid_, number);
     }
 
+    /// Whether wait() would return at once.
+    bool has_ended() const {
+        siginfo_t info{};
+        return ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
+    }
+
     /// Returns the standard output so far.
     std::string said() const { return text_of(out_); }
 

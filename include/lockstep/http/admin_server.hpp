@@ -180,6 +180,9 @@ private:
                 return fail(http_status::not_found,
                             "no such page; use /status, /healthz, /barrier, /accept-removals or /restore-removals");
             if (asked.method() != http::verb::post) return fail(http_status::method_not_allowed, "use POST", "POST");
+            // Ignoring "?path=x" would decide all paths.
+            if ((accepts || restores) && target != path)
+                return fail(http_status::bad_request, path + " takes no query: send the path as the body");
             if (accepts || restores)
                 return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
             barrier(target.size() > path.size() ? target.substr(path.size() + 1) : asked.body());
@@ -194,7 +197,10 @@ private:
         }
 
         void decide_removals(const std::string& path, removal_choice choice) {
-            const std::size_t paths = shared_->hooks.removals ? shared_->hooks.removals(path, choice) : 0;
+            auto& decide = shared_->hooks.removals;
+            std::size_t paths = decide ? decide(path, choice) : 0;
+            const std::string unescaped = path_shown_as(path);
+            if (decide && paths == 0 && unescaped != path) paths = decide(unescaped, choice);
             respond(http_status::ok, "{\"paths\":" + std::to_string(paths) + "}");
         }
 

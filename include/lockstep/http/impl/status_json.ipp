@@ -6,6 +6,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include <charconv>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -162,6 +163,19 @@ LOCKSTEP_DECL std::string to_json(const barrier_result& result) {
 
 LOCKSTEP_DECL std::string error_json(const std::string& why) {
     return boost::json::serialize(boost::json::object{{"error", detail::json_text(why)}});
+}
+
+LOCKSTEP_DECL std::string path_shown_as(const std::string& text) {
+    std::string path;
+    for (std::size_t i = 0; i < text.size();) {
+        const char* const at = text.data() + i;
+        unsigned byte = 0;
+        const bool is_escape = text.size() - i >= 4 && at[0] == '\\' && at[1] == 'x' &&
+                               std::from_chars(at + 2, at + 4, byte, 16).ptr == at + 4;
+        path += is_escape ? static_cast<char>(byte) : *at;
+        i += is_escape ? 4 : 1;
+    }
+    return detail::json_text(path) == text ? path : text;
 }
 
 }  // namespace lockstep
