@@ -25,6 +25,7 @@ namespace http = boost::beast::http;
 namespace asio = boost::asio;
 using error_code = boost::system::error_code;
 using clock = std::chrono::steady_clock;
+using boost::json::kind;
 
 struct answer {
     error_code error;
@@ -74,8 +75,50 @@ std::string no_answer_text(const address& admin, const answer& got) {
     return admin.text() + ": " + got.error.message() + ". Is a node running with this --admin address?";
 }
 
+/// The body of an answer. Empty if it is not a JSON object.
+boost::json::object object_of(const answer& got) {
+    boost::json::parse_options options;
+    options.allow_invalid_utf8 = true;  // earlier releases do not escape every text
+    error_code error;
+    auto body = boost::json::parse(got.body, error, {}, options);
+    return !error && body.is_object() ? std::move(body.get_object()) : boost::json::object();
+}
+
+// An answer is recognised by keys that every release sends. Headers do not help, since a proxy may replace them.
+
+bool is_status(const boost::json::object& body) {
+    return number_of(body, "id") != 0 && has(body, "role", kind::string) && has(body, "state", kind::string) &&
+           has(body, "peers", kind::array) && has(body, "queue_depths", kind::object);
+}
+
+bool is_barrier_result(const boost::json::object& body) {
+    return has(body, "ok", kind::bool_) && has(body, "missing", kind::string);
+}
+
 std::string unexpected_answer_text(const address& admin, const answer& got) {
-    return "--admin " + admin.text() + ": unexpected answer with HTTP status " + std::to_string(got.status);
+    const std::string start = "--admin " + admin.text() + ": ";
+    if (got.status == 200) return start + "the server at this address is not a lockstep node";
+    const auto body = object_of(got);
+    return start + "unexpected answer with HTTP status " + std::to_string(got.status) +
+           (has(body, "error", kind::string) ? ": " + text_of(body, "error") : "");
+}
+
+/// Names the nodes that a barrier did not wait for. Empty if there are none.
+std::string not_waited_for_text(const boost::json::object& result) {
+    if (!has(result, "not_waited_for", kind::array))
+        return "the node runs an earlier release, which does not name the nodes that it did not wait for";
+    std::string nodes;
+    for (const auto& id : result.at("not_waited_for").get_array())
+        nodes += (nodes.empty() ? "node " : ", node ") + boost::json::serialize(id);
+    return nodes.empty() ? nodes : "did not wait for " + nodes + " (unreachable)";
+}
+
+/// Reports a barrier that has passed, or that lacks only paths that need a person. Returns the exit status.
+int report_barrier(const boost::json::object& result, bool all) {
+    const std::string absent = not_waited_for_text(result);
+    if (all && !absent.empty()) return complain("barrier: --all: " + absent);
+    if (is_true(result, "ok")) return absent.empty() ? 0 : complain("barrier: " + absent, 0);
+    return complain("barrier: " + text_of(result, "missing") + (absent.empty() ? "" : "; " + absent), needs_person);
 }
 
 /// Edits usually arrive within this time. `lockstep status` polls for up to this long, so that it does not report edits
@@ -94,55 +137,49 @@ int print_status(const address& admin, status_form form) {
     for (;;) {
         const answer got = ask(admin, http::verb::get, "/status", std::chrono::seconds(5));
         if (got.error) return complain("--admin " + no_answer_text(admin, got));
-        if (got.status != 200) return complain(unexpected_answer_text(admin, got));
+        const auto status = object_of(got);
+        if (got.status != 200 || !is_status(status)) return complain(unexpected_answer_text(admin, got));
         if (form == status_form::json) {
             std::printf("%s\n", with_option_names(got.body).c_str());
             return 0;
         }
-        error_code error;
-        const auto status = boost::json::parse(got.body, error);
-        if (error || !status.is_object())
-            return complain("--admin " + admin.text() + ": the server at this address is not a lockstep node");
-        if (is_catching_up(status.get_object()) && clock::now() < give_up_at) {
+        if (is_catching_up(status) && clock::now() < give_up_at) {
             wait_for(std::chrono::milliseconds(100));
             continue;
         }
         const auto now = std::chrono::system_clock::now();
-        std::printf("%s", status_text(status.get_object(), now, form == status_form::verbose).c_str());
+        std::printf("%s", status_text(status, now, form == status_form::verbose).c_str());
         return 0;
     }
 }
 
-int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout) {
+int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout, lockstep::barrier_scope scope) {
+    const bool all = scope == lockstep::barrier_scope::all_members;
     const auto deadline = clock::now() + timeout;
-    int code = 1;
-    std::string missing = "the node did not answer";
+    std::string missing;
     do {
         const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - clock::now());
         const auto wait = std::max(left, std::chrono::milliseconds(0));
-        const answer got = ask(admin, http::verb::post, "/barrier?timeout_ms=" + std::to_string(wait.count()),
-                               wait + std::chrono::seconds(1));
-        if (!got.error && got.status == 200) return 0;
+        const std::string target = "/barrier?timeout_ms=" + std::to_string(wait.count()) + (all ? "&all=true" : "");
+        const answer got = ask(admin, http::verb::post, target, wait + std::chrono::seconds(1));
+        const auto body = object_of(got);
         if (got.error) {
             missing = no_answer_text(admin, got);
-        } else {
-            error_code error;
-            const auto body = boost::json::parse(got.body, error);
-            const bool is_answer = !error && body.is_object();
-            for (const char* key : {"error", "missing"})
-                if (is_answer && body.get_object().contains(key)) missing = text_of(body.get_object(), key);
+        } else if (is_barrier_result(body) && got.status == (is_true(body, "ok") ? 200u : 504u)) {
             // Nodes of the first release give no reason.
-            const std::string reason =
-                is_answer && body.get_object().contains("reason") ? text_of(body.get_object(), "reason") : "late";
-            if (got.status == 504 && reason != "late") {
-                code = needs_person;
-                break;
-            }
-            if (got.status == 400 || got.status == 404) return complain(unexpected_answer_text(admin, got));
+            const bool is_late = !body.contains("reason") || text_of(body, "reason") == "late";
+            if (is_true(body, "ok") || !is_late) return report_barrier(body, all);
+            missing = text_of(body, "missing");
+        } else if (got.status >= 500) {  // the node is stopping or busy, or a proxy cannot reach it yet
+            missing = has(body, "error", kind::string) ? text_of(body, "error") : unexpected_answer_text(admin, got);
+        } else if (all && got.status == 400 && text_of(body, "error").starts_with("timeout_ms")) {
+            return complain("barrier: --all: the node runs an earlier release, which cannot wait for every member");
+        } else {
+            return complain(unexpected_answer_text(admin, got));
         }
         wait_for(std::clamp<clock::duration>(deadline - clock::now(), {}, std::chrono::milliseconds(100)));
     } while (clock::now() < deadline);
-    return complain("barrier: " + missing, code);
+    return complain("barrier: " + missing);
 }
 
 int decide_removals(const address& admin, const std::string& path, lockstep::removal_choice choice) {
@@ -154,11 +191,9 @@ int decide_removals(const address& admin, const std::string& path, lockstep::rem
         if (count != 0) break;
         const answer got = ask(admin, http::verb::post, "/" + command, std::chrono::seconds(30), name);
         if (got.error) return complain("--admin " + no_answer_text(admin, got));
-        error_code error;
-        const auto body = boost::json::parse(got.body, error);
-        if (got.status != 200 || error || !body.is_object() || !body.get_object().contains("paths"))
-            return complain(unexpected_answer_text(admin, got));
-        count += number_of(body.get_object(), "paths");
+        const auto body = object_of(got);
+        if (got.status != 200 || !has(body, "paths", kind::int64)) return complain(unexpected_answer_text(admin, got));
+        count += number_of(body, "paths");
     }
     if (count == 0)
         return complain(command + ": no missing files are held" +

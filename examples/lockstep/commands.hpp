@@ -34,7 +34,7 @@ struct run_settings {
 int run(run_settings settings);  ///< runs a node until SIGTERM or SIGINT
 enum class status_form : std::uint8_t { summary, verbose, json };
 int print_status(const address& admin, status_form form);
-int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout);
+int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout, lockstep::barrier_scope scope);
 /// Exit status of `barrier` if some paths need a user to act first, and everything else has arrived.
 constexpr int needs_person = 3;
 /// `path` is written as in the output of `status`. An empty path means all held removals.

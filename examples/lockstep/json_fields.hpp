@@ -22,10 +22,16 @@ inline std::string text_of(const boost::json::object& from, std::string_view key
     return value->is_string() ? printable(with_option_names(value->get_string())) : boost::json::serialize(*value);
 }
 
-/// The number under a key, or 0 if the key is missing.
+/// The number under a key, or 0 if the key is missing or has another kind of value.
 inline std::uint64_t number_of(const boost::json::object& from, std::string_view key) {
     const auto* value = from.if_contains(key);
-    return value && value->is_number() ? value->to_number<std::uint64_t>() : 0;
+    if (value && value->is_uint64()) return value->get_uint64();
+    return value && value->is_int64() && value->get_int64() > 0 ? static_cast<std::uint64_t>(value->get_int64()) : 0;
+}
+
+inline bool has(const boost::json::object& from, std::string_view key, boost::json::kind kind) {
+    const auto* value = from.if_contains(key);
+    return value && value->kind() == kind;
 }
 
 inline bool is_true(const boost::json::object& from, std::string_view key) {

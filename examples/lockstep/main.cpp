@@ -211,7 +211,7 @@ int main(int argc, char** argv) {
                           "allow addresses other than loopback; connections are not encrypted and not authenticated");
 
     std::string admin_text, timeout_text = "30s";
-    bool json = false, verbose = false;
+    bool json = false, verbose = false, all = false;
     const auto add_admin = [&](CLI::App* command) {
         command->add_option("--admin", admin_text,
                             "HOST:PORT of the node to ask: the --admin address of its `lockstep run`");
@@ -227,7 +227,9 @@ int main(int argc, char** argv) {
     add_admin(barrier_command);
     barrier_command->add_option("--timeout", timeout_text,
                                 "give up after this time, such as 500ms or 2m (default: 30s)");
+    barrier_command->add_flag("--all", all, "wait for every member, also for those that are down or cut off");
     barrier_command->footer(
+        "Nodes that were not waited for are named on standard error.\n"
         "Exit status: 0 all edits are on every reachable node; 1 time-out, or the node does not answer;\n"
         "2 wrong usage; 3 the paths in the message could not be replicated, but all other edits were.");
 
@@ -281,7 +283,8 @@ int main(int argc, char** argv) {
     std::chrono::milliseconds timeout{};
     if (!parse_duration(timeout_text, timeout))
         return complain("--timeout " + timeout_text + ": expected a time such as 30s, at most 24h", usage);
-    return wait_for_barrier(admin, timeout);
+    return wait_for_barrier(admin, timeout,
+                            all ? lockstep::barrier_scope::all_members : lockstep::barrier_scope::reachable_nodes);
 }
 
 }  // namespace program

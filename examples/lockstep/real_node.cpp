@@ -69,8 +69,9 @@ void real_node::start(lockstep::unique_function<void(std::string)> started) {
 void real_node::stop() { parts_->node.stop(); }
 
 std::uint64_t real_node::barrier(lockstep::duration timeout,
-                                 lockstep::unique_function<void(lockstep::barrier_result)> done) {
-    return parts_->node.barrier(timeout, std::move(done));
+                                 lockstep::unique_function<void(lockstep::barrier_result)> done,
+                                 lockstep::barrier_scope scope) {
+    return parts_->node.barrier(timeout, std::move(done), scope);
 }
 
 void real_node::give_up_barrier(std::uint64_t number) { parts_->node.give_up_barrier(number); }

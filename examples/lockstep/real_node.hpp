@@ -29,7 +29,8 @@ public:
     /// `started` is called once, with a one-line error message, or with an empty string on success.
     void start(lockstep::unique_function<void(std::string)> started);
     void stop();
-    std::uint64_t barrier(lockstep::duration timeout, lockstep::unique_function<void(lockstep::barrier_result)> done);
+    std::uint64_t barrier(lockstep::duration timeout, lockstep::unique_function<void(lockstep::barrier_result)> done,
+                          lockstep::barrier_scope scope = lockstep::barrier_scope::reachable_nodes);
     void give_up_barrier(std::uint64_t number);
     std::size_t decide_removals(const std::string& path, lockstep::removal_choice choice);
     void ask_peers();

@@ -78,9 +78,9 @@ int run_node(const run_settings& settings, run_log& log) {
         node.ask_peers();  // the peers' answers appear in the next status
         return node.status();
     };
-    hooks.open_barrier = [&](lockstep::duration timeout,
-                             lockstep::unique_function<void(lockstep::barrier_result)> done) {
-        const std::uint64_t number = node.barrier(timeout, std::move(done));
+    hooks.open_scoped_barrier = [&](lockstep::duration timeout, lockstep::barrier_scope scope,
+                                    lockstep::unique_function<void(lockstep::barrier_result)> done) {
+        const std::uint64_t number = node.barrier(timeout, std::move(done), scope);
         return [&node, number] { node.give_up_barrier(number); };
     };
     hooks.removals = [&](const std::string& path, lockstep::removal_choice choice) {

@@ -224,7 +224,7 @@ void add_paths(std::string& text, const object& status, std::string_view list, s
     std::size_t named = 0;
     const auto is_held = [&](const object& item) {
         for (const auto* held : list_of(status, "held"))
-            if (held->at("path") == item.at("path")) return true;
+            if (text_of(*held, "path") == text_of(item, "path")) return true;
         return false;
     };
     std::uint64_t count = number_of(group_of(status, "counters"), std::string(list) + "_files");

@@ -206,6 +206,31 @@ TEST_CASE("the timeout of a barrier comes from the query or the body") {
     CHECK(s.timeouts == std::vector<std::int64_t>{30000, 250, 40, 30000, 0});
 }
 
+TEST_CASE("a barrier waits for all members if the query or the body says so") {
+    served s;
+    CHECK(client(s).ask("POST", "/barrier?all=true").result_int() == 400);  // the hook cannot pass it on
+    std::optional<barrier_scope> scope;
+    admin_hooks hooks;
+    hooks.open_scoped_barrier = [&](duration, barrier_scope given, unique_function<void(barrier_result)> done) {
+        scope = given;
+        done({true, {}});
+        return [] {};
+    };
+    s.server.emplace(s.context, std::move(hooks));
+    REQUIRE(s.server->listen("127.0.0.1", "0"));
+    const auto scope_of = [&](const std::string& query, const std::string& body) {
+        scope.reset();
+        client(s).ask("POST", "/barrier" + query, body);
+        return scope;
+    };
+    CHECK(scope_of("", "") == barrier_scope::reachable_nodes);
+    CHECK(scope_of("?all=false", "") == barrier_scope::reachable_nodes);
+    CHECK(scope_of("?timeout_ms=5&all=1", "") == barrier_scope::all_members);
+    CHECK(scope_of("", R"({"all": true, "timeout_ms": 5})") == barrier_scope::all_members);
+    CHECK(scope_of("?timeout_ms=5", R"({"all": true})") == barrier_scope::all_members);
+    CHECK(!scope_of("?all=perhaps", ""));
+}
+
 TEST_CASE("an invalid timeout is rejected") {
     served s;
     client c(s);

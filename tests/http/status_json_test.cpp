@@ -77,9 +77,10 @@ TEST_CASE("the first skipped paths are listed, and all are counted") {
 }
 
 TEST_CASE("the result of a barrier says what is missing") {
-    CHECK(to_json(barrier_result{true, {}}) == R"({"ok":true,"reason":"","missing":""})");
+    CHECK(to_json(barrier_result{true, {}, {}, {node_id(3)}}) ==
+          R"({"ok":true,"reason":"","missing":"","not_waited_for":[3]})");
     CHECK(to_json(barrier_result{false, "node 2 cannot write a\xff"}) ==
-          R"({"ok":false,"reason":"late","missing":"node 2 cannot write a\\xff"})");
+          R"({"ok":false,"reason":"late","missing":"node 2 cannot write a\\xff","not_waited_for":[]})");
     CHECK(to_json(barrier_result{false, "secret", barrier_failure::unreadable}) ==
-          R"({"ok":false,"reason":"unreadable","missing":"secret"})");
+          R"({"ok":false,"reason":"unreadable","missing":"secret","not_waited_for":[]})");
 }

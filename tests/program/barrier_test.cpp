@@ -228,3 +228,22 @@ TEST_CASE("paths that are never replicated do not fail a barrier") {
     CHECK(fs::exists(n.dir[1] / "agent/sockets/fifo"));
     CHECK_FALSE(fs::exists(n.dir[3] / "agent"));
 }
+
+TEST_CASE("a barrier names a stopped node, and waits for it with --all") {
+    cluster n;
+    n.start();
+    n.node[3]->end(SIGTERM);
+    n.write(1, "file", "text");
+    for (const std::size_t id : {1u, 2u}) {  // the leader and a follower
+        const outcome passed = n.barrier(id);
+        CHECK(passed.code == 0);
+        CHECK(passed.err == "lockstep: barrier: did not wait for node 3 (unreachable)\n");
+        CHECK(run(n.host, {"barrier", "--all", "--admin", n.admin[id], "--timeout", "300ms"}).code == 1);
+    }
+    process waiting(n.host, {"barrier", "--all", "--admin", n.admin[1]});
+    n.start(3);
+    const outcome passed = waiting.wait();
+    CHECK(passed.code == 0);
+    CHECK(passed.err.empty());
+    CHECK(text_of(n.dir[3] / "file") == "text");
+}

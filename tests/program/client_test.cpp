@@ -82,3 +82,37 @@ TEST_CASE("a removal command reads an escape only where the status writes one") 
     node.ask({"accept-removals", "\\x0a\\xed\\xa0\\x80"});
     CHECK(std::ranges::count(node.bodies, "\n\xed\xa0\x80") == 1);
 }
+
+TEST_CASE("the answer of another server is refused with one line") {
+    fixed_server other;
+    for (const char* body : {"", "<html>Welcome</html>", "[]", R"({"ok":true})", R"({"id":-1})", R"({"id":1.5})",
+                             R"({"id":1,"state":"up","paths":[]})", R"({"ok":false,"missing":"x"})"}) {
+        other.body = body;
+        for (const arguments& given : {arguments{"barrier"}, {"status"}, {"status", "--json"}, {"accept-removals"}}) {
+            INFO(given.back() << " " << body);
+            const outcome refused = other.ask(given);
+            check_refused(refused, {"not a lockstep node"});
+            CHECK(refused.out.empty());
+        }
+    }
+    other.status = 504;
+    other.body = R"({"reason":"upstream"})";
+    CHECK(other.ask({"barrier", "--timeout", "0"}).code == 1);
+}
+
+TEST_CASE("a status with numbers of the wrong kind does not crash the program") {
+    fixed_server node;
+    node.body = R"({"id":1,"role":"leader","state":"ready","leader":-1,"files":0.5,"peers":[],"queue_depths":{},)"
+                R"("held":[{}],"skipped":[{}]})";
+    CHECK(node.ask({"status"}).code == 0);
+}
+
+TEST_CASE("a barrier for all members fails on a node of an earlier release") {
+    fixed_server earlier;
+    earlier.body = R"({"ok":true,"missing":""})";
+    CHECK(earlier.ask({"barrier"}).code == 0);
+    check_refused(earlier.ask({"barrier", "--all"}), {"--all", "earlier release"});
+    earlier.status = 400;
+    earlier.body = R"({"error":"timeout_ms must be a number of milliseconds"})";
+    check_refused(earlier.ask({"barrier", "--all"}), {"--all", "earlier release"});
+}

@@ -47,3 +47,29 @@ TEST_CASE("after the last node is upgraded, a concurrent chmod and content edit 
         CHECK(fs::status(c.dir[2] / "hello.txt").permissions() == fs::perms(0640));
     }
 }
+
+TEST_CASE("a barrier names a stopped node and waits for it, although the leader runs a release") {
+    for (const release& from : releases()) {
+        INFO(from.directory.string());
+        cluster c;
+        c.program[2] = c.program[3] = from.program();
+        c.start();
+        c.settle();
+        // Node 1 misses an edit, so that it cannot win the next election.
+        c.node[1]->end(SIGTERM);
+        c.write(2, "file", "text");
+        REQUIRE(c.barrier(2).code == 0);
+        c.node[3]->end(SIGTERM);
+        c.start(1);
+        const outcome passed = c.barrier(1);
+        CHECK(passed.code == 0);
+        CHECK(passed.err.find("did not wait for node 3 (") != std::string::npos);
+        const auto for_all = [&](std::size_t id, const char* timeout) {
+            return run(c.host, {"barrier", "--all", "--admin", c.admin[id], "--timeout", timeout});
+        };
+        CHECK(for_all(1, "500ms").code == 1);
+        c.start(3);
+        CHECK(for_all(1, "20s").code == 0);
+        check_refused(for_all(2, "20s"), {"--all", "earlier release"});
+    }
+}

@@ -72,7 +72,8 @@ struct barrier_query {
     friend bool operator==(const barrier_query&, const barrier_query&) = default;
 };
 /// Whether a barrier has passed. `missing` is text for the user: the nodes and files that the barrier waits for. Nodes
-/// of earlier releases search that text for some words: see barrier_verdict.
+/// of earlier releases search that text for some words: see barrier_verdict. If `ok`, it lists the ids of the nodes
+/// that are in sync, such as "1 3". Earlier releases send no such list, and ignore it.
 struct barrier_answer {
     std::uint64_t id = 0;
     bool ok = false;

@@ -2,8 +2,8 @@
 //
 //   GET /status               200 with the status as JSON
 //   GET /healthz              200 if the node works and knows a leader, else 503 with the reason
-//   POST /barrier             200 once all nodes have all changes, 504 with what is missing after timeout_ms
-//                             (in the body or query; default 30000)
+//   POST /barrier             200 once the reachable nodes have all changes, 504 with what is missing after timeout_ms
+//                             (in the body or query; default 30000). With all=true it waits for every member
 //   POST /accept-removals     200 with the number of held paths that were removed. Body: a path, or empty for all
 //   POST /restore-removals    200 with the number of held paths that were restored. Body: as above
 //
@@ -15,6 +15,7 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/http/barrier_parameters.hpp>
 #include <lockstep/http/status_json.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/os/asio_streams.hpp>
@@ -27,12 +28,10 @@
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 
-#include <charconv>
 #include <memory>
 #include <optional>
 #include <sstream>
 #include <string>
-#include <string_view>
 #include <utility>
 
 namespace lockstep {
@@ -44,6 +43,9 @@ struct admin_hooks {
     /// Used instead of `barrier` if set. Returns a function that ends the barrier; it is called when the
     /// client disconnects.
     unique_function<unique_function<void()>(duration, unique_function<void(barrier_result)>)> open_barrier;
+    /// Like `open_barrier`, and used instead of it if set. Without it, a barrier for all members is refused.
+    unique_function<unique_function<void()>(duration, barrier_scope, unique_function<void(barrier_result)>)>
+        open_scoped_barrier{};
 };
 
 /// Runs in the event loop of the io_context. Limits: connections_max connections, barriers_max of them waiting for a
@@ -185,7 +187,7 @@ private:
                 return fail(http_status::bad_request, path + " takes no query: send the path as the body");
             if (accepts || restores)
                 return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
-            barrier(target.size() > path.size() ? target.substr(path.size() + 1) : asked.body());
+            barrier(target == path ? std::string() : target.substr(path.size() + 1), asked.body());
         }
 
         void health() {
@@ -204,26 +206,16 @@ private:
             respond(http_status::ok, "{\"paths\":" + std::to_string(paths) + "}");
         }
 
-        /// Accepts "timeout_ms=N", {"timeout_ms": N} or an empty text.
-        static bool read_timeout(const std::string& text, std::uint64_t& ms) {
-            static constexpr std::string_view key = "timeout_ms", around = " \t\r\n{}\"";
-            if (text.find_first_not_of(around) == std::string::npos) return true;
-            const auto name = text.find_first_not_of(around);
-            if (text.compare(name, key.size(), key) != 0) return false;
-            auto at = text.find_first_not_of(around, name + key.size());
-            if (at == std::string::npos || (text[at] != '=' && text[at] != ':')) return false;
-            at = text.find_first_not_of(around, at + 1);
-            if (at == std::string::npos) return false;
-            const auto parsed = std::from_chars(text.data() + at, text.data() + text.size(), ms);
-            const auto rest = static_cast<std::size_t>(parsed.ptr - text.data());
-            return parsed.ec == std::errc{} && ms <= timeout_ms_max &&
-                   text.find_first_not_of(around, rest) == std::string::npos;
-        }
-
-        void barrier(const std::string& parameters) {
-            std::uint64_t ms = 30000;
-            if (!read_timeout(parameters, ms))
-                return fail(http_status::bad_request, "timeout_ms must be a number of milliseconds");
+        void barrier(const std::string& query, const std::string& body) {
+            detail::barrier_parameters given;
+            // Beside a query the body is ignored, unless that would lose `all`.
+            const bool reads_body = query.empty() || body.find("all") != std::string::npos;
+            if ((reads_body && !given.read(body)) || !given.read(query) || given.timeout_ms > timeout_ms_max)
+                return fail(http_status::bad_request,
+                            "timeout_ms must be a number of milliseconds, and all must be true or false");
+            auto& hooks = shared_->hooks;
+            if (given.all && !hooks.open_scoped_barrier)
+                return fail(http_status::bad_request, "this node has no barrier for all members");
             if (shared_->barriers >= barriers_max)
                 return fail(http_status::service_unavailable, "too many barriers are open: wait for one to end");
             stream_.expires_never();
@@ -234,10 +226,12 @@ private:
             auto done = [session = this->weak_from_this()](const barrier_result& result) {
                 if (const auto self = session.lock()) self->barrier_ended(result);
             };
-            auto& hooks = shared_->hooks;
             watch_client();
-            if (hooks.open_barrier) give_up_ = hooks.open_barrier(std::chrono::milliseconds(ms), std::move(done));
-            else hooks.barrier(std::chrono::milliseconds(ms), std::move(done));
+            const duration timeout = std::chrono::milliseconds(given.timeout_ms);
+            const auto scope = given.all ? barrier_scope::all_members : barrier_scope::reachable_nodes;
+            if (hooks.open_scoped_barrier) give_up_ = hooks.open_scoped_barrier(timeout, scope, std::move(done));
+            else if (hooks.open_barrier) give_up_ = hooks.open_barrier(timeout, std::move(done));
+            else hooks.barrier(timeout, std::move(done));
         }
 
         /// Reads while a barrier is open, to notice when the client disconnects. Received data are kept

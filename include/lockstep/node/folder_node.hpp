@@ -84,9 +84,10 @@ public:
 
     /// Calls `done` once this node's edits are committed and on the disk of every reachable node. This covers all files
     /// that were closed before the call. If `timeout` expires first, the result says what the barrier still waited for.
-    /// Returns a number for give_up_barrier().
-    std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done) {
-        return barriers_.add(rt_.now() + timeout, std::move(done));
+    /// With `all_members` it also waits for unreachable nodes. Returns a number for give_up_barrier().
+    std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
+                          barrier_scope scope = barrier_scope::reachable_nodes) {
+        return barriers_.add(rt_.now() + timeout, std::move(done), scope);
     }
     /// Cancels a barrier. `done` is not called, unless the barrier has just ended.
     void give_up_barrier(std::uint64_t number) { barriers_.give_up(number); }

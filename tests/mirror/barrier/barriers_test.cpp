@@ -25,7 +25,7 @@ struct fake_host {
         callbacks.leader = [this] { return leads; };
         callbacks.is_leader = [this] { return leads == node_id(1); };
         callbacks.peers = [] { return std::set{node_id(2), node_id(3)}; };
-        callbacks.reachable = [] { return std::set{node_id(1), node_id(2), node_id(3)}; };
+        callbacks.reachable = [this] { return reachable; };
         callbacks.send = [this](node_id to, const envelope_body& m) { sent.emplace_back(to, m); };
         callbacks.confirm_committed = [this](auto done) { done(true, log_index(10 + ++confirmed)); };
         callbacks.can_sync = [] { return true; };
@@ -49,6 +49,7 @@ struct fake_host {
     }
 
     node_id leads{1};
+    std::set<node_id> reachable{node_id(1), node_id(2), node_id(3)};
     std::uint64_t confirmed = 0;
     int retries = 0;
     log_index synced{100};
@@ -62,8 +63,10 @@ struct fake_host {
 };
 
 struct asked {
-    asked() {
-        barriers_.add(host.at + 30s, [this](barrier_result r) { results.push_back(std::move(r)); });
+    explicit asked(barrier_scope scope = barrier_scope::reachable_nodes, node_id leader = node_id(1)) {
+        host.leads = leader;
+        id = barriers_.add(
+            host.at + 30s, [this](barrier_result r) { results.push_back(std::move(r)); }, scope);
         flushed();
     }
     void flushed() {
@@ -81,6 +84,12 @@ struct asked {
         barriers_.turn();
     }
 
+    void pass(duration time) {
+        host.at += time;
+        barriers_.turn();
+    }
+
+    std::uint64_t id = 0;
     fake_host host;
     barriers barriers_ = host.make_barriers();
     std::vector<barrier_result> results;
@@ -97,6 +106,69 @@ TEST_CASE("a barrier passes once every reachable node is in sync") {
     a.report(3, all);
     REQUIRE(a.results.size() == 1);
     CHECK(a.results[0].ok);
+    CHECK(a.results[0].not_waited_for.empty());
+}
+
+TEST_CASE("a barrier names the node that it did not wait for") {
+    asked a;
+    a.host.reachable.erase(node_id(3));
+    SECTION("when it passes") { a.report(2, all); }
+    SECTION("when a path is unwritable") { a.report(2, log_index(1), "f: permission denied"); }
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].not_waited_for == std::vector{node_id(3)});
+}
+
+TEST_CASE("a barrier for all members waits for an unreachable node") {
+    asked a(barrier_scope::all_members);
+    a.host.reachable.erase(node_id(3));
+    a.report(2, all);
+    a.pass(5s);
+    CHECK(a.results.empty());
+    SECTION("until it is in sync") {
+        a.host.reachable.insert(node_id(3));
+        a.report(2, all);
+        a.report(3, all);
+        REQUIRE(a.results.size() == 1);
+        CHECK(a.results[0].ok);
+    }
+    SECTION("until the time is over") {
+        a.pass(30s);
+        REQUIRE(a.results.size() == 1);
+        CHECK_FALSE(a.results[0].ok);
+        CHECK(a.results[0].missing == "node 3 is unreachable or not in sync yet");
+    }
+}
+
+TEST_CASE("a follower learns from the leader's answer which nodes are in sync") {
+    fake_host host;
+    host.reachable.erase(node_id(3));
+    barriers leads = host.make_barriers();
+    leads.handle(node_id(2), barrier_query{7, log_index(5)});
+    leads.handle(node_id(2), synced_report{std::get<synced_query>(host.sent.at(0).second).id, all, {}});
+    leads.turn();
+    CHECK(std::get<barrier_answer>(host.sent.back().second) == barrier_answer{7, true, "1 2"});
+
+    asked a(barrier_scope::reachable_nodes, node_id(2));
+    a.barriers_.handle(node_id(2), barrier_answer{a.id, true, "1 2"});
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].not_waited_for == std::vector{node_id(3)});
+}
+
+TEST_CASE("a follower asks the nodes itself if an older leader does not list them") {
+    const barrier_scope scope = GENERATE(barrier_scope::reachable_nodes, barrier_scope::all_members);
+    asked a(scope, node_id(2));
+    a.barriers_.handle(node_id(2), barrier_answer{a.id, true, ""});
+    a.report(2, all);
+    a.report(3, log_index(1), "f: permission denied");
+    CHECK(a.results.empty());
+    a.pass(barriers::direct_answers_wait);
+    if (scope == barrier_scope::all_members) {
+        CHECK(a.results.empty());
+        a.report(3, all);
+    }
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].ok);
+    CHECK(a.results[0].not_waited_for.size() == (scope == barrier_scope::all_members ? 0u : 1u));
 }
 
 TEST_CASE("a barrier reports an unwritable path once the other nodes are in sync") {
@@ -219,6 +291,9 @@ TEST_CASE("an unwritable path is recognised from the text of an older leader's a
     asks.handle(node_id(2), barrier_answer{id, false, "node 3 is not in step yet"});
     CHECK(results.empty());
     asks.handle(node_id(2), barrier_answer{id, false, "node 3 cannot write f; node 1 is not in step yet"});
+    asks.handle(node_id(2), synced_report{id, all, {}});
+    asks.handle(node_id(3), synced_report{id, log_index(1), "f"});
+    asks.turn();
     REQUIRE(results.size() == 1);
     CHECK(results[0].why == barrier_failure::unwritable);
 }
@@ -233,6 +308,8 @@ TEST_CASE("an unwritable path is recognised from the state in a leader's verdict
     asks.turn();
     const auto id = std::get<barrier_query>(host.sent.at(0).second).id;
     asks.handle(node_id(2), barrier_verdict{id, barrier_state::unwritable, "words that may change"});
+    host.at += barriers::direct_answers_wait;
+    asks.turn();
     REQUIRE(results.size() == 1);
     CHECK(results[0].why == barrier_failure::unwritable);
     CHECK(results[0].missing == "words that may change");

@@ -157,8 +157,12 @@ LOCKSTEP_DECL std::string to_json(const node_status& s) {
 LOCKSTEP_DECL std::string to_json(const barrier_result& result) {
     static constexpr std::string_view reasons[] = {"late", "unwritable", "unreadable", "disk_absent", "removal_held"};
     const std::string_view reason = result.ok ? std::string_view{} : reasons[static_cast<std::size_t>(result.why)];
-    return boost::json::serialize(
-        boost::json::object{{"ok", result.ok}, {"reason", reason}, {"missing", detail::json_text(result.missing)}});
+    boost::json::array not_waited_for;
+    for (const node_id node : result.not_waited_for) not_waited_for.emplace_back(node.value);
+    return boost::json::serialize(boost::json::object{{"ok", result.ok},
+                                                      {"reason", reason},
+                                                      {"missing", detail::json_text(result.missing)},
+                                                      {"not_waited_for", std::move(not_waited_for)}});
 }
 
 LOCKSTEP_DECL std::string error_json(const std::string& why) {

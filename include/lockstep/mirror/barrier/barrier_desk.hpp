@@ -9,6 +9,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/node_messages.hpp>
 
+#include <charconv>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -20,6 +21,27 @@
 namespace lockstep {
 
 inline constexpr std::string_view cannot_write = "cannot write";
+
+/// The text of a barrier_answer that is ok: node ids, with a space between them.
+inline std::string node_list_text(const std::set<node_id>& nodes) {
+    std::string text;
+    for (node_id node : nodes) text += (text.empty() ? "" : " ") + std::to_string(node.value);
+    return text;
+}
+
+/// The reverse of node_list_text(). Empty for any other text.
+inline std::set<node_id> read_node_list(std::string_view text) {
+    std::set<node_id> nodes;
+    while (!text.empty()) {
+        node_id node;
+        const auto parsed = std::from_chars(text.data(), text.data() + text.size(), node.value);
+        if (parsed.ec != std::errc{}) return {};
+        nodes.insert(node);
+        text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
+        if (text.starts_with(' ')) text.remove_prefix(1);
+    }
+    return nodes;
+}
 
 /// A barrier that the leader works on. The node `origin` asked for it under its own number `id`.
 struct gathering {
@@ -70,6 +92,7 @@ public:
         std::uint64_t id = 0;
         barrier_state what = barrier_state::waits;
         std::string missing;
+        std::set<node_id> waited_for{};  ///< the nodes that are in sync, or that lack only unwritable paths
     };
 
     /// The current answer for each open barrier, given the reachable nodes. Answers other than `waits` end their
@@ -93,7 +116,7 @@ public:
 
 private:
     static verdict verdict_on(const gathering& open, const std::set<node_id>& reachable) {
-        verdict said{open.origin, open.id, barrier_state::in_step, {}};
+        verdict said{open.origin, open.id, barrier_state::in_step, {}, open.answered};
         const auto add = [&](node_id node, const std::string& what) {
             said.missing += (said.missing.empty() ? "node " : "; node ") + std::to_string(node.value) + " " + what;
         };
@@ -105,6 +128,7 @@ private:
         const bool waits = said.what == barrier_state::waits;
         if (!waits && !open.unwritable.empty()) said.what = barrier_state::unwritable;
         for (const auto& [node, path] : open.unwritable) {
+            said.waited_for.insert(node);
             if (!waits) add(node, std::string(cannot_write) + " " + path);
             else if (path.find(cannot_write) == std::string::npos) add(node, "lacks " + path);
         }

@@ -6,6 +6,9 @@
 //
 // Some edits cannot be replicated until a user acts, for example an edit of an unreadable file. The barrier first waits
 // for all other edits. If the problem persists, the barrier then fails and lists the paths.
+//
+// The result names the nodes that the leader did not wait for. A barrier for all members repeats its query until there
+// are none. If the leader's answer does not list the nodes, this node asks them itself.
 #pragma once
 
 #include <lockstep/base/unique_function.hpp>
@@ -60,6 +63,9 @@ struct barriers_callbacks {
 /// Runs on the event loop of node `self`. Repeats unanswered queries every `retry`.
 class barriers {
 public:
+    /// How long a barrier for the reachable nodes waits for the nodes that it asks itself.
+    static constexpr duration direct_answers_wait = std::chrono::seconds(1);
+
     barriers(node_id self, duration retry, barriers_callbacks callbacks)
         : self_(self), retry_(retry), callbacks_(std::move(callbacks)) {}
 
@@ -69,10 +75,12 @@ public:
 
     /// Starts a barrier, and returns a number with which give_up() can cancel it. Unless cancelled, the barrier calls
     /// `done` exactly once. It times out in the first turn() after `deadline`.
-    std::uint64_t add(time_point deadline, unique_function<void(barrier_result)> done) {
+    std::uint64_t add(time_point deadline, unique_function<void(barrier_result)> done,
+                      barrier_scope scope = barrier_scope::reachable_nodes) {
         const std::uint64_t id = ++last_;
         open_barrier& open = open_[id];
         open.number = id;
+        open.scope = scope;
         open.done = std::move(done);
         open.asked_at = callbacks_.now();
         open.deadline = std::make_shared<time_point>(deadline);
@@ -103,14 +111,16 @@ public:
     }
     void handle(node_id from, const synced_report& r) {
         desk_.report(from, r.id, r.synced, r.unwritable);
+        answered_directly(from, r);
         callbacks_.turn_soon();
     }
     void handle(node_id from, const barrier_query& q) {
         if (callbacks_.is_leader()) ask_all(from, q.id, q.index);
     }
-    void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing); }
+    void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing, {}); }
     void handle(node_id, const barrier_answer& a) {
-        answered(a.id, a.ok ? barrier_state::in_step : state_from_legacy_answer(a.missing), a.missing);
+        if (a.ok) answered(a.id, barrier_state::in_step, {}, read_node_list(a.missing));
+        else answered(a.id, state_from_legacy_answer(a.missing), a.missing, {});
     }
 
     /// Call this when time has passed, or when something changed that a barrier may wait for.
@@ -126,7 +136,7 @@ public:
         }
         if (!callbacks_.is_leader()) return desk_.clear();
         for (const auto& verdict : desk_.verdicts(callbacks_.reachable(), now)) {
-            if (verdict.origin == self_) answered(verdict.id, verdict.what, verdict.missing);
+            if (verdict.origin == self_) answered(verdict.id, verdict.what, verdict.missing, verdict.waited_for);
             else answer(verdict);
         }
     }
@@ -151,6 +161,13 @@ public:
     }
 
 private:
+    /// The leader's last answer other than `waits`.
+    struct final_answer {
+        barrier_state what = barrier_state::in_step;
+        std::string missing;
+        std::set<node_id> unconfirmed;  ///< the nodes that are not known to have answered
+        time_point wait_until{};        ///< when a barrier for the reachable nodes stops waiting for them
+    };
     struct open_barrier {
         std::uint64_t number = 0;  ///< returned by add(). Unlike the key in open_, it survives flush_again()
         unique_function<void(barrier_result)> done;
@@ -161,6 +178,8 @@ private:
         std::optional<left_out> left;    ///< set after the flush: edits that cannot be replicated
         std::optional<log_index> index;  ///< the log index that every disk must reach
         time_point ask_at{};
+        barrier_scope scope = barrier_scope::reachable_nodes;
+        std::optional<final_answer> answer;
     };
     using open_map = std::map<std::uint64_t, open_barrier>;
     /// A query of the leader that waits until this disk has reached `index`.
@@ -219,6 +238,8 @@ private:
 
     void turn(open_map::iterator at, time_point now) {
         auto& open = at->second;
+        if (can_conclude(open, now)) return conclude(at);
+        if (open.answer) open.missing = unconfirmed_text(open.answer->unconfirmed);
         if (*open.deadline <= now) {
             const std::string waits = callbacks_.waiting_for();  // for example, the replicated directory is missing
             if (!open.begun || !waits.empty()) return finish(at, {false, waiting_text(waits)});
@@ -226,6 +247,7 @@ private:
         }
         if (open.index && open.ask_at <= now) {
             open.ask_at = now + retry_;
+            if (open.answer) ask_directly(at);
             const node_id leader = callbacks_.leader();
             if (callbacks_.is_leader()) ask_all(self_, at->first, *open.index);
             else if (leader != no_node) callbacks_.send(leader, barrier_query{at->first, *open.index});
@@ -236,21 +258,68 @@ private:
         }
     }
 
-    void answered(std::uint64_t id, barrier_state what, const std::string& missing) {
+    /// Takes an answer of the leader. `waited_for` is empty if the answer does not list the nodes.
+    void answered(std::uint64_t id, barrier_state what, const std::string& missing,
+                  const std::set<node_id>& waited_for) {
         auto at = open_.find(id);
         if (at == open_.end() || !at->second.index) return;
+        open_barrier& open = at->second;
         if (what == barrier_state::waits) {
-            at->second.missing = missing;
+            if (!open.answer) open.missing = missing;
             return;
         }
+        const time_point now = callbacks_.now();
+        if (!waited_for.empty()) {
+            open.answer = final_answer{what, missing, callbacks_.peers(), now};
+            open.answer->unconfirmed.insert(self_);
+            for (node_id node : waited_for) open.answer->unconfirmed.erase(node);
+        } else if (!open.answer || open.answer->what != what) {
+            open.answer = final_answer{what, missing, callbacks_.peers(), now + direct_answers_wait};
+            ask_directly(at);
+        }
+        if (can_conclude(open, now)) conclude(at);
+    }
+
+    void ask_directly(open_map::iterator at) {
+        for (node_id node : at->second.answer->unconfirmed)
+            if (node != self_) callbacks_.send(node, synced_query{at->first, *at->second.index});
+    }
+
+    void answered_directly(node_id from, const synced_report& r) {
+        const auto at = open_.find(r.id);
+        if (at == open_.end() || !at->second.answer) return;
+        final_answer& last = *at->second.answer;
+        const bool fails_anyway = last.what == barrier_state::unwritable && !r.unwritable.empty();
+        if (r.synced >= *at->second.index || fails_anyway) last.unconfirmed.erase(from);
+    }
+
+    static std::string unconfirmed_text(const std::set<node_id>& nodes) {
+        std::string text;
+        for (node_id node : nodes)
+            text += (text.empty() ? "node " : "; node ") + std::to_string(node.value) +
+                    " is unreachable or not in sync yet";
+        return text;
+    }
+
+    static bool can_conclude(const open_barrier& open, time_point now) {
+        if (!open.answer) return false;
+        if (open.answer->unconfirmed.empty()) return true;
+        return open.scope == barrier_scope::reachable_nodes && std::min(open.answer->wait_until, *open.deadline) <= now;
+    }
+
+    void conclude(open_map::iterator at) {
         const left_out& left = *at->second.left;
         if (!left.is_within(callbacks_.edits_left_out())) return flush_again(at);
+        const final_answer& last = *at->second.answer;
         // The leader's text may name the same paths. They are then not repeated.
-        const bool said = left.empty() || missing.find(left.text()) != std::string::npos;
-        if (what == barrier_state::unwritable)
-            finish(at, {false, missing + (said ? "" : "; " + left.text()), barrier_failure::unwritable});
-        else if (left.empty()) finish(at, {true, {}});
-        else finish(at, {false, left.text() + "; everything else is on every reachable node", left.why()});
+        const bool said = left.empty() || last.missing.find(left.text()) != std::string::npos;
+        barrier_result result{true, {}};
+        if (last.what == barrier_state::unwritable)
+            result = {false, last.missing + (said ? "" : "; " + left.text()), barrier_failure::unwritable};
+        else if (!left.empty())
+            result = {false, left.text() + "; everything else is on every reachable node", left.why()};
+        result.not_waited_for.assign(last.unconfirmed.begin(), last.unconfirmed.end());
+        finish(at, std::move(result));
     }
 
     /// Restarts the barrier, because an edit that its flush skipped is no longer blocked. For example, a user made an
@@ -260,6 +329,7 @@ private:
         node.key() = ++last_;  // a new id, so that late answers to the first attempt are ignored
         open_barrier& open = node.mapped();
         open.index.reset();
+        open.answer.reset();
         open.ask_at = {};
         open.missing.clear();
         open_.insert(std::move(node));
@@ -284,8 +354,9 @@ private:
     void answer(const barrier_desk::verdict& verdict) {
         if (verdict.what == barrier_state::unwritable)
             callbacks_.send(verdict.origin, barrier_verdict{verdict.id, verdict.what, verdict.missing});
+        const bool ok = verdict.what == barrier_state::in_step;
         callbacks_.send(verdict.origin,
-                        barrier_answer{verdict.id, verdict.what == barrier_state::in_step, verdict.missing});
+                        barrier_answer{verdict.id, ok, ok ? node_list_text(verdict.waited_for) : verdict.missing});
     }
 
     /// Derives the state from the text of a barrier_answer. Leaders of older releases report an unwritable path only in

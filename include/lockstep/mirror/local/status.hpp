@@ -1,6 +1,7 @@
 // What the mirror reports about the replicated directory and about barriers. A part of node/status.hpp.
 #pragma once
 
+#include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 
 #include <algorithm>
@@ -86,6 +87,12 @@ enum class removal_choice : std::uint8_t {
     restore,  ///< write them to that node's disk again
 };
 
+/// The nodes that a barrier waits for.
+enum class barrier_scope : std::uint8_t {
+    reachable_nodes,  ///< those that the leader has heard from within the last election timeout
+    all_members,
+};
+
 /// Why a barrier failed. Every reason except `late` needs a user to act, and is reported only after all other edits are
 /// on every reachable node.
 enum class barrier_failure : std::uint8_t {
@@ -100,6 +107,8 @@ struct barrier_result {
     bool ok = false;
     std::string missing;                          ///< what is still missing, and why
     barrier_failure why = barrier_failure::late;  ///< valid if not ok
+    /// The unreachable nodes, which may lack the edits. Empty if the barrier was late.
+    std::vector<node_id> not_waited_for{};
 };
 
 }  // namespace lockstep
