@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace program {
 
@@ -28,6 +29,7 @@ bool parse_size(const std::string& text, std::uint64_t& out);
 struct run_settings {
     lockstep::node_options node;
     address admin;
+    std::vector<std::string> admin_hosts;
     std::string log_level = "info";
 };
 

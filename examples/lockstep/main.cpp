@@ -33,7 +33,7 @@ constexpr const char* refused_open =
 struct run_arguments {
     std::string id, dir, listen, admin, state, watcher = "auto", log_level = "info", inline_max = "64K",
                                                log_size = "64M", kept_max = "1G";
-    std::vector<std::string> peers;
+    std::vector<std::string> peers, admin_hosts;
     bool insecure = false, state_moved = false;
 };
 
@@ -62,6 +62,10 @@ std::string check_addresses(const run_arguments& given, run_settings& out) {
         if (!given.insecure && !is_loopback(at.host)) return option + at.text() + refused_open;
     if (listen.text() == out.admin.text())
         return "--admin " + given.admin + ": must not be the same address as --listen";
+    for (const std::string& name : given.admin_hosts)
+        if (name.empty() || name.find_first_of(":/*, ") != std::string::npos)
+            return "--admin-host " + name + ": expected one host name without a port, such as node1.example.org";
+    out.admin_hosts = given.admin_hosts;
     out.node.listen = listen.text();
     return {};
 }
@@ -186,6 +190,11 @@ int main(int argc, char** argv) {
     run_command->add_option("--dir", given.dir, "the directory to keep identical; it must exist");
     run_command->add_option("--listen", given.listen, "HOST:PORT on which to listen for the other nodes");
     run_command->add_option("--admin", given.admin, "HOST:PORT on which to answer `lockstep status` and HTTP requests");
+    run_command
+        ->add_option("--admin-host", given.admin_hosts,
+                     "a host name under which a loopback --admin address is reached, as through a proxy; give this "
+                     "option once for each name")
+        ->allow_extra_args(false);
     run_command
         ->add_option("--peer", given.peers, "ID=HOST:PORT of another node; give this option once for each other node")
         ->allow_extra_args(false);

@@ -88,6 +88,7 @@ int run_node(const run_settings& settings, run_log& log) {
     };
     // Check the ports before the node creates any files.
     lockstep::admin_server admin(rt.context(), std::move(hooks));
+    for (const std::string& name : settings.admin_hosts) admin.allow_host(name);
     if (auto listening = admin.listen(settings.admin.host, settings.admin.port); !listening)
         return log.complain("--admin " + settings.admin.text() + ": " + listening.error().message());
     {

@@ -104,6 +104,12 @@ struct client {
         return receive(method == "HEAD");
     }
 
+    /// The status of the answer to a request, such as "GET /status", with these header lines.
+    unsigned status_for(const std::string& request, const std::string& headers) {
+        send(request + " HTTP/1.1\r\n" + headers + "\r\n\r\n");
+        return receive().result_int();
+    }
+
     bool is_closed() {
         return host.run_until([&] { return pump(), ended; });
     }
@@ -258,6 +264,49 @@ TEST_CASE("a removal request takes a path as the status shows it, and no other s
     CHECK(c.ask("POST", "/accept-removals", "\\x41").body() == R"({"paths":0})");
     CHECK(c.ask("POST", "/accept-removals", "caf\\xe9").body() == R"({"paths":1})");
     CHECK(s.held == std::set<std::string>{"A"});
+}
+
+TEST_CASE("a POST from a page of another site is refused") {
+    served s;
+    client c(s);
+    const std::string header = "Host: localhost:9001\r\nOrigin: ";
+    for (const char* origin : {"https://site.example", "null", "", "http://localhost:3000", "http://localhost",
+                               "http://localhost:9001.site.example"})
+        for (const char* request : {"POST /accept-removals", "POST /restore-removals", "POST /barrier"}) {
+            INFO(request << " from " << origin);
+            CHECK(c.status_for(request, header + origin) == 403);
+        }
+    CHECK(s.held.contains(""));
+    CHECK(c.status_for("POST /accept-removals", header + "http://localhost:9001") == 200);
+}
+
+TEST_CASE("a loopback port refuses a Host that another site could own, except for /healthz") {
+    served s;
+    s.server->allow_host("proxy.example");
+    client c(s);
+    for (const std::string host : {"site.example", "site.example:9001", "127.0.0.1.site.example", "site.",
+                                   "proxy.example.site.example", "my.proxy.example"}) {
+        INFO(host);
+        CHECK(c.status_for("GET /status", "Host: " + host) == 403);
+        CHECK(c.status_for("POST /accept-removals", "Host: " + host + "\r\nOrigin: http://" + host) == 403);
+        CHECK(c.status_for("GET /healthz", "Host: " + host) == 200);
+    }
+    for (const std::string host : {"localhost:9001", "node1", "127.0.0.1", "192.0.2.1:80", "[::1]:9001",
+                                   "[::ffff:127.0.0.1]:9001", "Proxy.Example:443"}) {
+        INFO(host);
+        CHECK(c.status_for("GET /status", "Host: " + host) == 200);
+    }
+}
+
+TEST_CASE("a port on another address answers any Host, but no foreign Origin") {
+    served s;
+    admin_hooks hooks;
+    hooks.status = [&] { return s.status; };
+    s.server.emplace(s.context, std::move(hooks));
+    REQUIRE(s.server->listen("0.0.0.0", "0"));
+    client c(s);
+    CHECK(c.status_for("GET /status", "Host: node.example") == 200);
+    CHECK(c.status_for("POST /accept-removals", "Host: node.example\r\nOrigin: http://site.example") == 403);
 }
 
 TEST_CASE("a waiting barrier does not block other requests") {

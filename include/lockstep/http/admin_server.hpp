@@ -9,13 +9,14 @@
 //
 // A held path is missing on this node although no user is known to have removed it. Its removal awaits a decision.
 //
-// Errors are 400, 404, 405, 413, 431 or 503, with a JSON body {"error": …}.
+// Errors are 400, 403, 404, 405, 413, 431 or 503, with a JSON body {"error": …}.
 #pragma once
 
 #include <lockstep/base/result.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/http/barrier_parameters.hpp>
+#include <lockstep/http/foreign_requests.hpp>
 #include <lockstep/http/status_json.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/os/asio_streams.hpp>
@@ -33,6 +34,7 @@
 #include <sstream>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep {
 
@@ -71,9 +73,15 @@ public:
         const auto found = resolver.resolve(host, port, ip::tcp::resolver::passive, error);
         if (error) return make_error_code(errc::host_not_found);
         LOCKSTEP_TRY(listen_at(shared_->acceptor, {found.begin(), found.end()}));
+        shared_->is_loopback = detail::is_loopback(shared_->acceptor.local_endpoint(error).address());
+        allow_host(host);
         shared_state::accept(shared_);
         return {};
     }
+
+    /// On a loopback address, a request is refused if its Host is a name with a dot. This allows one such name, for
+    /// example that of a proxy. The name given to listen() is always allowed.
+    void allow_host(std::string name) { shared_->host_names.push_back(std::move(name)); }
 
     /// The port in use. After listening on port 0, the port that the system chose. Precondition:
     /// listen() has succeeded.
@@ -122,6 +130,8 @@ private:
         boost::asio::ip::tcp::acceptor acceptor;
         boost::asio::steady_timer retry;
         admin_hooks hooks;
+        std::vector<std::string> host_names;
+        bool is_loopback = false;
         std::size_t connections = 0;
         std::size_t barriers = 0;
         bool stopped = false;
@@ -172,6 +182,14 @@ private:
             const std::string target(asked.target());
             const std::string path = target.substr(0, target.find('?'));
             if (shared_->stopped) return fail(http_status::service_unavailable, "the node is stopping");
+            const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
+            if (shared_->is_loopback && path != "/healthz" && detail::is_foreign_host(host, shared_->host_names))
+                return fail(http_status::forbidden,
+                            "the Host " + host +
+                                " is not a name of this node: use its IP address, or allow the name (--admin-host)");
+            const bool has_origin = asked.count(http::field::origin) != 0;
+            if (asked.method() == http::verb::post && has_origin && detail::is_foreign_origin(origin, host))
+                return fail(http_status::forbidden, "a page of another site may not send this request");
             if (path == "/status" || path == "/healthz") {
                 if (asked.method() != http::verb::get && asked.method() != http::verb::head)
                     return fail(http_status::method_not_allowed, "use GET", "GET, HEAD");
