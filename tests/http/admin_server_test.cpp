@@ -467,16 +467,23 @@ TEST_CASE("an incomplete request gets no answer") {
     CHECK(s.timeouts.empty());
 }
 
-TEST_CASE("connections above the limit are closed until others end") {
+TEST_CASE("a connection above the limit replaces the one that has been idle for longest") {
     served s;
+    s.verdict.reset();
+    client waits(s), active(s), idle(s);
+    waits.send("POST /barrier HTTP/1.1\r\nHost: x\r\n\r\n");
+    idle.send("GET /sta");
     std::list<client> many;
-    for (std::size_t i = 0; i < admin_server::connections_max; ++i) {
-        many.emplace_back(s);
-        REQUIRE(many.back().ask("GET", "/healthz").result_int() == 200);
-    }
-    CHECK(client(s).is_closed());
-    many.pop_front();
-    CHECK(s.run_until([&] { return client(s).ask("GET", "/healthz").result_int() == 200; }));
+    for (std::size_t i = 3; i < admin_server::connections_max; ++i)
+        REQUIRE(many.emplace_back(s).ask("GET", "/healthz").result_int() == 200);
+    CHECK(active.ask("GET", "/healthz").result_int() == 200);
+
+    CHECK(client(s).ask("GET", "/status").result_int() == 200);
+    CHECK(idle.is_closed());
+    CHECK(active.ask("GET", "/healthz").result_int() == 200);
+    CHECK(many.front().ask("GET", "/healthz").result_int() == 200);
+    s.waiting.front()({true, {}});
+    CHECK(waits.receive().result_int() == 200);
 }
 
 TEST_CASE("a port in use and an invalid address give different errors") {

@@ -29,6 +29,8 @@
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 
+#include <algorithm>
+#include <list>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -51,7 +53,7 @@ struct admin_hooks {
 };
 
 /// Runs in the event loop of the io_context. Limits: connections_max connections, barriers_max of them waiting for a
-/// barrier, and 64 KiB per request.
+/// barrier, and 64 KiB per request. A connection above the limit replaces the one that has been idle for longest.
 class admin_server {
 public:
     static constexpr std::size_t connections_max = 320;
@@ -121,9 +123,15 @@ private:
                 }
                 // TCP keepalive detects clients whose machine has failed.
                 tune_socket(socket.native_handle(), asio_streams_options{}.unacknowledged_max);
-                if (self->connections < connections_max) std::make_shared<session>(std::move(socket), self)->read();
+                if (self->sessions.size() >= connections_max) self->close_oldest_idle();
+                std::make_shared<session>(std::move(socket), self)->read();
                 accept(self);
             });
+        }
+
+        void close_oldest_idle() {
+            static_assert(barriers_max < connections_max, "at the limit, some connection must be idle");
+            (*std::ranges::find_if(sessions, [](const session* each) { return each->is_idle(); }))->close();
         }
 
         boost::asio::io_context& context;
@@ -132,18 +140,17 @@ private:
         admin_hooks hooks;
         std::vector<std::string> host_names;
         bool is_loopback = false;
-        std::size_t connections = 0;
+        std::list<session*> sessions;  ///< the open connections, in the order of their last answers
         std::size_t barriers = 0;
         bool stopped = false;
     };
 
     struct session : std::enable_shared_from_this<session> {
         session(boost::asio::ip::tcp::socket socket, std::shared_ptr<shared_state> shared)
-            : stream_(std::move(socket)), shared_(std::move(shared)) {
-            ++shared_->connections;
-        }
+            : stream_(std::move(socket)), shared_(std::move(shared)),
+              place_(shared_->sessions.insert(shared_->sessions.end(), this)) {}
         ~session() {
-            --shared_->connections;
+            if (!closed_) shared_->sessions.erase(place_);
             if (!barrier_open_) return;
             --shared_->barriers;
             if (give_up_ && !shared_->stopped) give_up_();
@@ -159,9 +166,18 @@ private:
             boost::beast::http::async_read(stream_, buffer_, *parser_, std::move(done));
         }
 
+        bool is_idle() const noexcept { return !barrier_open_; }
+
+        void close() {
+            closed_ = true;
+            shared_->sessions.erase(place_);
+            stream_.close();
+        }
+
     private:
         void request_read(boost::system::error_code error) {
             using wrong = boost::beast::http::error;
+            if (closed_) return;
             if (!error) return answer(parser_->release());
             keep_alive_ = false;
             if (error == wrong::body_limit)
@@ -299,6 +315,7 @@ private:
 
         void respond(http_status status, std::string body, const char* allow = nullptr) {
             namespace http = boost::beast::http;
+            shared_->sessions.splice(shared_->sessions.end(), shared_->sessions, place_);
             response_ = response(status, 11);
             response_.set(http::field::server, "lockstep");
             response_.set(http::field::content_type, "application/json");
@@ -322,12 +339,14 @@ private:
 
         boost::beast::tcp_stream stream_;
         std::shared_ptr<shared_state> shared_;
+        std::list<session*>::iterator place_;  ///< in shared_->sessions, until close()
         boost::beast::flat_buffer buffer_{128 * 1024};
         std::optional<boost::beast::http::request_parser<boost::beast::http::string_body>> parser_;
         response response_;
         std::string rest_;                              ///< the rest of the answer, after its first byte
         std::optional<barrier_result> barrier_result_;  ///< result of the barrier, until it is sent
         unique_function<void()> give_up_;  ///< ends the open barrier; empty if the node does not support that
+        bool closed_ = false;
         bool barrier_open_ = false;
         bool first_byte_sent_ = false;
         bool keep_alive_ = false;
