@@ -60,6 +60,15 @@ TEST_CASE("bytes that are not UTF-8 are written in hexadecimal") {
     CHECK(shown("\xf0\x80\x80\x80") == "\\xf0\\x80\\x80\\x80");
 }
 
+TEST_CASE("a directory or an address that is not UTF-8 gives valid JSON") {
+    node_status status;
+    status.waiting_for = "room on the disk of caf\xe9";
+    status.peers.emplace_back().address = "caf\xe9:8002";
+    const auto parsed = boost::json::parse(to_json(status));
+    CHECK(parsed.at("waiting_for") == "room on the disk of caf\\xe9");
+    CHECK(parsed.at("peers").at(0).at("address") == "caf\\xe9:8002");
+}
+
 TEST_CASE("the first skipped paths are listed, and all are counted") {
     node_status status;
     for (int i = 0; i < 100'000; ++i) {

@@ -83,7 +83,7 @@ LOCKSTEP_DECL std::string to_json(const node_status& s) {
     boost::json::array peers;
     for (const auto& peer : s.peers)
         peers.push_back(boost::json::object{{"id", peer.id.value},
-                                            {"address", peer.address},
+                                            {"address", detail::json_text(peer.address)},
                                             {"connected", peer.connected},
                                             {"counts", peer.counts},
                                             {"lost_entries", peer.lost_entries},
@@ -103,7 +103,7 @@ LOCKSTEP_DECL std::string to_json(const node_status& s) {
         {"id", s.id.value},
         {"role", s.role},
         {"state", s.state},
-        {"waiting_for", s.waiting_for},
+        {"waiting_for", detail::json_text(s.waiting_for)},
         {"term", s.term.value},
         {"leader", s.leader.value},
         {"commit", s.commit.value},
