@@ -1,12 +1,59 @@
 #include "process_limits.hpp"
 
-#include <algorithm>
+#include <boost/system/system_error.hpp>
 
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
+#include <new>
+#include <system_error>
+
+#include <malloc.h>
 #include <sys/resource.h>
 
 namespace program {
+namespace {
+
+std::terminate_handler default_terminate = nullptr;
+
+/// Ends the process at once. The node's disk is made to survive that at any moment.
+[[noreturn]] void end_with(const char* line) {
+    std::fputs(line, stderr);
+    std::_Exit(1);
+}
+
+/// Explains an uncaught exception of any thread, if a lack of memory caused it.
+[[noreturn]] void explain_termination() {
+    constexpr const char* no_thread =
+        "lockstep: cannot start a thread: out of memory (see ulimit -v), or too many processes (see ulimit -u)\n";
+    try {
+        if (const auto uncaught = std::current_exception()) std::rethrow_exception(uncaught);
+    } catch (const std::bad_alloc&) {
+        end_with("lockstep: out of memory (see ulimit -v and ulimit -d)\n");
+    } catch (const std::system_error& error) {
+        if (error.code() == std::errc::resource_unavailable_try_again) end_with(no_thread);
+    } catch (const boost::system::system_error& error) {  // from the thread that resolves names
+        if (error.code() == boost::system::errc::resource_unavailable_try_again) end_with(no_thread);
+    } catch (...) {  // default_terminate prints it
+    }
+    default_terminate();
+    std::abort();
+}
+
+void save_address_space() {
+#ifdef M_ARENA_MAX
+    // glibc reserves 64 MiB of addresses for the malloc arena of each thread.
+    rlimit space{};
+    if (::getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY) ::mallopt(M_ARENA_MAX, 1);
+#endif
+}
+
+}  // namespace
 
 void use_process_limits(lockstep::node_options& node) {
+    default_terminate = std::set_terminate(explain_termination);
+    save_address_space();
     rlimit files{};
     // The default soft limit protects programs that use select(), which fails beyond 1024 files. We can raise it.
     if (::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {

@@ -92,6 +92,22 @@ TEST_CASE("a node with a low limit on open files receives and sends many directo
     n.settle();
 }
 
+TEST_CASE("a node with little address space works, and one with too little names the memory") {
+    cluster n;
+    const auto limited_to = [](int mib) { return limited_by("ulimit -c 0 -s 8192 -v " + std::to_string(mib * 1024)); };
+    if (process(n.host, {"--version"}, limited_to(200)).wait().code != 0) {
+        report_skip("this build of the program needs more address space, as sanitizers do");
+        return;
+    }
+    n.wrapper[3] = limited_by("ulimit -c 0 -s 262144 -v 204800");  // no room for the stack of a thread
+    n.start(3);
+    check_refused(n.node[3]->wait(), {"memory", "ulimit -v"});
+    n.wrapper[3] = limited_to(300);
+    n.start();
+    n.write(1, "large", std::string(8 << 20, 'x'));
+    CHECK(run(n.host, {"barrier", "--all", "--admin", n.admin[1]}).code == 0);
+}
+
 TEST_CASE("a peer is reached by a name whose first address does not answer") {
     cluster n;
     const fs::path hosts = n.host.path / "hosts";

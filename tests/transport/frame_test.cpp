@@ -8,6 +8,8 @@
 
 #include <functional>
 
+#include <malloc.h>
+
 using namespace lockstep;
 using namespace lockstep::framing;
 
@@ -108,6 +110,26 @@ TEST_CASE("a frame with any damaged byte is never delivered") {
             const auto frames = feed(reader, damaged, [] { return std::size_t(10); });
             CHECK(frames.error().failed());
         }
+}
+
+TEST_CASE("a long frame takes memory as its bytes arrive, not as its header announces") {
+    const auto allocated = [] {
+        const auto heap = ::mallinfo2();
+        return heap.uordblks + heap.hblkhd;
+    };
+    const shared_bytes payload = pattern(9 << 20, 1);
+    batch sent;
+    sent.add(frame_type::data, payload);
+    const byte_buffer bytes = joined(std::move(sent));
+    const auto piece = [] { return std::size_t(100'000); };
+    frame_reader reader(payload.size());
+    const std::size_t before = allocated();
+    REQUIRE(feed(reader, byte_view(bytes).first(1000), piece).has_value());
+    CHECK(allocated() < before + (5 << 20));
+    const auto frames = feed(reader, byte_view(bytes).subspan(1000), piece);
+    REQUIRE(frames.has_value());
+    REQUIRE(frames->size() == 1);
+    CHECK((frames->front().payload == payload));
 }
 
 TEST_CASE("a frame that is too long is rejected before memory is allocated") {

@@ -68,6 +68,8 @@ private:
     static constexpr std::size_t copied_max = 16 * 1024;
     static constexpr std::size_t buffer_bytes = 64 * 1024;
     static constexpr std::size_t growth_bytes = 256 * 1024;
+    /// The memory reserved on the word of a header. A longer payload gets more as its bytes arrive.
+    static constexpr std::size_t reserved_max = 4 * 1024 * 1024;
 
     std::size_t waiting() const noexcept { return end_ - begin_; }
     LOCKSTEP_DECL result<> parse_header();

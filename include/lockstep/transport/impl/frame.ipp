@@ -62,8 +62,10 @@ LOCKSTEP_DECL std::vector<shared_bytes> batch::take() {
 
 LOCKSTEP_DECL std::span<std::byte> frame_reader::space() {
     if (in_frame_ && length_ > copied_max) {
-        // next() reserved the whole payload. Resize in steps, so that memory is only touched as data arrives.
-        body_.resize(std::min(length_, body_filled_ + growth_bytes));
+        // Resize in steps, so that memory is only touched as data arrives.
+        const std::size_t size = std::min(length_, body_filled_ + growth_bytes);
+        if (size > body_.capacity()) body_.reserve(std::min(length_, 2 * body_.capacity()));
+        body_.resize(size);
         return std::span(body_).subspan(body_filled_);
     }
     if (buffer_.empty()) buffer_.resize(buffer_bytes);
@@ -104,7 +106,7 @@ LOCKSTEP_DECL result<std::optional<frame>> frame_reader::next() {
         if (waiting() < header_bytes) return std::optional<frame>();
         LOCKSTEP_TRY(parse_header());
         if (length_ > copied_max) {
-            body_.reserve(length_);
+            body_.reserve(std::min(length_, reserved_max));
             body_filled_ = std::min(length_, waiting());
             const auto from = buffer_.begin() + static_cast<std::ptrdiff_t>(begin_);
             body_.assign(from, from + static_cast<std::ptrdiff_t>(body_filled_));
