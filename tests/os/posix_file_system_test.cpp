@@ -150,7 +150,7 @@ TEST_CASE("file_error() converts errno to errc") {
     CHECK(file_error(EACCES) == errc::permission_denied);
     CHECK(file_error(EPERM) == errc::permission_denied);
     CHECK(file_error(ENOSYS) == errc::unsupported);
-    CHECK(file_error(12345) == errc::other);
+    CHECK(file_error(EUCLEAN).message() == std::generic_category().message(EUCLEAN));
 }
 
 TEST_CASE("a device is not opened as a file") {

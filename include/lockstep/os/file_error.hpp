@@ -1,4 +1,4 @@
-// Converts the errno of file system calls to `errc`.
+// Converts the errno of file system calls to `errc`. An errno without a counterpart is kept, with its text.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -37,7 +37,7 @@ inline error_code file_error(int error) noexcept {
         case EINVAL: return errc::invalid_argument;
         case EFBIG: return errc::file_too_large;
         case EOVERFLOW: return errc::too_large;
-        default: return errc::other;
+        default: return {error, boost::system::system_category()};
     }
 }
 

@@ -76,7 +76,7 @@ LOCKSTEP_DECL error_code network_error(const error_code& error) {
     if (error == boost::system::errc::address_not_available || error == net::address_family_not_supported)
         return errc::address_unavailable;
     if (error == net::invalid_argument) return errc::address_invalid;
-    return errc::other;
+    return error;  // keeps its text
 }
 
 }  // namespace lockstep

@@ -20,21 +20,22 @@ namespace detail {
 
 /// Finds out why inotify_init1 failed. EMFILE means that either the limit of inotify instances or that of open files is
 /// reached. In the second case, opening another file fails too.
-inline errc instance_error(int error) noexcept {
-    if (error != EMFILE) return error == ENFILE ? errc::too_many_open_files : errc::other;
+inline error_code instance_error(int error) noexcept {
+    if (error == ENFILE) return errc::too_many_open_files;
+    if (error != EMFILE) return {error, boost::system::system_category()};
     const os::descriptor other(::open("/dev/null", O_RDONLY | O_CLOEXEC));
     return !other && errno == EMFILE ? errc::too_many_open_files : errc::instance_limit;
 }
 
 /// Converts the errno of inotify_add_watch.
-inline errc watch_error(int error) noexcept {
+inline error_code watch_error(int error) noexcept {
     switch (error) {
         case ENOSPC: return errc::watch_limit;
         case ENFILE: return errc::too_many_open_files;
         case ENOENT: return errc::not_found;
         case ENOTDIR: return errc::not_a_directory;
         case EACCES: return errc::permission_denied;
-        default: return errc::other;
+        default: return {error, boost::system::system_category()};
     }
 }
 
@@ -72,13 +73,13 @@ inline bool translate(const inotify_event& from, const char* name, kernel_event&
 
 LOCKSTEP_DECL result<> linux_kernel_events::start(unique_function<void()> ready) {
     const int fd = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-    if (fd < 0) return make_error_code(detail::instance_error(errno));
+    if (fd < 0) return detail::instance_error(errno);
     boost::asio::posix::stream_descriptor descriptor(context_);
     boost::system::error_code refused;
     descriptor.assign(fd, refused);
     if (refused) {
         ::close(fd);
-        return make_error_code(errc::other);
+        return refused;
     }
     descriptor_.emplace(std::move(descriptor));
     owner_ = std::make_shared<owner>(owner{std::move(ready)});
@@ -128,7 +129,7 @@ LOCKSTEP_DECL result<watch_id> linux_kernel_events::add(const os::posix_file_sys
     // Use the descriptor instead of the path, which may belong to another directory by now.
     const std::string path = "/proc/self/fd/" + std::to_string(dir.native_handle());
     const int watch = ::inotify_add_watch(descriptor_->native_handle(), path.c_str(), mask);
-    if (watch < 0) return make_error_code(detail::watch_error(errno));
+    if (watch < 0) return detail::watch_error(errno);
     return watch_id{watch};
 }
 
@@ -140,13 +141,13 @@ LOCKSTEP_DECL result<watch_id> linux_kernel_events::add_file(const os::posix_fil
     if (!descriptor_) return make_error_code(errc::halted);
     const std::string text(name);
     const os::descriptor file(::openat(dir.native_handle(), text.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
-    if (!file) return make_error_code(detail::watch_error(errno));
+    if (!file) return detail::watch_error(errno);
     // Watch only regular files. If the name is now a directory, this watch would replace the directory's own.
     struct stat found {};
     if (::fstat(file.get(), &found) != 0 || !S_ISREG(found.st_mode)) return make_error_code(errc::not_found);
     const std::string path = "/proc/self/fd/" + std::to_string(file.get());
     const int watch = ::inotify_add_watch(descriptor_->native_handle(), path.c_str(), mask);
-    if (watch < 0) return make_error_code(detail::watch_error(errno));
+    if (watch < 0) return detail::watch_error(errno);
     return watch_id{watch};
 }
 
