@@ -1,7 +1,9 @@
 #include "commands.hpp"
 
+#include <cctype>
 #include <charconv>
 #include <limits>
+#include <string_view>
 
 namespace program {
 namespace {
@@ -21,12 +23,22 @@ bool is_ipv4(const std::string& host) {
     return at == end;
 }
 
+/// The milliseconds in a unit of time. 0 if there is no such unit.
+double milliseconds_in(std::string_view unit) {
+    return unit == "ms" ? 1 : unit == "s" ? 1e3 : unit == "m" ? 60e3 : unit == "h" ? 3600e3 : 0;
+}
+
 }  // namespace
 
-bool parse_address(const std::string& text, address& out) {
+bool parse_address(std::string text, address& out) {
+    constexpr std::string_view scheme = "http://";
+    if (text.starts_with(scheme)) {
+        text.erase(0, scheme.size());
+        if (text.ends_with('/')) text.pop_back();
+    }
     const auto colon = text.rfind(':');
-    if (colon == std::string::npos || colon == 0) return false;
-    std::string host = text.substr(0, colon);
+    if (colon == std::string::npos) return false;
+    std::string host = colon == 0 ? "127.0.0.1" : text.substr(0, colon);
     const std::string port = text.substr(colon + 1);
     if (host.front() == '[') {
         if (host.back() != ']' || host.size() < 3) return false;
@@ -45,17 +57,21 @@ bool parse_address(const std::string& text, address& out) {
 }
 
 bool parse_duration(const std::string& text, std::chrono::milliseconds& out) {
-    double number = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (parsed.ec != std::errc{} || !(number >= 0) || number > 1e6) return false;
-    const std::string unit(parsed.ptr, text.data() + text.size());
-    const double scale = unit == "ms"                  ? 1
-                         : unit.empty() || unit == "s" ? 1e3
-                         : unit == "m"                 ? 60e3
-                         : unit == "h"                 ? 3600e3
-                                                       : 0;
-    if (scale == 0) return false;
-    out = std::chrono::milliseconds(static_cast<std::int64_t>(number * scale));
+    std::string_view rest = text;
+    double total_ms = 0;
+    do {
+        const bool is_first = rest.size() == text.size();
+        double number = 0;
+        const auto parsed = std::from_chars(rest.data(), rest.data() + rest.size(), number);
+        if (parsed.ec != std::errc{} || !(number >= 0) || number > 1e6) return false;
+        rest.remove_prefix(static_cast<std::size_t>(parsed.ptr - rest.data()));
+        const std::string_view unit = rest.substr(0, rest.find_first_of("0123456789"));
+        const double scale = milliseconds_in(is_first && rest.empty() ? "s" : unit);
+        if (scale == 0) return false;
+        total_ms += number * scale;
+        rest.remove_prefix(unit.size());
+    } while (!rest.empty());
+    out = std::chrono::milliseconds(static_cast<std::int64_t>(total_ms));
     return out <= std::chrono::hours(24);
 }
 
@@ -64,7 +80,9 @@ bool parse_size(const std::string& text, std::uint64_t& out) {
     const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
     if (parsed.ec != std::errc{}) return false;
     std::string unit(parsed.ptr, text.data() + text.size());
-    if (unit.ends_with("iB")) unit.resize(unit.size() - 2);
+    for (char& c : unit) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+    if (unit.size() == 3 && unit.ends_with("IB")) unit.resize(1);
+    else if (unit.ends_with('B')) unit.pop_back();
     const int shift = unit.empty() ? 0 : unit == "K" ? 10 : unit == "M" ? 20 : unit == "G" ? 30 : -1;
     if (shift < 0 || number > (std::numeric_limits<std::uint64_t>::max() >> shift)) return false;
     out = number << shift;

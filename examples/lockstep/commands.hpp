@@ -17,13 +17,13 @@ struct address {
     std::string text() const { return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + port; }
 };
 
-/// Parses "host:port" or "[v6]:port". Returns false for anything else.
-bool parse_address(const std::string& text, address& out);
+/// Parses "host:port", "[v6]:port" or ":port" (of 127.0.0.1), also after "http://". Returns false for anything else.
+bool parse_address(std::string text, address& out);
 
-/// Parses "30s", "500ms", "2m", "1h" or a number of seconds. Returns false for anything else.
+/// Parses "30s", "500ms", "1m30s", "1h" or a number of seconds. Returns false for anything else.
 bool parse_duration(const std::string& text, std::chrono::milliseconds& out);
 
-/// Parses "64K", "16MiB", "1G" (units of 1024) or a number of bytes. Returns false for anything else.
+/// Parses "64K", "16MiB", "1g", "1GB" (all in units of 1024) or a number of bytes. Returns false for anything else.
 bool parse_size(const std::string& text, std::uint64_t& out);
 
 struct run_settings {

@@ -235,7 +235,7 @@ int main(int argc, char** argv) {
         app.add_subcommand("barrier", "wait until all edits made so far on the node are on every reachable node");
     add_admin(barrier_command);
     barrier_command->add_option("--timeout", timeout_text,
-                                "give up after this time, such as 500ms or 2m (default: 30s)");
+                                "give up after this time, such as 500ms or 1m30s (default: 30s)");
     barrier_command->add_flag("--all", all, "wait for every member, also for those that are down or cut off");
     barrier_command->footer(
         "Nodes that were not waited for are named on standard error.\n"
@@ -253,7 +253,12 @@ int main(int argc, char** argv) {
             "path that begins with a dash");
     }
 
-    const command_line line = divide(app, {argv + 1, argv + argc});
+    std::vector<std::string> arguments(argv + 1, argv + argc);
+    if (!arguments.empty() && arguments.front() == "help") {  // "help barrier" means "barrier --help"
+        arguments.erase(arguments.begin());
+        arguments.emplace_back("--help");
+    }
+    const command_line line = divide(app, arguments);
     if (line.unknown) return complain("unknown argument " + *line.unknown + " (see lockstep --help)", usage);
     try {
         std::vector<std::string> reversed(line.words.rbegin(), line.words.rend());  // as CLI11 wants them

@@ -57,7 +57,8 @@ TEST_CASE("invalid values are refused, and the error names the option and the va
     scratch s;
     const auto dir = s.make("d");
     for (const char* bad : {"nonsense", "127.0.0.1", "127.0.0.1:", "127.0.0.1:0", "127.0.0.1:65536", "127.0.0.1:80x",
-                            "300.1.1.1:80", "127.1:80", ":80", "[::1:80", "::1:80", "host name:80", ""}) {
+                            "300.1.1.1:80", "127.1:80", ":", "https://127.0.0.1:80", "http://127.0.0.1:80/status",
+                            "[::1:80", "::1:80", "host name:80", ""}) {
         INFO(bad);
         check_refused(run(s, run_with(dir, "--listen", bad)), {"--listen", bad});
         check_refused(run(s, run_with(dir, "--admin", bad)), {"--admin", bad});
@@ -72,12 +73,12 @@ TEST_CASE("invalid values are refused, and the error names the option and the va
         check_refused(run(s, run_with(dir, "--admin-host", bad)), {"--admin-host", bad});
     check_refused(run(s, run_with(dir, "--watcher", "eyes")), {"--watcher", "eyes", "inotify"});
     for (const char* option : {"--inline-max", "--log-size"})
-        for (const char* bad : {"many", "-1", "1.5M", "1T", "1MB", "99999999999999999999", "18446744073709551615K", ""})
+        for (const char* bad : {"many", "-1", "1.5M", "1T", "1iB", "99999999999999999999", "18446744073709551615K", ""})
             check_refused(run(s, run_with(dir, option, bad)), {option, bad});
     check_refused(run(s, run_with(dir, "--inline-max", "257K")), {"--inline-max", "at most 262144"});
     check_refused(run(s, run_with(dir, "--log-size", "1023K")), {"--log-size", "at least 1048576"});
     check_refused(run(s, run_with(dir, "--log-level", "loud")), {"--log-level", "loud"});
-    for (const char* bad : {"soon", "-1s", "5x", "1e9h"})
+    for (const char* bad : {"soon", "-1s", "5x", "1e9h", "1m30", "1m-5s", "23h61m"})
         check_refused(run(s, {"barrier", "--admin", "127.0.0.1:1", "--timeout", bad}), {"--timeout", bad});
     CHECK(fs::is_empty(dir));
 }

@@ -95,12 +95,24 @@ TEST_CASE("--version prints to stdout and exits with 0") {
 
 TEST_CASE("--help prints to stdout and exits with 0") {
     scratch s;
-    for (const arguments& asked : {arguments{"--help"}, {"run", "--help"}, {"status", "--help"}, {"barrier", "-h"}}) {
+    for (const arguments& asked :
+         {arguments{"--help"}, {"run", "--help"}, {"status", "--help"}, {"barrier", "-h"}, {"help"}, {"help", "run"}}) {
         const auto help = run(s, asked);
         CHECK(help.code == 0);
         CHECK(help.err.empty());
         CHECK(help.out.find("--help") != std::string::npos);
     }
+}
+
+TEST_CASE("common spellings of sizes, times and addresses are understood") {
+    scratch s;
+    const std::string port = ":" + std::to_string(taken_port().number), url = "http://127.0.0.1" + port;
+    process node(s, {"run", "--id", "1", "--dir", s.make("d"), "--listen", free_address(), "--admin", port,
+                     "--kept-max", "1g", "--inline-max", "256k", "--log-size", "1GB"});
+    REQUIRE(within(seconds(20), [&] { return node.has_ended() || node.said().find("serving") != std::string::npos; }));
+    REQUIRE(!node.has_ended());
+    for (const std::string& admin : {port, url, url + "/"})
+        CHECK(run(s, {"barrier", "--admin", admin, "--timeout", "1m30s"}).code == 0);
 }
 
 TEST_CASE("a node with another cluster's state exits with an error, and neither cluster is harmed") {
