@@ -424,6 +424,30 @@ TEST_CASE("a member restored from a backup catches up, but does not vote until i
     CHECK(c.all_have(4));
 }
 
+TEST_CASE("a start with wrong options leaves a restored member unchanged, and does not give it a vote") {
+    cluster c;
+    c.start_all();
+    REQUIRE(c.propose(1, "a"));
+    REQUIRE(c.all_have(1));
+    c.members.erase(3);
+    c.copy(3, "backup");
+    c.put_back(3, "backup");
+    const auto identity = [&] {
+        auto state = c.fs.open_directory(c.directory(3));
+        return storage::read_file(c.fs, *state, identity_file_name).value();
+    };
+    const byte_buffer before = identity();
+
+    auto options = c.options(3);
+    options.state_moved = GENERATE(false, true);
+    if (GENERATE(false, true)) options.peers.clear();
+    else options.listen = "node2";
+    REQUIRE(c.start(3, options).started->code);
+    CHECK(identity() == before);
+    REQUIRE_FALSE(c.start(3).started->code);
+    CHECK(c.at(3).observer.tell("does not vote any more"));
+}
+
 TEST_CASE("members that are restored together say that no leader can be elected, and go on with state_moved") {
     cluster c;
     c.start_all();

@@ -2,6 +2,7 @@
 #include <tests/program/cluster.hpp>
 
 #include <sys/mount.h>
+#include <sys/stat.h>
 
 using namespace program_test;
 namespace fs = std::filesystem;
@@ -43,6 +44,19 @@ bool has_conflict_copy(const cluster& nodes) {
     for (const auto& [path, line] : tree_of(nodes.dir[1]))
         if (path.find(".conflict-") != std::string::npos) return true;
     return false;
+}
+
+/// The inode, ctime and size of everything below the given directories. Any write changes the result.
+std::map<fs::path, std::string> stamps_below(std::initializer_list<fs::path> directories) {
+    std::map<fs::path, std::string> stamps;
+    for (const fs::path& top : directories)
+        for (const auto& item : fs::recursive_directory_iterator(top)) {
+            struct ::stat now {};
+            REQUIRE(::lstat(item.path().c_str(), &now) == 0);
+            stamps[item.path()] = std::to_string(now.st_ino) + " " + std::to_string(now.st_ctim.tv_sec) + "." +
+                                  std::to_string(now.st_ctim.tv_nsec) + " " + std::to_string(now.st_size);
+        }
+    return stamps;
 }
 
 /// Stops a node and returns its log output.
@@ -119,6 +133,34 @@ TEST_CASE("a node restored from a backup does not make the cluster lose committe
     nodes.start(1);
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "agreed") == "by nodes 1 and 2");
+}
+
+TEST_CASE("refused starts change nothing on the disk, and a restored node does not vote after them") {
+    cluster nodes;
+    nodes.state[3] = nodes.host.path / "state";
+    nodes.start();
+    nodes.node[3]->end(SIGTERM);
+    put_copy(nodes.state[3], nodes.host.path / "backup");
+    put_copy(nodes.host.path / "backup", nodes.state[3]);
+    const fs::path empty = nodes.host.make("empty");
+    const auto before = stamps_below({nodes.dir[3], nodes.state[3], empty});
+    const auto refused = [&](const std::string& why, const std::string& id, const fs::path& dir, const fs::path& state,
+                             const std::string& listen, arguments more) {
+        more.insert(more.begin(), {"run", "--id", id, "--dir", dir.string(), "--state", state.string(), "--listen",
+                                   listen, "--admin", nodes.admin[3]});
+        INFO(why);
+        check_refused(run(nodes.host, more), {why});
+        CHECK((stamps_below({nodes.dir[3], nodes.state[3], empty}) == before));
+    };
+    const arguments peers{"--peer", "1=" + nodes.listen[1], "--peer", "2=" + nodes.listen[2]};
+    refused("original peers", "3", nodes.dir[3], nodes.state[3], nodes.listen[3], {});
+    refused("original peers", "3", nodes.dir[3], nodes.state[3], nodes.listen[3], {"--state-moved"});
+    refused("belongs to node 3", "4", nodes.dir[3], nodes.state[3], nodes.listen[3], peers);
+    refused("is its disk mounted", "3", empty, nodes.state[3], nodes.listen[3], peers);
+    refused("inside the replicated directory", "3", empty, empty / "state", nodes.listen[3], peers);
+    refused("in use", "3", nodes.dir[3], nodes.state[3], nodes.admin[1], peers);
+    nodes.start(3);
+    CHECK(within(seconds(20), [&] { return nodes.is(3, "state", "following"); }));
 }
 
 TEST_CASE("each start changes the identity file's mtime in seconds, so that a restore by rsync copies it") {

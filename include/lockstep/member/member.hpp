@@ -115,6 +115,22 @@ public:
         return {};
     }
 
+    /// The checks to make before the state directory is written, so that a start with wrong options changes nothing:
+    /// the stored members, the presence of the log, and the listening address. The result may outlive this object.
+    start_check check_of_start(typename P::file_system& fs) {
+        start_result port;
+        if constexpr (requires { transport_.try_listen(options_.listen); })
+            if (auto up = transport_.try_listen(options_.listen); !up) port = cannot_listen(up.error());
+        return [&fs, directory = options_.directory, listed = membership_.listed(),
+                port](const node_identity& stored) -> start_result {
+            if (stored.founding)
+                if (auto wrong = wrong_members_text(listed, *stored.founding, directory); !wrong.empty())
+                    return {errc::wrong_cluster, std::move(wrong), start_option::peers};
+            if (auto lost = find_lost_log(fs, directory, stored); lost.code) return lost;
+            return port;
+        };
+    }
+
     // --- starting: call begin_start(), open_log(), start(). refuse_start() aborts between any two --------------------
 
     /// `started` is called once, when the start has succeeded or failed.
@@ -145,8 +161,7 @@ public:
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
         const hello self{options_.id, identity().disk, cluster, options_.log_format};
         if (auto up = transport_.start(self, options_.listen, options_.peers, callbacks_for_transport()); !up)
-            return refuse_start({up.error(), "cannot listen on " + options_.listen + ": " + up.error().message(),
-                                 start_option::listen});
+            return refuse_start(cannot_listen(up.error()));
         tick();
         if (membership_.founded()) begin();
         std::exchange(started_, {})({});
@@ -310,6 +325,10 @@ public:
 
 private:
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
+
+    start_result cannot_listen(const error_code& why) const {
+        return {why, "cannot listen on " + options_.listen + ": " + why.message(), start_option::listen};
+    }
 
     // --- forming a cluster -------------------------------------------------------------------------------------------
 

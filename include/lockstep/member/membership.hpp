@@ -35,6 +35,17 @@ std::string nodes_text(const Nodes& nodes) {
     return text;
 }
 
+/// Why a node that is configured with the members `listed` must not use the state directory `state`, which holds
+/// `record`. Empty if the members are the same.
+inline std::string wrong_members_text(const std::set<node_id>& listed, const founding_record& record,
+                                      const std::string& state) {
+    std::set<node_id> members;
+    for (const auto& member : record.members) members.insert(member.first);
+    if (members == listed) return {};
+    return "this node is configured for a cluster of " + nodes_text(listed) + ", but the state in " + state +
+           " belongs to a cluster of " + nodes_text(members) + ". Start the node with its original peers";
+}
+
 struct membership_callbacks {
     unique_function<void(node_id to, const envelope_body&)> send;
     /// Writes the founding record (cluster id and members) to the identity file. Calls `done` after the fsync.
@@ -68,6 +79,12 @@ public:
     }
     bool is_open() const noexcept { return formation_.has_value(); }
     const std::set<node_id>& peers() const noexcept { return peers_; }
+    /// This node and its configured peers.
+    std::set<node_id> listed() const {
+        std::set<node_id> nodes = peers_;
+        nodes.insert(self_);
+        return nodes;
+    }
 
     /// Whether this node has joined or founded a cluster. False before open().
     bool founded() const { return formation_ && formation_->record().has_value(); }
@@ -214,15 +231,7 @@ private:
         });
     }
 
-    std::string wrong_members() const {
-        if (!founded()) return {};
-        std::set<node_id> listed = peers_;
-        listed.insert(self_);
-        const auto members = voters();
-        if (members == listed) return {};
-        return "this node is configured for a cluster of " + nodes_text(listed) + ", but the state in " + state_ +
-               " belongs to a cluster of " + nodes_text(members) + ". Start the node with its original peers";
-    }
+    std::string wrong_members() const { return founded() ? wrong_members_text(listed(), record(), state_) : ""; }
 
     membership_callbacks callbacks_;
     const node_id self_;

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <lockstep/base/errc.hpp>
+#include <lockstep/codec/node_messages.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 namespace lockstep {
@@ -20,5 +22,8 @@ struct start_result {
     std::string text;  ///< a one-line error message; empty on success
     start_option option = start_option::none;
 };
+
+/// Returns an error if a node with this stored identity must not start. Blocking; writes nothing.
+using start_check = std::function<start_result(const node_identity&)>;
 
 }  // namespace lockstep

@@ -88,16 +88,18 @@ enum class copied_state : std::uint8_t {
 struct state_origin {
     bool is_copy = false;  ///< the state directory was copied or restored since the last start
     bool moved = false;    ///< an administrator has declared the state directory up to date
-    bool alone = false;    ///< the cluster has only this node
+    bool alone = false;    ///< unused: the founding record says whether the cluster has only this node
 };
 
 /// Decides whether a node with a copied state directory may vote, and updates `identity`. An outdated copy lacks votes
 /// and acknowledgements that the node has already sent, so voting would be unsafe. A copy counts as outdated unless
-/// `moved` or `alone` is set. Unless the result is `none`, the caller must write the identity file.
+/// `moved` is set, or its stored cluster has only this node. Unless the result is `none`, the caller must write the
+/// identity file.
 inline copied_state adopt_copied_state(node_identity& identity, const state_origin& origin, disk_id fresh) {
     const bool returns = !origin.is_copy && origin.moved && !identity.copied_from.empty();
     if (!origin.is_copy && !returns) return copied_state::none;
-    if (origin.moved || origin.alone) {
+    const bool is_alone = identity.founding && identity.founding->members.size() == 1;
+    if (origin.moved || is_alone) {
         if (!identity.copied_from.empty()) identity.disk = std::exchange(identity.copied_from, {});
         return copied_state::newest;
     }

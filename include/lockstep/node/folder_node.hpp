@@ -62,11 +62,8 @@ public:
         barriers_.number_from(hi);
         offload(
             rt_, lane::files,
-            [&fs = fs_, options = options_, hi, lo = rt_.random()] {
-                auto opened = state_type::open(fs, options, disk_id::from(hi, lo));
-                if (!opened.failure.code)
-                    opened.failure = member_type::find_lost_log(fs, state_path(options), opened.state->identity());
-                return opened;
+            [&fs = fs_, options = options_, hi, lo = rt_.random(), check = member_.check_of_start(fs_)] {
+                return state_type::open(fs, options, disk_id::from(hi, lo), check);
             },
             alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
     }

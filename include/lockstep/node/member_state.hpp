@@ -26,8 +26,9 @@ public:
     };
 
     /// Opens the state directory, which must exist. `fresh` becomes the disk id if the directory is new, or is a
-    /// possibly outdated copy.
-    static opened open(FileSystem& fs, const replicated_options& options, disk_id fresh) {
+    /// possibly outdated copy. `check` may refuse the start before the identity file is written.
+    static opened open(FileSystem& fs, const replicated_options& options, disk_id fresh,
+                       const start_check& check = {}) {
         const std::string& path = options.directory;
         const node_id self = options.id;
         const auto failed = [&](error_code code, const std::string& what) {
@@ -42,23 +43,23 @@ public:
         const auto bytes = storage::read_file(fs, state->directory_, identity_file_name);
         if (!bytes && bytes.error() != errc::not_found)
             return failed(bytes.error(), "identity file: " + bytes.error().message());
-        if (!bytes) {
+        if (bytes) {
+            auto identity = decode_identity(shared_bytes::copy_of(byte_view(*bytes)));
+            if (!identity) return failed(identity.error(), "identity file: " + identity.error().message());
+            if (identity->node != self)
+                return failed(errc::wrong_node, "belongs to node " + std::to_string(identity->node.value) +
+                                                    ", not to node " + std::to_string(self.value));
+            state->identity_ = std::move(*identity);
+        } else {
             state->identity_.node = self;
             state->identity_.disk = fresh;
-            if (auto written = state->write(state->identity_); !written)
-                return failed(written.error(), "identity file: " + written.error().message());
-            return {{}, std::move(state), {}};
         }
-        auto identity = decode_identity(shared_bytes::copy_of(byte_view(*bytes)));
-        if (!identity) return failed(identity.error(), "identity file: " + identity.error().message());
-        if (identity->node != self)
-            return failed(errc::wrong_node, "belongs to node " + std::to_string(identity->node.value) +
-                                                ", not to node " + std::to_string(self.value));
-        state->identity_ = std::move(*identity);
-        const bool is_copy = is_copied_state(fs, state->directory_, state->identity_);
-        const state_origin origin{.is_copy = is_copy, .moved = options.state_moved, .alone = options.peers.empty()};
-        const copied_state what = adopt_copied_state(state->identity_, origin, fresh);
-        // Also upgrade an identity file of format version 1: it lacks the birth time by which copies are detected.
+        if (auto why = check ? check(state->identity_) : start_result{}; why.code) return {std::move(why), nullptr, {}};
+
+        const bool is_copy = bytes && is_copied_state(fs, state->directory_, state->identity_);
+        const copied_state what =
+            adopt_copied_state(state->identity_, {.is_copy = is_copy, .moved = options.state_moved}, fresh);
+        // A new identity lacks the birth time by which copies are detected, and so does one of format version 1.
         if (what != copied_state::none || state->identity_.written_to == identity_file{})
             if (auto written = state->write(state->identity_); !written)
                 return failed(written.error(), "identity file: " + written.error().message());

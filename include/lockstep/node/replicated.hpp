@@ -48,12 +48,8 @@ public:
         const std::uint64_t low = rt_.random();
         offload(
             rt_, lane::files,
-            [&fs = fs_, options = options_, disk = disk_id::from(rt_.random(), low)] {
-                auto opened = state_type::open(fs, options, disk);
-                if (!opened.trouble.code)
-                    opened.trouble = member<P>::find_lost_log(fs, options.directory, opened.state->identity());
-                return opened;
-            },
+            [&fs = fs_, options = options_, disk = disk_id::from(rt_.random(), low),
+             check = member_.check_of_start(fs_)] { return state_type::open(fs, options, disk, check); },
             alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
     }
 

@@ -68,6 +68,13 @@ public:
         return {};
     }
 
+    /// Returns the error that start() would get from listening at this address now. Precondition: not started.
+    result<> try_listen(const std::string& address) {
+        LOCKSTEP_TRY(streams_.listen(address, [](std::shared_ptr<stream>) {}));
+        streams_.stop_listening();
+        return {};
+    }
+
     /// Sets the cluster id for later handshakes. Existing connections stay open.
     void set_cluster(cluster_id cluster) { hub_->self.cluster = cluster; }
 

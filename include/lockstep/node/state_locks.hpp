@@ -1,0 +1,179 @@
+// Finds, creates and locks the directories of a folder_node: `.lockstep` in the replicated directory, and the state
+// directory, which is the same one by default. Blocking.
+#pragma once
+
+#include <lockstep/member/start_result.hpp>
+#include <lockstep/mirror/local/root.hpp>
+#include <lockstep/node/options.hpp>
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep {
+
+/// Copies share the directories and the locks.
+template <file_system FileSystem>
+class state_locks {
+public:
+    using directory = typename FileSystem::directory;
+
+    state_locks(FileSystem& fs, const node_options& options)
+        : fs_(fs), root_path_(options.directory), is_apart_(!options.state_directory.empty()),
+          state_path_(is_apart_ ? options.state_directory : options.directory + "/.lockstep") {}
+
+    /// Opens the directories that exist, and takes the locks whose files exist. Creates nothing.
+    start_result take_existing(directory& root) {
+        if (auto why = refuse_if_nested(); why.code) return why;
+        auto control = fs_.open_directory_at(root, sync::control_directory);
+        if (control) control_ = std::make_shared<directory>(std::move(*control));
+        else if (control.error() != errc::not_found) return about_root(control.error(), "/.lockstep: ");
+        if (!is_apart_) home_ = control_;
+        else if (auto why = find_state_apart(root); why.code) return why;
+        return lock(/*create=*/false);
+    }
+    bool holds_all() const noexcept { return state_lock_ && (root_lock_ || !is_apart_); }
+
+    /// Creates and locks whatever take_existing() did not find. Does not create the parents of the state directory.
+    start_result take_rest(directory& root) {
+        if (!home_ && is_apart_) {
+            const auto [parent, name] = split_state_path();
+            auto above = fs_.open_directory(parent);
+            auto made = above ? subdirectory(*above, name) : result<directory>(above.error());
+            if (!made) return about_state(made.error());
+            home_ = std::make_shared<directory>(std::move(*made));
+        }
+        if (!control_) {
+            auto made = subdirectory(root, sync::control_directory);
+            if (!made) return about_root(made.error(), ": .lockstep cannot be created: ");
+            control_ = std::make_shared<directory>(std::move(*made));
+        }
+        if (!is_apart_) home_ = control_;
+        if (auto why = lock(/*create=*/true); why.code) return why;
+        return refuse_if_nested();  // again, since another node may have started meanwhile
+    }
+
+    /// The state directory and `.lockstep`. Before take_rest(), each is null if it does not exist.
+    directory* home() const noexcept { return home_.get(); }
+    directory* control() const noexcept { return control_.get(); }
+    /// Whether the state directory is outside the replicated directory.
+    bool is_apart() const noexcept { return is_apart_; }
+
+    /// Opens a directory, and creates it durably if it is missing.
+    result<directory> subdirectory(directory& parent, std::string_view name) const {
+        if (auto made = fs_.make_directory(parent, name, 0700); made) {
+            LOCKSTEP_TRY(fs_.sync_directory(parent));
+        } else if (made.error() != errc::already_exists) {
+            return made.error();
+        }
+        return fs_.open_directory_at(parent, name);
+    }
+
+    // For messages.
+    const std::string& root_path() const noexcept { return root_path_; }
+    const std::string& state_path() const noexcept { return state_path_; }
+    /// The result for a start that fails because of the replicated directory.
+    start_result about_root(const error_code& why, const std::string& what = ": ") const {
+        return {why, root_path_ + what + why.message(), start_option::directory};
+    }
+    /// The result for a start that fails because of the state directory or a file in it.
+    start_result about_state(const error_code& why, const std::string& what = ": ") const {
+        return state_refused(why, what + why.message());
+    }
+    /// Like about_state(), but `text` is all that follows the path.
+    start_result state_refused(const error_code& why, const std::string& text) const {
+        return {why, state_path_ + text, is_apart_ ? start_option::state_directory : start_option::none};
+    }
+
+private:
+    static constexpr int levels_max = 4096;  ///< ancestors of a directory that are examined
+
+    start_result find_state_apart(directory& root) {
+        auto there = fs_.open_directory(state_path_);
+        if (!there && there.error() != errc::not_found) return about_state(there.error());
+        if (lies_in(there ? state_path_ : split_state_path().first, root))
+            return state_refused(errc::invalid_argument,
+                                 " is inside the replicated directory and would be replicated itself. Choose a "
+                                 "directory outside it, or use the default, " +
+                                     root_path_ + "/.lockstep");
+        if (there) home_ = std::make_shared<directory>(std::move(*there));
+        return {};
+    }
+
+    /// The path of the state directory's parent, and its name there.
+    std::pair<std::string, std::string> split_state_path() const {
+        std::string path = state_path_;
+        while (path.size() > 1 && path.back() == '/') path.pop_back();
+        const auto slash = path.rfind('/');
+        if (slash == std::string::npos) return {".", path};
+        return {slash == 0 ? "/" : path.substr(0, slash), path.substr(slash + 1)};
+    }
+
+    static bool is_same_directory(const file_status& a, const file_status& b) noexcept {
+        return a.inode == b.inode && a.device == b.device;
+    }
+    /// Whether `path` is inside the root. Compares inodes instead of names, because of links and mounts.
+    bool lies_in(std::string path, directory& root) {
+        const auto wanted = fs_.status(root);
+        file_status below;
+        for (int depth = 0; wanted && depth < levels_max; ++depth, path += "/..") {
+            auto here = fs_.open_directory(path);
+            const auto status = here ? fs_.status(*here) : result<file_status>(here.error());
+            if (!status || is_same_directory(*status, below)) return false;  // failed, or reached "/"
+            if (is_same_directory(*status, *wanted)) return true;
+            below = *status;
+        }
+        return false;
+    }
+
+    /// Locks the state directory and the replicated directory, since only one process may use each.
+    start_result lock(bool create) {
+        if (auto held = lock(home(), state_lock_, create); !held) return about_state(held.error(), " is ");
+        if (!is_apart_) return {};
+        if (auto held = lock(control(), root_lock_, create); !held) return about_root(held.error(), " is ");
+        return {};
+    }
+    result<> lock(directory* place, std::shared_ptr<typename FileSystem::lock>& held, bool create) {
+        if (held || !place || (!create && !fs_.status_at(*place, sync::lock_name))) return {};
+        auto taken = fs_.lock_file(*place, sync::lock_name);
+        if (!taken) return taken.error();
+        held = std::make_shared<typename FileSystem::lock>(std::move(*taken));
+        return {};
+    }
+
+    /// Refuses to start inside the replicated directory of another running node. The two nodes would replicate each
+    /// other's files endlessly.
+    start_result refuse_if_nested() {
+        if constexpr (tells_locks<FileSystem>) {
+            std::string path = root_path_;
+            file_status below;
+            for (int levels = 1; levels < levels_max; ++levels) {
+                path += "/..";
+                auto here = fs_.open_directory(path);
+                const auto status = here ? fs_.status(*here) : result<file_status>(here.error());
+                if (!status || is_same_directory(*status, below)) break;  // reached "/", or cannot go higher
+                below = *status;
+                const auto other = fs_.open_directory_at(*here, sync::control_directory);
+                if (other && fs_.is_locked(*other, sync::lock_name))
+                    return {errc::busy,
+                            root_path_ + " is inside the directory of another node that is running (" +
+                                std::to_string(levels) + (levels == 1 ? " level" : " levels") +
+                                " above). Replicated directories must not be nested",
+                            start_option::directory};
+            }
+        }
+        return {};
+    }
+
+    FileSystem& fs_;
+    std::string root_path_;
+    bool is_apart_;
+    std::string state_path_;
+    std::shared_ptr<directory> home_;
+    std::shared_ptr<directory> control_;
+    std::shared_ptr<typename FileSystem::lock> state_lock_;
+    std::shared_ptr<typename FileSystem::lock> root_lock_;  ///< only if the state directory is apart
+};
+
+}  // namespace lockstep
