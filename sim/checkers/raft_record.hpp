@@ -87,6 +87,7 @@ private:
     };
 
     void count_vote(node_id voter, lockstep::term t, node_id candidate) {
+        if (t.value == 0) return;  // no election: a node's first write only marks its log as written
         if (candidate == no_node || winner(t) != no_node || !members_.at(voter).counts) return;
         auto& votes = votes_[t];
         votes[voter] = candidate;

@@ -92,6 +92,14 @@ struct cluster {
         std::filesystem::remove_all(directory(id));
         std::filesystem::copy(base.path() + "/" + backup, directory(id), std::filesystem::copy_options::recursive);
     }
+    /// Replaces the log of a stopped member with a new one.
+    void empty_log(std::uint64_t id) {
+        std::filesystem::remove_all(directory(id) + "/wal");
+        small_wal log(rt, fs, directory(id));
+        bool opened = false;
+        log.open([&](const recovered_log&, const storage_error& error) { opened = !error.code; });
+        REQUIRE(rt.run_until([&] { return opened; }));
+    }
     replicated_options options(std::uint64_t id) const {
         replicated_options o;
         o.id = node_id(id);
@@ -384,6 +392,57 @@ TEST_CASE("a member whose log is gone does not start with an empty one") {
     const auto& started = *c.start(1).started;
     CHECK(started.code == errc::corrupt);
     CHECK(started.text.find("the Raft log in " + c.directory(1) + " is missing") == 0);
+}
+
+TEST_CASE("a member whose log comes back empty counts neither in elections nor in commits") {
+    cluster c;
+    c.start_all();
+    REQUIRE(c.propose(1, "a"));
+    REQUIRE(c.all_have(1));
+    c.members.erase(3);
+    REQUIRE(c.propose(1, "only on nodes 1 and 2"));
+    REQUIRE(c.all_have(2));
+    c.members.clear();
+    c.empty_log(1);
+    auto options = c.options(1);
+    options.state_moved = GENERATE(false, true);
+    REQUIRE_FALSE(c.start(1, options).started->code);
+    CHECK(c.at(1).observer.tell("is empty, although this node wrote to it"));
+    c.start(3);
+    c.rt.advance(10s);
+    REQUIRE(c.at(3).node->leader() == no_node);
+    c.start(2);
+    REQUIRE(c.all_have(2));
+
+    // Its log has entries again, but it still does not count after a restart.
+    c.start(1);
+    c.members.erase(c.at(2).node->leader() == node_id(2) ? 3 : 2);
+    REQUIRE(c.propose(1, "without a majority"));
+    c.rt.advance(10s);
+    CHECK(c.at(1).machine.commands.size() <= 2);
+}
+
+TEST_CASE("the only member of a cluster does not start if its log comes back empty") {
+    cluster c(1);
+    c.start_all();
+    REQUIRE(c.propose(1, "a"));
+    REQUIRE(c.all_have(1));
+    c.members.clear();
+    c.empty_log(1);
+    CHECK(c.start(1).started->code == errc::corrupt);
+}
+
+TEST_CASE("members that stop before their first election keep their votes") {
+    cluster c;
+    c.start_all();
+    REQUIRE(c.rt.run_until([&] {
+        return std::ranges::all_of(c.members, [](const auto& m) { return m.second->node->core() != nullptr; });
+    }));
+    REQUIRE(c.at(1).node->core()->current_term() == term{});
+    c.members.clear();
+    c.start_all();
+    REQUIRE(c.propose(1, "a"));
+    CHECK(c.all_have(1));
 }
 
 TEST_CASE("a member restored from a backup catches up, but does not vote until it starts with state_moved") {

@@ -163,6 +163,30 @@ TEST_CASE("refused starts change nothing on the disk, and a restored node does n
     CHECK(within(seconds(20), [&] { return nodes.is(3, "state", "following"); }));
 }
 
+TEST_CASE("a node whose log is empty follows, and votes again after it has caught up and is declared up to date") {
+    cluster nodes;
+    nodes.start();
+    nodes.write(3, "before", "text");
+    nodes.settle();
+    nodes.node[3]->end(SIGTERM);
+    cluster unformed;  // its node 3 waits for the others, so it never writes to its log
+    unformed.start(3);
+    REQUIRE(within(seconds(20), [&] { return unformed.status(3).find("an answer from") != std::string::npos; }));
+    unformed.node[3]->end(SIGTERM);
+    put_copy(unformed.dir[3] / ".lockstep/wal", nodes.dir[3] / ".lockstep/wal");
+    for (const std::string name : {"first start", "second start"}) {
+        nodes.start(3);
+        REQUIRE(within(seconds(20), [&] { return nodes.is(3, "state", "following"); }));
+        nodes.write(3, name, "text");
+        nodes.settle();
+        nodes.node[3]->end(SIGTERM);
+    }
+    CHECK(tree_of(nodes.dir[1]).size() == 3);
+    nodes.more[3] = {"--state-moved"};
+    nodes.start(3);
+    CHECK(within(seconds(20), [&] { return nodes.is(3, "state", "ready"); }));
+}
+
 TEST_CASE("each start changes the identity file's mtime in seconds, so that a restore by rsync copies it") {
     scratch s;
     const auto dir = s.make("d");

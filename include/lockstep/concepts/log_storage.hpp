@@ -46,6 +46,11 @@ struct recovered_log {
     std::uint64_t torn_bytes = 0;  ///< bytes cut from the end of the log: a write that a crash interrupted
 };
 
+/// Whether the log shows no trace of any write.
+inline bool is_blank(const recovered_log& log) noexcept {
+    return log.term == term{} && log.voted_for == no_node && log.last_index == log_index{};
+}
+
 /// Moves the start of `log` to just after `at`, if the log contains that position. Otherwise changes nothing.
 inline void forget_before(recovered_log& log, log_position at) {
     if (at.index <= log.base.index || at.index > log.last_index) return;
@@ -70,6 +75,9 @@ struct storage_error {
 /// append: batches become durable in the order of the calls. `done` without an error means that this batch and all
 /// before it survive a power failure. After a crash, the log equals the result of the first n appends, for an n that
 /// includes every acknowledged one. After a failed append all later ones fail too, and the caller must stop.
+///
+/// open: returns a blank log only if nothing was written or everything was lost. A node writes a vote in term 0 before
+/// it joins a cluster. If it finds a blank log later, it counts neither in elections nor in commits.
 ///
 /// read: returns at least one record from the start of the range, contiguous, and about `bytes_max` bytes in total. A
 /// record can be read once its append is done.

@@ -105,7 +105,7 @@ public:
 
     /// Returns an error if the node belongs to a cluster but its Raft log is gone. The log stored the node's votes and
     /// acknowledged entries. Without the log, the node could vote twice in a term, and committed entries could be lost.
-    /// Blocking.
+    /// Needs the storage's optional exists(); without it, start() finds a blank log and gives up the vote. Blocking.
     static start_result find_lost_log(typename P::file_system& fs, const std::string& directory,
                                       const node_identity& identity) {
         if constexpr (requires { P::log_storage::exists(fs, directory); })
@@ -156,15 +156,8 @@ public:
         if (recovered_.torn_bytes > 0)
             observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
                                                 " bytes of an interrupted write at the end of the Raft log");
-        if (auto wrong = membership_.open(identity(), recovered_); !wrong.empty())
-            return refuse_start({errc::wrong_cluster, std::move(wrong), start_option::peers});
-        const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
-        const hello self{options_.id, identity().disk, cluster, options_.log_format};
-        if (auto up = transport_.start(self, options_.listen, options_.peers, callbacks_for_transport()); !up)
-            return refuse_start(cannot_listen(up.error()));
-        tick();
-        if (membership_.founded()) begin();
-        std::exchange(started_, {})({});
+        if (has_lost_votes()) give_up_vote();
+        else join();
     }
 
     void refuse_start(start_result why) {
@@ -326,6 +319,48 @@ public:
 private:
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
+    // --- starting ----------------------------------------------------------------------------------------------------
+
+    /// Whether the cluster counts on this node's log, but the log is blank. store_founding() rules out a blank log that
+    /// was merely never written.
+    bool has_lost_votes() const {
+        if (!identity().founding || !is_blank(recovered_)) return false;
+        const auto& listed = identity().founding->members;
+        return std::ranges::find(listed, std::pair(options_.id, identity().disk)) != listed.end();
+    }
+
+    /// Takes a new disk id, as a restored backup does, so that no member counts this node. The id is durable before
+    /// the log is written again.
+    void give_up_vote() {
+        const std::string lost = "the Raft log of " + options_.directory + " is empty, although this node wrote to it";
+        if (identity().founding->members.size() == 1) return refuse_start({errc::corrupt, lost + lost_state_advice});
+        node_identity changed = identity();
+        const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
+        changed.copied_from = std::exchange(changed.disk, disk_id::from(rt_.random(), low));
+        identity_writes_.add(changed, [this, changed, lost](const result<>& written) {
+            if (!written)
+                return refuse_start({written.error(), options_.directory + "/identity: " + written.error().message()});
+            with_.identity = changed;
+            with_.copy_reported = true;
+            observe(report::level::warning, lost + ": " + nodes_text(std::set{options_.id}) +
+                                                " catches up with the other nodes and does not vote any more");
+            join();
+        });
+    }
+
+    /// Starts to talk to the other members, and completes the start.
+    void join() {
+        if (auto wrong = membership_.open(identity(), recovered_); !wrong.empty())
+            return refuse_start({errc::wrong_cluster, std::move(wrong), start_option::peers});
+        const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
+        const hello self{options_.id, identity().disk, cluster, options_.log_format};
+        if (auto up = transport_.start(self, options_.listen, options_.peers, callbacks_for_transport()); !up)
+            return refuse_start(cannot_listen(up.error()));
+        tick();
+        if (membership_.founded()) begin();
+        std::exchange(started_, {})({});
+    }
+
     start_result cannot_listen(const error_code& why) const {
         return {why, "cannot listen on " + options_.listen + ": " + why.message(), start_option::listen};
     }
@@ -336,9 +371,7 @@ private:
         membership_callbacks callbacks;
         callbacks.send = [this](node_id to, const envelope_body& message) { send(to, message); };
         callbacks.persist = [this](founding_record record, unique_function<void()> done) {
-            node_identity changed = identity();
-            changed.founding = std::move(record);
-            write_identity(std::move(changed), std::move(done));
+            store_founding(std::move(record), std::move(done));
         };
         callbacks.begin = [this] { begin(); };
         callbacks.tell = [this](raft::input::peer_standing standing) { step(standing); };
@@ -348,6 +381,22 @@ private:
             return cluster_id::from(rt_.random(), low);
         };
         return callbacks;
+    }
+
+    /// Writes to the log before the founding record is stored, so that a member's blank log always means a loss. The
+    /// write is a vote in term 0, which has no election.
+    void store_founding(founding_record record, unique_function<void()> done) {
+        auto store = [this, record = std::move(record), done = std::move(done)](const storage_error& error) mutable {
+            if (error.code) return fail_writing_log(error);
+            node_identity changed = identity();
+            changed.founding = std::move(record);
+            write_identity(std::move(changed), std::move(done));
+        };
+        if (is_blank(recovered_)) log_.append({term{}, options_.id, {}}, alive_.guard(std::move(store)));
+        else store({});
+    }
+    void fail_writing_log(const storage_error& e) {
+        fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")");
     }
 
     transport_callbacks callbacks_for_transport() {
@@ -387,9 +436,7 @@ private:
         callbacks.event = [this](const raft::event& e) {
             if (!stopped_) std::visit([this](const auto& x) { this->on(x); }, e);
         };
-        callbacks.fatal = [this](const storage_error& e) {
-            fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")");
-        };
+        callbacks.fatal = [this](const storage_error& e) { fail_writing_log(e); };
         callbacks.damaged = [this](const storage_error& e) {
             fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")");
         };

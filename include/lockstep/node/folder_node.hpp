@@ -265,8 +265,9 @@ private:
         member_.start(std::move(with));
     }
 
+    /// The marker has the disk id of the start. A member that lost its log has taken a new one since.
     sync::root_location root_location() const {
-        return {options_.directory, sync::marker_text(member_.identity().disk)};
+        return {options_.directory, sync::marker_text(directory_->identity().disk)};
     }
 
     /// Starts recovery. Called once the command that opens this run's session is committed and applied.

@@ -1,5 +1,6 @@
 // A `log_storage` in memory, for tests and for clusters that rely on replication alone. The log is lost when the
-// process ends. Within a process, a new memory_log can take over the memory_log_contents of an old one.
+// process ends, and its node then follows without voting. Within a process, a new memory_log can take over the
+// memory_log_contents of an old one.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>

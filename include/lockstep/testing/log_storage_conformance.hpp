@@ -36,6 +36,8 @@ public:
         run("reading outside the log fails", [](auto& c) { c.reads_outside(); });
         run("a batch replaces all records from its first index on", [](auto& c) { c.truncation(); });
         run("term and vote change without records", [](auto& c) { c.hard_state(); });
+        run("a vote in term 0 is kept, so that a node can tell a lost log from a new one",
+            [](auto& c) { c.first_write(); });
         run("records of any content and size", [](auto& c) { c.odd_records(); });
         run("many appends at once", [](auto& c) { c.many(); });
         run("drop_prefix() keeps all later records", [](auto& c) { c.dropping(); });
@@ -274,6 +276,12 @@ private:
     void hard_state() {
         if (!open() || !append(batch(5, {})) || !append(batch(5, {record(1, 5)})) || !append(batch(7, {}))) return;
         reopen_and_compare();
+    }
+
+    void first_write() {
+        if (!open() || !append({lockstep::term(0), node_id(1), {}})) return;
+        reopen_and_compare();
+        if (append(batch(1, {record(1, 1)}))) reopen_and_compare();
     }
 
     void odd_records() {
