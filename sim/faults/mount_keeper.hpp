@@ -26,7 +26,7 @@ std::size_t settle_mounts(Node& node, node_id id, const mount_faults& mounts, ti
         const bool took_another = held.why == sync::hold::disk_absent &&
                                   (!mounts.is_disk(id, held.path) || mounts.was_covered(id, held.path));
         const bool hides_files = held.why == sync::hold::covered && mounts.is_disk(id, held.path);
-        if (took_another || hides_files) paths.push_back(held.path);
+        if (took_another || hides_files || held.why == sync::hold::stranded) paths.push_back(held.path);
     }
     std::size_t settled = 0;
     for (const std::string& path : paths) settled += node.decide_removals(path, removal_choice::restore);

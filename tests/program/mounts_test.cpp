@@ -101,6 +101,40 @@ TEST_CASE("an unmounted disk causes no removals, and catches up when it is mount
     CHECK(text_of(n.dir[3] / "media/film") == "cut\n");
 }
 
+TEST_CASE("files that are moved into the mount point of an absent disk stay on the other nodes, and are named") {
+    nodes n;
+    disk media(n.host.path / "media.image");
+    n.write(1, "full/scene", "a scene\n");
+    for (const std::string name : {"film", "copied", "rotated", "really removed"})
+        n.write(1, name, name + " at first\n");
+    if (!n.start_with_photo(media)) return;
+
+    media.unmount();
+    const fs::path top = n.dir[1], point = top / "media";
+    fs::create_directory(point / "deep");
+    fs::rename(top / "film", point / "deep/renamed");
+    fs::rename(top / "full", point / "full");
+    fs::copy_file(top / "copied", point / "copied");
+    fs::remove(top / "copied");
+    fs::rename(top / "rotated", point / "rotated");
+    n.write(1, "rotated", "its successor\n");
+    fs::remove(top / "really removed");
+    CHECK(n.barrier(1).code == 3);
+    REQUIRE(within(seconds(20), [&] { return n.names("film") && n.names("full") && n.names("copied"); }));
+
+    REQUIRE(media.mount(point));
+    REQUIRE(within(seconds(20), [&] { return !n.names("media"); }));
+    check_refused(n.barrier(1), {"copied", "moved into the mount point"});
+    REQUIRE(n.node[1]->end(SIGTERM).code == 0);
+    n.start(1);
+    check_refused(n.barrier(1), {"copied", "the other nodes keep"});
+    REQUIRE(run(n.host, {"restore-removals", "--admin", n.admin[1]}).code == 0);
+    REQUIRE(n.barrier(1).code == 0);
+    for (const char* text : {"a scene", "film at first", "copied at first", "rotated at first", "its successor"})
+        CHECK((n.has_text(1, text) && n.has_text(2, text)));
+    CHECK_FALSE(fs::exists(n.dir[2] / "really removed"));
+}
+
 TEST_CASE("a disk whose mount point another node renames keeps its files until it is mounted at the new path") {
     nodes n;
     disk media(n.host.path / "media.image");

@@ -65,6 +65,8 @@ inline std::string explain(const held_entry& held) {
     switch (held.why) {
         case hold::disk_absent: return "its disk is not mounted; the other nodes keep " + files;
         case hold::covered: return "something else is mounted over it; the other nodes keep " + files;
+        case hold::stranded:
+            return "it was moved into the mount point of an absent disk; the other nodes keep " + files;
         default: return "it is missing, but nobody removed it; the other nodes keep " + files;
     }
 }

@@ -27,7 +27,11 @@ enum class hold : std::uint8_t {
     disk_absent,  ///< the entry is on a volume that is not mounted
     covered,      ///< another file system is mounted over the entry
     unexplained,  ///< the name is missing, but the timestamps of its directory show no removal
+    stranded,     ///< the entry was moved into the mount point of an absent volume; stored as `unexplained`
 };
+
+/// Whether the hold ends by itself once the right file systems are mounted.
+inline bool is_hold_of_mount(hold why) noexcept { return why == hold::disk_absent || why == hold::covered; }
 
 /// What this node last saw or wrote of one file, directory or link. `disk` is the stat result from that time.
 /// `stamps_trusted`: any later write changes the timestamps in `disk`. If false, the next scan hashes the file again.

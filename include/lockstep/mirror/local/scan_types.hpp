@@ -104,7 +104,8 @@ struct finding {
     bool maybe_open = false;  ///< the kernel could not say whether a program has the file open
     bool grace_over = false;  ///< copied from the scan_target
     /// The file's ctime is earlier than in its local record; for a missing file, the directory's ctime is compared. So
-    /// the disk was rolled back to an older copy, and the difference is not an edit.
+    /// the disk was rolled back to an older copy, and the difference is not an edit. Also set for a new file at the
+    /// path of one that is hold::stranded.
     bool older = false;
     bool moved_here = false;  ///< for a directory that appeared: it was renamed to its path, maybe with content
     bool incomplete = false;  ///< for a moved directory: earlier edits inside it have not been scanned yet

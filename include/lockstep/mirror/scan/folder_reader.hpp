@@ -252,7 +252,7 @@ public:
     left_out edits_left_out() const {
         left_out edits = barrier_scans_.unreadable();
         for (const auto& [entry, held] : tracker_.held()) {
-            const bool absent = held.why != sync::hold::unexplained;
+            const bool absent = sync::is_hold_of_mount(held.why);
             edits.add(held.path, absent ? barrier_failure::disk_absent : barrier_failure::removal_held,
                       sync::explain(held));
         }

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <lockstep/mirror/local/mounts.hpp>
+#include <lockstep/mirror/scan/mount_point_contents.hpp>
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -93,11 +95,9 @@ public:
     /// Returns hold::none if a user removed the entry `missing`, and otherwise the reason to hold it. `directory_now`
     /// is the stat result of the parent directory, taken after the name was found missing.
     hold why_missing(const local_record& missing, const std::string& path, const result<file_status>& directory_now) {
-        // A mount point cannot be removed, nor can a directory that contains one. Entries that are held stay held.
-        if (const auto at = hold_reasons_.find(path); at != hold_reasons_.end()) return at->second;
-        if (const auto below = hold_reasons_.lower_bound(path + "/");
-            below != hold_reasons_.end() && lies_in(below->first, path))
-            return below->second;
+        const hold before = standing_reason(path);
+        if (!is_hold_of_mount(before) && in_mount_points().may_have(local_, missing)) return hold::stranded;
+        if (before != hold::none) return before;
         // A temporary name of this kind was never on the disk, so the directory's timestamps cannot show its removal.
         if (is_name_of_command(missing.where.name, missing.id)) return hold::none;
         const local_record* const above = local_.find(missing.where.parent);
@@ -106,6 +106,12 @@ public:
         if (is_covered) return hold::covered;
         if (is_older_copy(missing, directory_now)) return hold::unexplained;
         return was_changed(missing.where.parent, directory_now) ? hold::none : hold::unexplained;
+    }
+
+    /// Whether the file `known` was moved into the mount point of an absent disk, and `disk` is a new file at its path.
+    bool is_successor_of_stranded(const local_record& known, const file_status& disk) {
+        if (known.type == folder::entry_type::directory || same_inode(known.disk, disk)) return false;
+        return known.held == hold::stranded || in_mount_points().has_inode(known);
     }
 
     /// Whether the parent directory's ctime is earlier than the last known ctime of the missing file. A removal would
@@ -138,6 +144,17 @@ public:
     }
 
 private:
+    /// A mount point cannot be removed, nor can a directory that contains one. Entries that are held stay held.
+    hold standing_reason(const std::string& path) const {
+        if (const auto at = hold_reasons_.find(path); at != hold_reasons_.end()) return at->second;
+        const auto below = hold_reasons_.lower_bound(path + "/");
+        return below != hold_reasons_.end() && lies_in(below->first, path) ? below->second : hold::none;
+    }
+    const mount_point_contents& in_mount_points() {
+        if (!in_mount_points_) in_mount_points_.emplace(fs_, *root_, away_);
+        return *in_mount_points_;
+    }
+
     /// Whether overlayfs replaced a directory of a lower layer by a copy. It does so before the first change in the
     /// directory. The copy keeps the inode number, but gets a new birth time.
     static bool was_copied_up(const file_status& known, const file_status& now) noexcept {
@@ -173,6 +190,7 @@ private:
     std::set<std::string> closed_;      ///< paths that scans must not enter: see is_closed()
     /// For mount points and entries that are already held: the result of why_missing() if the path is missing.
     std::map<std::string, hold> hold_reasons_;
+    std::optional<mount_point_contents> in_mount_points_;  ///< listed at the first use
 };
 
 }  // namespace lockstep::sync

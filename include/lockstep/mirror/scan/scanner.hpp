@@ -246,6 +246,8 @@ private:
             const bool replaced = known->type == folder::entry_type::directory && status->type != file_type::directory;
             const hold why = replaced ? evidence_.why_missing(*known, path, fs_.status(parent)) : hold::none;
             if (why != hold::none) return note_missing(path, known->id, why, how.grace_over);
+            // An edit would replace the last visible copy of the moved file. Have the new file kept beside it instead.
+            found.older = found.older || evidence_.is_successor_of_stranded(*known, *status);
         }
         if (!known && is_other_spelling(found, how)) return;
         if (!listed && (!known || !same_inode(known->disk, *status))) {

@@ -23,7 +23,7 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     // If the disk was rolled back, skip the grace period. This node might write to the directory meanwhile, and the new
     // mtime would count as evidence that a user removed the file.
     const bool is_older_copy = found.missing == hold::unexplained && found.older;
-    if (found.missing == hold::disk_absent || found.missing == hold::covered || is_older_copy)
+    if (is_hold_of_mount(found.missing) || found.missing == hold::stranded || is_older_copy)
         return hold_missing(found, generation);
     absence& gone = missing_[found.entry];
     ++gone.times;
@@ -68,7 +68,7 @@ LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_
     local_record record = *local_.find(found.entry);
     // Poll, since a volume may be mounted or unmounted without an event. An entry that is missing for another reason is
     // left to the next full scan.
-    if (found.missing != hold::unexplained)
+    if (is_hold_of_mount(found.missing))
         scan_again({.path = found.path, .grace_over = true}, options_.absent_disk, generation + 1);
     if (record.held == found.missing) {
         held_entry& held = held_.at(record.id);
@@ -76,7 +76,7 @@ LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_
         if (std::exchange(held.mount_point, found.disk).inode != found.disk.inode) stale_.insert(record.id);
         return;
     }
-    sometimes(probe::mount_away, found.missing != hold::unexplained);
+    sometimes(probe::mount_away, is_hold_of_mount(found.missing));
     record.held = found.missing;
     local_.put(record);
     missing_.erase(record.id);
@@ -120,7 +120,7 @@ LOCKSTEP_DECL std::vector<entry_id> edit_tracker::held_below(const std::string& 
     std::vector<entry_id> ids;
     // An unmounted or covered volume usually comes back. So it needs an explicit path: the empty path leaves it out.
     for (const auto& [id, held] : held_)
-        if (lies_in(held.path, path) && (!path.empty() || held.why == hold::unexplained)) ids.push_back(id);
+        if (lies_in(held.path, path) && (!path.empty() || !is_hold_of_mount(held.why))) ids.push_back(id);
     return ids;
 }
 

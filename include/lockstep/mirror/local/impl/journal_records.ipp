@@ -73,7 +73,7 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     write(to, r.disk);
     if (version < 2) return;
     append_le(to, static_cast<std::uint8_t>(r.disk.mount));
-    append_le(to, static_cast<std::uint8_t>(r.held));
+    append_le(to, static_cast<std::uint8_t>(r.held == hold::stranded ? hold::unexplained : r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
 }
