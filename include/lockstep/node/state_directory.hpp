@@ -87,6 +87,7 @@ public:
         if (s.fresh_ || s.is_copy_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
+        s.protect_from_tidying();
         out.state.emplace(std::move(s));
         return out;
     }
@@ -133,11 +134,27 @@ private:
     static constexpr std::uint64_t proposals_bytes_min = 1 << 20;  ///< a smaller proposal journal is not compacted
     static constexpr std::string_view snapshot_name = "snapshot";
     static constexpr std::string_view boot_name = "boot";
+    static constexpr std::string_view keep_name = ".keep";
 
     state_directory(FileSystem& fs, const node_options& options) : fs_(fs), locks_(fs, options) {}
 
     directory& home() const noexcept { return *locks_.home(); }
     directory& control() const noexcept { return *locks_.control(); }
+
+    /// Keeps `find -empty -delete` away from the files and directories that the node holds open while it runs. Errors
+    /// are ignored, since the node works without this.
+    void protect_from_tidying() {
+        const auto fill = [this](directory& place, std::string_view name) {
+            if (const auto there = fs_.status_at(place, name); there && there->size != 0) return;
+            auto file = fs_.open_file(place, name, open_mode::create_or_open, 0600);
+            if (!file || !fs_.write_at(*file, 0, as_bytes(std::string_view("in use by lockstep\n")))) return;
+            if (fs_.sync_file(*file)) (void)fs_.sync_directory(place);
+        };
+        fill(home(), sync::lock_name);
+        fill(control(), sync::lock_name);
+        fill(*marks_, keep_name);
+        if (auto chunks = locks_.subdirectory(home(), "chunks")) fill(*chunks, keep_name);
+    }
 
     /// Refuses a file system that lacks features needed to write files safely. Sets `told` to a warning if the file
     /// system is usable with limitations.

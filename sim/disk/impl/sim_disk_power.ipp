@@ -110,7 +110,9 @@ LOCKSTEP_DECL void sim_disk::lose_contents(const inode_ptr& inode) {
     if (inode->mark == last_mark_) return;
     inode->mark = last_mark_;
     inode->lose_power(random_, unsynced_, inode == being_synced_);
-    for (const auto& [name, child] : inode->entries) lose_contents(child);
+    // Nobody reads a node's `.keep` files. Drawing their fate would change that of all later files in a scenario.
+    for (const auto& [name, child] : inode->entries)
+        if (name != ".keep") lose_contents(child);
 }
 
 LOCKSTEP_DECL void sim_disk::lose_power() {

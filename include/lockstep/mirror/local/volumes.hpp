@@ -50,11 +50,11 @@ result<typename FileSystem::directory> subdirectory(FileSystem& fs, typename Fil
 }  // namespace detail
 
 /// The staging directory of a volume. With `make`, it is created if missing. Returns not_found if the volume is not
-/// mounted.
+/// mounted. The root's is always created again, since users may tidy away empty directories.
 template <file_system FileSystem>
 result<typename FileSystem::directory> open_staging(FileSystem& fs, open_root_result<FileSystem>& root,
                                                     const std::string& volume, bool make = false) {
-    if (volume.empty()) return fs.open_directory_at(root.control, staging_name);
+    if (volume.empty()) return detail::subdirectory(fs, root.control, staging_name, /*make=*/true);
     auto top = fs.open_directory_at(root.root, volume);
     if (!top) return top.error();
     const auto now = fs.status(*top), above = fs.status(root.root);
