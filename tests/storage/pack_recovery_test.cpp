@@ -120,6 +120,18 @@ TEST_CASE("an unreadable sector is reported, and the chunks around it stay") {
     for (std::uint64_t i = 1; i <= 20; ++i) CHECK(f.reads(i));
 }
 
+TEST_CASE("an unreadable sector in the last write does not keep a store from opening") {
+    chunk_store_fixture f(storage::chunk_store_options{});
+    std::vector<storage::named_chunk> together;
+    for (std::uint64_t i = 1; i <= 20; ++i) together.push_back(made_chunk(i));
+    REQUIRE_FALSE(f.put(std::move(together)).code);
+    (void)recover_with_bad_sector(f, at_of(9) + 500, 1000);
+    REQUIRE_FALSE(f.reopen().code);
+    CHECK(f.reads(1));
+    CHECK_FALSE(f.has(10));
+    CHECK(f.reads(20));
+}
+
 TEST_CASE("a single failed read of a pack loses no chunk") {
     chunk_store_fixture f(storage::chunk_store_options{});
     REQUIRE_FALSE(f.put_made(1, 20).code);

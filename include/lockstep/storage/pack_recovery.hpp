@@ -128,9 +128,19 @@ private:
                 return {cut.error(), path_ + "/" + name + ": cannot truncate"};
             }
         }
-        if (auto written = write_again(fs_, *file, contents.durable_bytes, contents.index.pack_bytes); !written)
+        if (auto written = write_unsynced_again(*file, contents); !written)
             return {written.error(), path_ + "/" + name + ": cannot rewrite its last chunks"};
         if (auto synced = fs_.sync_file(*file); !synced) return {synced.error(), path_ + "/" + name + ": cannot sync"};
+        return {};
+    }
+
+    /// Leaves out the gaps between complete records. A gap may contain a page that cannot be read.
+    result<> write_unsynced_again(typename FileSystem::file& file, const pack_contents& contents) {
+        if (!contents.has_gap) return write_again(fs_, file, contents.durable_bytes, contents.index.pack_bytes);
+        for (const pack_entry& entry : contents.index.entries) {
+            if (entry.offset < contents.durable_bytes) continue;
+            LOCKSTEP_TRY(write_again(fs_, file, entry.offset, entry.offset + pack_format::record_size(entry.length)));
+        }
         return {};
     }
 
