@@ -17,3 +17,23 @@ TEST_CASE("a node goes on after find has deleted all empty files and directories
     nodes.write(2, "from there", "text");
     nodes.settle();
 }
+
+TEST_CASE("a barrier waits for a file on which a file server holds a lease") {
+    cluster nodes;
+    nodes.start();
+    nodes.node[1]->end(SIGTERM);
+    nodes.write(1, "report", "text");
+    const int served = ::open((nodes.dir[1] / "report").c_str(), O_RDONLY | O_CLOEXEC);
+    // The default action for SIGURG is to ignore it. SIGIO would end this process when the node opens the file.
+    if (::fcntl(served, F_SETSIG, SIGURG) != 0 || ::fcntl(served, F_SETLEASE, F_WRLCK) != 0) {
+        ::close(served);
+        return report_skip("no lease can be taken here");
+    }
+    nodes.start(1);
+    CHECK(within(seconds(20), [&] { return ::fcntl(served, F_GETLEASE) != F_WRLCK; }));
+    const outcome waited = nodes.barrier(1, "1s");
+    ::close(served);
+    INFO(waited.err);
+    CHECK(waited.code != 3);
+    nodes.settle();
+}

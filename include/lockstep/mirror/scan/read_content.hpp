@@ -59,7 +59,9 @@ private:
 
     read_outcome read_file(directory& parent, const std::string& name, finding& found, const local_record* known) {
         auto file = handles_.checked(fs_.open_file(parent, name, open_mode::read, 0));
-        if (!file) return file.error() == errc::not_found ? read_outcome::changing : read_outcome::unreadable;
+        // `busy`: a program such as a file server holds a lease. The failed open has asked it to give the lease up.
+        const bool will_pass = !file && (file.error() == errc::not_found || file.error() == errc::busy);
+        if (!file) return will_pass ? read_outcome::changing : read_outcome::unreadable;
         auto before = fs_.status(*file);
         if (!before) return read_outcome::unreadable;
         const auto writers = fs_.has_writers(*file);
