@@ -15,6 +15,7 @@
 #include <sim/checkers/users_modes.hpp>
 #include <sim/cluster.hpp>
 #include <sim/faults/mount_keeper.hpp>
+#include <sim/faults/wrong_options.hpp>
 #include <sim/folder_program.hpp>
 #include <sim/replicated/consensus.hpp>
 #include <sim/workload/lost_state.hpp>
@@ -201,6 +202,7 @@ private:
         if (w_.now() < upgrades_.at(id)) o.log_format = first_log_format;
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
+        const bool is_mistaken = mistakes_.spoil(m, o);
         folders_.started(id, faults_->atlas().is_damaged(id));
         const auto tell = [this, &m, who = s.who](const report& r) { reported(m, who, r); };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
@@ -220,8 +222,9 @@ private:
             installed(id, at, tree.digest());
             folders_.installed(id, tree);
         };
-        p->node.start([this, &m, who = s.who, began = w_.now()](start_result what) {
+        p->node.start([this, &m, who = s.who, began = w_.now(), is_mistaken](start_result what) {
             if (what.code && who->alive && directories_.lacked_root(m.id(), began)) without_root(m);
+            else if (is_mistaken && who->alive && what.code == errc::wrong_cluster) begin_anew(m);
             else started(m, who, what);
         });
         return p;
@@ -263,6 +266,7 @@ private:
             std::ranges::any_of(files, [](const disk_inode* file) { return file->open != 0; }))
             return false;
         if (what != restored::files && !wiping(m)) return false;
+        mistakes_.restored(m.id());
         for (const disk_inode* file : files) {
             // Restoring only the files discards the newer contents on purpose. If the state is restored too, committed
             // contents must survive.
@@ -483,6 +487,7 @@ private:
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
     restore_faults restores_{w_, root_path};
+    wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
     std::unique_ptr<successive_saves> saves_;
     std::uint64_t installed_ = 0;

@@ -116,7 +116,8 @@ inline std::vector<kept_place> kept_places(const sim_disk& disk, std::string_vie
     if (const inode_ptr log = below("wal")) detail::add_log(places, *log);
     if (const inode_ptr chunks = below("chunks"))
         for (const auto& [name, inode] : chunks->entries)
-            if (name != ".keep") places.push_back({inode, "chunks/" + name, kept_kind::chunks, 0, inode->content.size()});
+            if (name != ".keep")
+                places.push_back({inode, "chunks/" + name, kept_kind::chunks, 0, inode->content.size()});
     if (const inode_ptr journal = below("synced")) detail::add_journal(places, journal);
     for (const char* name : {"identity", "snapshot"})
         if (const inode_ptr record = below(name))
