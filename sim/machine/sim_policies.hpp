@@ -76,7 +76,18 @@ private:
 class sim_wal : public storage::wal<sim_runtime, sim_file_system> {
 public:
     sim_wal(sim_runtime& rt, sim_file_system& fs, std::string state_directory)
-        : wal(rt, fs, std::move(state_directory), rt.policies().log) {}
+        : wal(rt, fs, std::move(state_directory), rt.policies().log), runtime_(rt) {}
+
+    /// A node's first write, in term 0, takes no time. A drawn delay would shift all later delays of the node, and
+    /// many scenarios depend on their exact values. Faults at file-system calls still reach this write.
+    void append(log_batch batch, appended_handler done) {
+        runtime_.set_instant_jobs(batch.term.value == 0);
+        wal::append(std::move(batch), std::move(done));
+        runtime_.set_instant_jobs(false);
+    }
+
+private:
+    sim_runtime& runtime_;
 };
 
 /// The shipped watcher, with the options of its machine. Counts its polls.

@@ -91,8 +91,15 @@ public:
         timers_.erase(t);
     }
 
+    /// While set, new jobs take no time and draw no delays. The caller must know that their lanes are idle.
+    void set_instant_jobs(bool on) noexcept { is_instant_ = on; }
+
     void offload(lane l, task job, task done) {
         if (!who_->alive) return;
+        if (is_instant_) {
+            post(std::move(job));
+            return post(std::move(done));
+        }
         auto& queue = lanes_[static_cast<std::size_t>(l)].queue;
         queue.push_back({std::move(job), std::move(done)});
         if (queue.size() == 1) start(l);
@@ -184,6 +191,7 @@ private:
     job_counts* counts_;
     random_generator random_;
     random_generator delays_;
+    bool is_instant_ = false;
     timer_id last_timer_ = 0;
     std::map<timer_id, timer> timers_;
     std::array<lane_state, lane_count> lanes_;
