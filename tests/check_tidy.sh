@@ -66,7 +66,9 @@ flags+=("${source_flags[@]}")
 for file in "${programs[@]}"; do tidy "$file"; done
 for file in "${tests[@]}"; do
     lines=$(added_lines "$file")
-    [ -z "$lines" ] || tidy "$file" --line-filter="[{\"name\":\"$file\",\"lines\":[$lines]}]"
+    # These two checks misread the expansion of Catch's macros.
+    [ -z "$lines" ] || tidy "$file" --checks=-bugprone-chained-comparison,-bugprone-use-after-move \
+        --line-filter="[{\"name\":\"$file\",\"lines\":[$lines]}]"
 done
 wait
 [ ! -e "$work/found" ]
