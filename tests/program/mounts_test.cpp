@@ -127,10 +127,12 @@ TEST_CASE("files that are moved into the mount point of an absent disk stay on t
     check_refused(n.barrier(1), {"copied", "moved into the mount point"});
     REQUIRE(n.node[1]->end(SIGTERM).code == 0);
     n.start(1);
+    n.write(1, "film", "another film\n");
     check_refused(n.barrier(1), {"copied", "the other nodes keep"});
     REQUIRE(run(n.host, {"restore-removals", "--admin", n.admin[1]}).code == 0);
     REQUIRE(n.barrier(1).code == 0);
-    for (const char* text : {"a scene", "film at first", "copied at first", "rotated at first", "its successor"})
+    for (const char* text :
+         {"a scene", "film at first", "copied at first", "rotated at first", "its successor", "another film"})
         CHECK((n.has_text(1, text) && n.has_text(2, text)));
     CHECK_FALSE(fs::exists(n.dir[2] / "really removed"));
 }

@@ -27,7 +27,7 @@ enum class hold : std::uint8_t {
     disk_absent,  ///< the entry is on a volume that is not mounted
     covered,      ///< another file system is mounted over the entry
     unexplained,  ///< the name is missing, but the timestamps of its directory show no removal
-    stranded,     ///< the entry was moved into the mount point of an absent volume; stored as `unexplained`
+    stranded,     ///< the entry was moved into the mount point of an absent volume
 };
 
 /// Whether the hold ends by itself once the right file systems are mounted.

@@ -73,7 +73,7 @@ inline void write(byte_buffer& to, const local_record& r, std::uint8_t version) 
     write(to, r.disk);
     if (version < 2) return;
     append_le(to, static_cast<std::uint8_t>(r.disk.mount));
-    append_le(to, static_cast<std::uint8_t>(r.held == hold::stranded ? hold::unexplained : r.held));
+    append_le(to, static_cast<std::uint8_t>(r.held));
     append_le(to, static_cast<std::uint64_t>(r.listed_ns));
     if (version >= 3) append_le(to, r.volume);
 }
@@ -102,7 +102,7 @@ inline local_record read_record(byte_reader& from, std::uint8_t version) {
     if (version < 2) return r;
     r.disk.mount = read_mount(from);
     const auto held = from.number<std::uint8_t>();
-    if (held > static_cast<std::uint8_t>(hold::unexplained)) from.fail();
+    if (held > static_cast<std::uint8_t>(hold::stranded)) from.fail();
     r.held = static_cast<hold>(held);
     r.listed_ns = from.signed_number();
     if (version >= 3) r.volume = from.number<std::uint64_t>();
