@@ -99,17 +99,18 @@ struct editor {
     void without_a_name(const std::function<void()>& f) {
         const auto begun = steady::now();
         f();
-        if (steady::now() - begun > milliseconds(15)) was_held_up = true;
+        if (steady::now() - begun > milliseconds(15)) may_look_removed = true;
     }
 
     three_nodes nodes;
     const fs::path file = beside("document");
     int version = 1;
-    bool was_held_up = false;  ///< the machine paused the editor for so long that peers may see half a save
+    bool may_look_removed = false;   ///< the machine held the editor up while the document had no name
+    bool may_look_complete = false;  ///< the machine held the editor up in the midst of writing the document
 };
 
-/// Checks that a reader on a peer sees only complete versions while `save_many` runs. An attempt in which the editor
-/// was held up and the reader saw an error proves nothing, and is repeated.
+/// Checks that a reader on a peer sees only complete versions while `save_many` runs. If a stall of the editor explains
+/// the reader's error, the attempt proves nothing, and is repeated.
 void check_saves(const std::function<void(editor&)>& save_many) {
     constexpr int attempts_max = 8;
     std::string wrong;
@@ -124,7 +125,8 @@ void check_saves(const std::function<void(editor&)>& save_many) {
         for (int id : {1, 2, 3}) CHECK(tree_of(e.nodes.dir(id)).size() == 1);
         CHECK(e.nodes.number(1, "conflicts") == 0);
         wrong = there.wrong();
-        if (wrong.empty() || !e.was_held_up) break;
+        const bool is_explained = wrong.ends_with("missing") ? e.may_look_removed : e.may_look_complete;
+        if (wrong.empty() || !is_explained) break;
     }
     CHECK(wrong == "");
 }
@@ -153,7 +155,7 @@ void save_like_nano(editor& e) {
             REQUIRE(::write(out.fd, text.data() + at, size) == static_cast<ssize_t>(size));
             if (at % 2048 == 0) pause(milliseconds(e.version % 12));
             // An open file that is not written for half a second counts as completely saved.
-            if (steady::now() - last > milliseconds(400)) e.was_held_up = true;
+            if (steady::now() - last > milliseconds(400)) e.may_look_complete = true;
             last = steady::now();
         }
     }
