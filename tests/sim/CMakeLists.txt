@@ -1,6 +1,6 @@
 # End-to-end runs of lockstep-sim.
 
-set(LOCKSTEP_SIM_SEEDS "0..39" CACHE STRING "Seeds that the everyday tests run, both included")
+set(LOCKSTEP_PLAIN_SEEDS "0..39" CACHE STRING "Seeds that the everyday tests run, both included")
 set(LOCKSTEP_SWARM_SEEDS "200..209" CACHE STRING "Swarm seeds that the everyday tests run, both included")
 set(LOCKSTEP_EXPLORED "--nodes;3;--terms;2;--entries;1;--crashes;1;--drops;1" CACHE STRING "What the tests explore exhaustively")
 
@@ -13,7 +13,7 @@ function(add_sim_test suites name label)
     add_to_suites("${suites}" ${name} NEEDS lockstep-sim)
 endfunction()
 
-add_sim_test("everyday;address" sim_seeds sim ${sim} --seeds ${LOCKSTEP_SIM_SEEDS} --swarm-seeds ${LOCKSTEP_SWARM_SEEDS} --jobs 2)
+add_sim_test("everyday;address" sim_seeds sim ${sim} --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds ${LOCKSTEP_SWARM_SEEDS} --jobs 2)
 set_tests_properties(sim_seeds PROPERTIES COST 2000)
 
 # Schedules that are kept because they failed once, or are known to be hard.
@@ -24,7 +24,7 @@ foreach(scenario IN LISTS scenarios)
 endforeach()
 
 add_sim_test(long sim_repeats sim ${sim} --seeds 40..44 --swarm-seeds 210..214 --jobs 2 --check-determinism)
-add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_SIM_SEEDS} --swarm-seeds 0..39 --jobs 2 --check-determinism)
+add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds 0..39 --jobs 2 --check-determinism)
 # Tests the command line, including the messages for bad usage.
 add_sim_test(long sim_commands sim ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
 add_sim_test(long sim_costs sim ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
@@ -41,7 +41,7 @@ if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Rele
 endif()
 
 # Each seed and each scenario must give the same run twice, and together the runs must reach every probe.
-add_sim_test(thorough sim_determinism sim
+add_sim_test(thorough sim_repeats_more sim
     ${sim} --seeds 0..299 --swarm-seeds 200..315 --scenarios ${scenarios} --check-determinism --all-probes --jobs 2)
 add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --jobs 2 --check-determinism)
 add_sim_test(thorough explore_more explore ${sim} explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048 --quiet)
@@ -62,4 +62,4 @@ add_sim_test(thorough mutants mutants
     vote_not_durable own_disk_counted_early append_cuts_what_is_there acknowledged_before_durable
     covered_entries_applied_again read_before_own_term_commit lease_before_own_term_commit conflict_name_of_ones_own
     damaged_frame_believed)
-set_tests_properties(sim_determinism sim_consensus_more mutants PROPERTIES PROCESSORS 2)
+set_tests_properties(sim_repeats_more sim_consensus_more mutants PROPERTIES PROCESSORS 2)
