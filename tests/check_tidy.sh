@@ -39,7 +39,8 @@ for file in "${files[@]}"; do
             if [[ $file == */impl/* ]]; then headers+=("${file%%/impl/*}"/*.hpp); else headers+=("$file"); fi ;;
     esac
 done
-printf '%s\n' "${headers[@]}" | grep -v '/src\.hpp$' | sort -u | sed 's,^include/,,; s,.*,#include <&>,' >"$work/headers.cpp" || true
+printf '%s\n' "${headers[@]}" | grep -v -e '/src\.hpp$' -e '^$' | sort -u |
+    sed 's,^include/,,; s,.*,#include <&>,' >"$work/headers.cpp" || true
 
 # tidy FILE [OPTION...]: starts a job that prints the findings for FILE, and creates $work/found if there are any.
 tidy() {
