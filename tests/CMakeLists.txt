@@ -13,7 +13,7 @@ target_link_libraries(lockstep_test_main
 # libraries of their programs.
 set(libraries_of_explore lockstep_sim_compiled)
 set(libraries_of_mirror lockstep_sim_compiled)
-set(libraries_of_node lockstep_program)
+set(libraries_of_node lockstep_real_node)
 set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 
@@ -22,7 +22,8 @@ set(long_tests explore sim traps content_chunker codec_tree_snapshot mirror_disp
     program_file_systems program_full_disk program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
-set(address_tests codec content http node os storage transport watch)
+set(address_tests codec content http os storage transport watch)
+# The thread sanitizer also finds uses of freed memory in the real node.
 set(threads_tests node os)
 
 # The tests of real nodes mostly wait, so they start first.
