@@ -15,4 +15,4 @@ target_compile_definitions(test_failpoints PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep_main>" LOCKSTEP_FAILPOINTS="$<TARGET_FILE:lockstep_failpoints>")
 add_test(NAME failpoints COMMAND test_failpoints)
 set_tests_properties(failpoints PROPERTIES TIMEOUT 300 LABELS program COST 2000)
-add_to_suites(long failpoints NEEDS test_failpoints)
+add_to_suites(thorough failpoints NEEDS test_failpoints)
