@@ -6,7 +6,7 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
+#include <ctime>
 #include <set>
 
 using namespace lockstep;
@@ -374,19 +374,20 @@ TEST_CASE("trees that differ in one entry share nearly all chunks") {
 }
 
 TEST_CASE("encoding and decoding 100,000 entries takes linear time and memory") {
-    using clock = std::chrono::steady_clock;
-    const auto begun = clock::now();
     std::array<std::uint64_t, 2> allocated{};
+    std::array<std::clock_t, 2> took{};
     for (std::size_t i = 0; i < 2; ++i) {
-        const tree t = large(50'000 * (i + 1));
+        const tree t = large(i == 0 ? 10'000 : 100'000);
         const auto before = bytes_allocated();
+        const std::clock_t begun = std::clock();
         const auto bytes = encode(t, 100'000);
         const auto decoded = decode(bytes.view(), 100'000);
+        took[i] = std::clock() - begun;
         allocated[i] = bytes_allocated() - before;
         REQUIRE(decoded.has_value());
         REQUIRE(*decoded == t);
     }
-    CHECK(allocated[1] < 3 * allocated[0]);
-    // Takes about 0.2 s on an idle machine. A quadratic algorithm would take minutes.
-    CHECK(clock::now() - begun < std::chrono::seconds(20));
+    // A quadratic algorithm would need a hundred times as much for ten times the entries.
+    CHECK(allocated[1] < 15 * allocated[0]);
+    CHECK(took[1] < 50 * took[0]);
 }
