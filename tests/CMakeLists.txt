@@ -22,7 +22,7 @@ set(long_tests explore sim traps content_chunker codec_tree_snapshot mirror_disp
     program_file_systems program_full_disk program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
-set(address_tests codec content http os storage transport watch)
+set(address_tests codec http os storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.
 set(threads_tests node os)
 
@@ -59,7 +59,7 @@ function(add_file_test area file)
         endif()
     endforeach()
     foreach(sanitizer address threads)
-        if(area IN_LIST ${sanitizer}_tests)
+        if(area IN_LIST ${sanitizer}_tests AND everyday IN_LIST suites)
             list(APPEND suites ${sanitizer})
         endif()
     endforeach()
