@@ -2,7 +2,7 @@
 #include <lockstep/member/identity_writes.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 
-#include <catch2/catch.hpp>
+#include <tests/catch.hpp>
 
 #include <vector>
 

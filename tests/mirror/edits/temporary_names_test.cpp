@@ -1,6 +1,6 @@
 #include <lockstep/mirror/edits/temporary_names.hpp>
 
-#include <catch2/catch.hpp>
+#include <tests/catch.hpp>
 
 using namespace lockstep;
 using namespace std::chrono_literals;
