@@ -27,6 +27,8 @@ std::string explain(const lockstep::start_result& result) {
         case option::listen: return "--listen: " + result.text;
         case option::peers: return "--peer: " + result.text;
         case option::watcher: return "--watcher inotify: " + result.text;
+        case option::join: return "--join: " + result.text;
+        case option::advertise: return "--advertise: " + result.text;
         case option::none: break;
     }
     return result.text;

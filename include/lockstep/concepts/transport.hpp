@@ -3,6 +3,7 @@
 
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/keys.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/base/unique_function.hpp>
 
@@ -16,12 +17,25 @@ namespace lockstep {
 struct peer_address {
     node_id node;
     std::string address;  ///< "host:port"
+    public_key key{};     ///< the key that the peer must prove; only in a cluster with keys
 };
 
 /// Versions of the log format: docs/formats/frames.md, "Log formats". A peer that sends no version reads only
 /// first_log_format.
 inline constexpr std::uint8_t first_log_format = 2;
-inline constexpr std::uint8_t newest_log_format = 3;
+inline constexpr std::uint8_t newest_log_format = 4;
+/// The first format with entries of kind `configuration`.
+inline constexpr std::uint8_t members_log_format = 4;
+
+/// The nodes that a transport dials and admits.
+struct peer_list {
+    std::vector<peer_address> peers;  ///< a peer without an address is admitted, but not dialled
+    bool keyed = false;               ///< every link is encrypted, and each peer must prove its key
+    /// The highest id in the newest committed configuration. A node of this cluster whose id is not higher and is not
+    /// listed is told that it was removed.
+    node_id highest;
+    std::uint8_t log_format_min = first_log_format;  ///< an older peer is refused
+};
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.
 struct hello {
@@ -65,6 +79,11 @@ struct transport_callbacks {
     unique_function<void(std::string)> problem;
     /// The node with this id belongs to another cluster and was refused. Called at each attempt.
     unique_function<void(node_id)> another_cluster;
+    /// This peer refused a connection because the cluster has removed this node. Called at each attempt.
+    unique_function<void(node_id by)> removed;
+    /// A node has proven `key`, which need not be listed, and asks to join. Calling `answer` sends the bytes and ends
+    /// the connection. It may be called later, or never.
+    unique_function<void(const public_key& key, shared_bytes request, unique_function<void(shared_bytes)> answer)> join;
 };
 
 /// A `transport` carries frames between nodes on two channels, with one connection per channel.
@@ -87,6 +106,27 @@ concept transport = requires(T& t, const T& ct, const hello& self, const std::st
     { ct.is_connected(to, on) } -> std::same_as<bool>;
     { ct.counters() } -> std::same_as<transport_counters>;
     {t.stop()};
+};
+
+/// A transport whose peers can change. With any other, the members of a cluster are fixed.
+///
+/// set_peers() replaces the list, and closes the connections of peers that left it or whose key changed. If it is
+/// called before start(), that ignores its `peers`. With an empty `listen`, start() does not listen.
+template <class T>
+concept changes_peers = transport<T> && requires(T& t, peer_list list) {
+    {t.set_peers(std::move(list))};
+};
+
+/// A transport that carries a newcomer's request to its inviter. Its streams model `secure_streams`, and have a key.
+///
+/// ask_to_join() works before start(). It sends `request` only if the node at `address` proves a key with the hash
+/// `inviter`; otherwise the error is wrong_node. `answered` is called once, within a time limit, unless the transport
+/// is stopped or destroyed first.
+template <class T>
+concept carries_joins = changes_peers<T> &&
+    requires(T& t, const std::string& address, key_hash inviter, shared_bytes request,
+             unique_function<void(result<shared_bytes>)> answered) {
+    {t.ask_to_join(address, inviter, std::move(request), std::move(answered))};
 };
 
 }  // namespace lockstep

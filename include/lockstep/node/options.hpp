@@ -14,6 +14,7 @@
 namespace lockstep {
 
 struct node_options {
+    /// `no_node` takes the id from the state directory. A new one founds a cluster with keys, or joins one by `join`.
     node_id id;
     std::string directory;        ///< the directory to replicate; must exist
     std::string state_directory;  ///< if empty: <directory>/.lockstep
@@ -75,6 +76,11 @@ struct node_options {
     duration collect_again_after = std::chrono::seconds(30);  ///< retry delay after a failed garbage collection
     /// Time from startup to the first garbage collection of chunks (transfer/collection.hpp).
     duration collect_first_after = std::chrono::seconds(60);
+
+    // For a cluster with keys. There, an empty `listen` runs a cluster of one node without a port.
+    std::string advertise{};  ///< the address at which the other nodes reach this one; if empty: `listen`
+    std::string join{};       ///< an invitation from folder_node::invite(); may stay set at later starts
+    duration invitation_lifetime = std::chrono::hours(1);
 };
 
 }  // namespace lockstep

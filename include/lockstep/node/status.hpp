@@ -3,6 +3,7 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/member/member_change.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
 #include <cstddef>
@@ -74,6 +75,7 @@ struct node_status : mirror_status {
     std::vector<conflict_copy> conflict_copies;
     /// How long the node has been waiting, or has had files that it cannot read or that are held. See ask_peers().
     duration blocked{};
+    members_status members{};
 
     /// Whether the node reads and writes its directory.
     bool works() const { return state == "ready" || state == "following"; }

@@ -1,0 +1,77 @@
+// The members of a cluster and their roles: the value that a log entry of kind `configuration` holds, always whole.
+// Format: docs/formats/members.md.
+#pragma once
+
+#include <lockstep/base/bytes.hpp>
+#include <lockstep/base/config.hpp>
+#include <lockstep/base/ids.hpp>
+#include <lockstep/base/keys.hpp>
+#include <lockstep/base/result.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace lockstep::raft {
+
+inline constexpr std::size_t voters_max = 9;  ///< in each set of voters
+inline constexpr std::size_t members_max = 64;
+inline constexpr std::size_t address_bytes_max = 300;
+
+/// What is to become of a member. The core ignores goals: member/next_move.hpp turns them into configurations.
+enum class member_goal : std::uint8_t {
+    automatic = 0,  ///< a learner becomes a voter if that gives the cluster three or five
+    voter = 1,
+    learner = 2,
+    gone = 3,
+};
+
+struct member_record {
+    std::string address;   ///< "host:port"; empty if each node has it in its options
+    public_key key;        ///< empty in an open cluster
+    bool joining = false;  ///< the member's first copy is not complete
+    node_id replaces;      ///< the member whose place it takes once it is in sync
+    member_goal goal = member_goal::automatic;
+    friend bool operator==(const member_record&, const member_record&) = default;
+};
+
+/// Voters, each with the only disk whose votes and acknowledgements count.
+using voter_set = std::map<node_id, disk_id>;
+
+struct configuration {
+    voter_set voters;
+    /// The voters before the change that is in progress; otherwise empty. Each decision needs both majorities.
+    voter_set outgoing;
+    std::map<node_id, member_record> members;  ///< the voters of both sets, and the learners
+    node_id highest;                           ///< the highest id that a member ever had
+    bool keyed = false;                        ///< links are encrypted, and admit only the members' keys
+    friend bool operator==(const configuration&, const configuration&) = default;
+
+    bool is_joint() const noexcept { return !outgoing.empty(); }
+    bool is_voter(node_id node) const { return voters.contains(node) || outgoing.contains(node); }
+    /// Whether this disk of `node` is a voter of either set.
+    bool is_voter(node_id node, disk_id disk) const {
+        const auto lists = [&](const voter_set& set) { return set.contains(node) && set.at(node) == disk; };
+        return lists(voters) || lists(outgoing);
+    }
+    /// A newer member is not listed either, but has a higher id.
+    bool has_removed(node_id node) const { return node <= highest && !members.contains(node); }
+};
+
+/// A configuration and the index of its log entry. Index 0 is the configuration of the founding record.
+struct configuration_at {
+    log_index index;
+    configuration value;
+    friend bool operator==(const configuration_at&, const configuration_at&) = default;
+};
+
+LOCKSTEP_DECL shared_bytes encode_configuration(const configuration& c);
+/// Refuses a value that breaks a limit, has no voter, or has a voter that is no member. Errors: corrupt, newer_format.
+LOCKSTEP_DECL result<configuration> decode_configuration(byte_view bytes);
+
+}  // namespace lockstep::raft
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/raft/impl/configuration.ipp>
+#endif
