@@ -9,6 +9,7 @@
 #include <lockstep/base/impl/assert.ipp>
 #include <lockstep/base/impl/sha256.ipp>
 #include <lockstep/codec/impl/command.ipp>
+#include <lockstep/codec/impl/configuration_at.ipp>
 #include <lockstep/codec/impl/envelope.ipp>
 #include <lockstep/codec/impl/node_messages.ipp>
 #include <lockstep/codec/impl/state.ipp>
@@ -37,10 +38,12 @@
 #include <lockstep/raft/impl/core.ipp>
 #include <lockstep/raft/impl/election.ipp>
 #include <lockstep/raft/impl/log_view.ipp>
+#include <lockstep/raft/impl/members.ipp>
 #include <lockstep/raft/impl/output.ipp>
 #include <lockstep/raft/impl/reads.ipp>
 #include <lockstep/raft/impl/replication.ipp>
 #include <lockstep/raft/impl/snapshots.ipp>
+#include <lockstep/raft/impl/transfer.ipp>
 #include <lockstep/storage/impl/journal_format.ipp>
 #include <lockstep/storage/impl/pack_format.ipp>
 #include <lockstep/storage/impl/wal_format.ipp>

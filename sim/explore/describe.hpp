@@ -79,6 +79,7 @@ inline std::string body_of(const raft::read_reply& r) {
 inline std::string body_of(const raft::snapshot_offer& s) {
     return at("offers its snapshot at", s.at.index, s.at.term);
 }
+inline std::string body_of(const raft::timeout_now&) { return "hands over"; }
 }  // namespace detail
 
 /// "1 to 2, term 1: asks for a vote, log ends at 3 of term 1"

@@ -60,6 +60,7 @@ std::vector<golden> one_of_each() {
          LOCKSTEP_TEST_RAFT "08 0900000000000000 01 0700000000000000"},
         {from_1_to_2(raft::snapshot_offer{{log_index(7), term(2)}}),
          LOCKSTEP_TEST_RAFT "09 0700000000000000 0200000000000000", "02"},
+        {from_1_to_2(raft::timeout_now{}), LOCKSTEP_TEST_RAFT "0a", "04"},
         {founding_query{}, "01"},
         {founding_state{true, std::nullopt}, "02 01 00"},
         {founding_state{false, record},
@@ -138,7 +139,7 @@ TEST_CASE("decoding a message does not copy its entries and commands") {
 }
 
 TEST_CASE("truncated, damaged and newer messages are rejected") {
-    for (const auto& g : one_of_each()) torture(encode_envelope(group_id(1), g.body), decode_envelope, encode, 3);
+    for (const auto& g : one_of_each()) torture(encode_envelope(group_id(1), g.body), decode_envelope, encode, 4);
 }
 
 TEST_CASE("the message decoder survives random bytes") {
@@ -146,7 +147,7 @@ TEST_CASE("the message decoder survives random bytes") {
     for (std::size_t kind = 0; kind < values::kinds; ++kind) {
         for (int round = 0; round < 4; ++round) {
             const auto good = encode_envelope(group_id(1), v.body(kind));
-            fuzz(v.random(), good, 2000, decode_envelope, encode, 3);
+            fuzz(v.random(), good, 2000, decode_envelope, encode, 4);
         }
     }
 }
@@ -161,7 +162,7 @@ TEST_CASE("a message is accepted only in the lowest version that supports it") {
     const std::string offer = " 0100000000000000" LOCKSTEP_TEST_RAFT "09 0700000000000000 0200000000000000";
     CHECK(decode_envelope(from_hex("02" + offer)).has_value());
     CHECK(decode_envelope(from_hex("01" + offer)).error() == errc::corrupt);
-    CHECK(decode_envelope(from_hex("04" + offer)).error() == errc::newer_format);
+    CHECK(decode_envelope(from_hex("05" + offer)).error() == errc::newer_format);
     CHECK(decode_envelope(from_hex("02 0100000000000000 01")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("01 0100000000000000 0d 0700000000000000 0200000000000000")).error() ==
           errc::corrupt);

@@ -115,7 +115,8 @@ public:
             }
             case 7: return raft::read_request{number()};
             case 8: return raft::read_reply{number(), flag(), strong<log_index>()};
-            default: return raft::snapshot_offer{{strong<log_index>(), strong<term>()}};
+            case 9: return raft::snapshot_offer{{strong<log_index>(), strong<term>()}};
+            default: return raft::timeout_now{};
         }
     }
     /// `kind` selects a Raft message, or after those, a message of the node.

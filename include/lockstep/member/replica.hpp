@@ -11,6 +11,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -19,7 +20,7 @@ namespace lockstep {
 
 struct replica_callbacks {
     unique_function<void(const raft::message&)> send;
-    /// Called for each committed entry, in order, once per run of the process. Includes the empty entries of leaders.
+    /// Called for each committed entry, in order, once per run of the process. Includes entries that are no commands.
     unique_function<void(const raft::entry&)> apply;
     /// Fetch and install this snapshot, abandoning any earlier request. Then call snapshot_installed() or
     /// install_failed(). Give up once all entries that the snapshot covers have arrived through the log. If this callback
@@ -33,6 +34,9 @@ struct replica_callbacks {
     /// Whether commands are numbered, so that no two have the same bytes. A leader then ignores a repeated command
     /// while the first copy is in its log and not applied yet.
     bool numbered = false;
+    /// Optional. The core's newest or committed configuration changed. Called before messages are sent under the new
+    /// configuration, and before its entry is applied.
+    unique_function<void()> reconfigured{};
 };
 
 inline log_record to_record(const raft::entry& e) {
@@ -74,8 +78,10 @@ public:
 
     /// Call once the requested snapshot is durable and has replaced the applied state. Log entries that the snapshot
     /// covers are no longer applied. A log that does not contain `at` is cleared by the next write or, after a crash,
-    /// at the next start.
-    void snapshot_installed(log_position at) { step(raft::input::snapshot_installed{at}); }
+    /// at the next start. `configuration` is that of the request.
+    void snapshot_installed(log_position at, std::optional<raft::configuration_at> configuration = std::nullopt) {
+        step(raft::input::snapshot_installed{at, std::move(configuration)});
+    }
     void install_failed(const raft::install_request& what) { step(raft::input::install_failed{what}); }
 
     /// Calls `done(true, …)` once everything that any member had committed before this call is applied here. Calls
@@ -119,6 +125,7 @@ private:
     void pump() {
         if (stopped_) return;
         raft::output out = core_.take_output();
+        if (out.reconfigured && callbacks_.reconfigured) callbacks_.reconfigured();
         for (const auto& m : out.send) callbacks_.send(m);
         if (out.persist) persist(std::move(*out.persist));
         if (out.drop) log_.drop_prefix(*out.drop);

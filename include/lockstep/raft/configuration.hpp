@@ -66,8 +66,13 @@ struct configuration_at {
     friend bool operator==(const configuration_at&, const configuration_at&) = default;
 };
 
+/// Whether `c` keeps the limits and has a voter, each voter is a member with one disk that is not empty, and each
+/// member has an id from 1 to `highest`.
+LOCKSTEP_DECL bool is_valid(const configuration& c);
+
+/// Precondition: is_valid(c).
 LOCKSTEP_DECL shared_bytes encode_configuration(const configuration& c);
-/// Refuses a value that breaks a limit, has no voter, or has a voter that is no member. Errors: corrupt, newer_format.
+/// Refuses a value that is not valid. Errors: corrupt, newer_format.
 LOCKSTEP_DECL result<configuration> decode_configuration(byte_view bytes);
 
 }  // namespace lockstep::raft

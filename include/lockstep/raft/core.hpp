@@ -6,6 +6,7 @@
 #include <lockstep/base/random.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/raft/byte_ledger.hpp>
+#include <lockstep/raft/configuration_history.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/raft/fingerprint.hpp>
 #include <lockstep/raft/io.hpp>
@@ -14,10 +15,12 @@
 #include <lockstep/raft/message.hpp>
 #include <lockstep/raft/options.hpp>
 #include <lockstep/raft/progress.hpp>
+#include <lockstep/raft/quorum.hpp>
 #include <lockstep/raft/read_barrier.hpp>
 #include <lockstep/raft/write_tracker.hpp>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -30,12 +33,15 @@ namespace lockstep::raft {
 /// Invalid messages from peers are ignored. Violated invariants of the core itself are assertions. Not thread-safe. The
 /// core keeps no references to its arguments.
 ///
-/// Source: Ongaro, "Consensus: Bridging Theory and Practice", chapters 3, 6.4 (reads, leases), 9.6 (pre-vote),
-/// 10.2 (pipelining).
+/// Source: Ongaro, "Consensus: Bridging Theory and Practice", chapters 3, 4.3 (joint consensus), 6.4 (reads,
+/// leases), 9.6 (pre-vote), 10.2 (pipelining).
 class core {
 public:
-    /// Precondition: there are 1 to 9 voters, among them `initial.self`, but not `no_node`. The snapshot is
-    /// not before the base.
+    /// The most nodes whose disks a core remembers. It never forgets the disk of a member.
+    static constexpr std::size_t known_disks_max = 4 * members_max;
+
+    /// Precondition: the snapshot is not before the base, and the configurations are valid. Fixed members are 1 to 9
+    /// voters, among them `initial.self`, but not `no_node`.
     LOCKSTEP_DECL core(const options& o, const initial_state& initial, time_point now);
 
     /// Processes one input. If `now` is earlier than in a previous call, the latest time so far is used.
@@ -60,7 +66,24 @@ public:
     /// The position of the newest durable snapshot; never after applied_index().
     const log_position& snapshot() const noexcept { return snapshot_; }
     std::optional<lockstep::term> term_at(log_index index) const { return log_.term_at(index); }
-    const std::set<node_id>& voters() const noexcept { return voters_; }
+
+    /// The newest configuration in the log. It is in force, committed or not. The next step() or take_output()
+    /// invalidates references to configurations.
+    const configuration_at& configuration() const noexcept { return configurations_.newest(); }
+    const configuration_at& committed_configuration() const noexcept { return configurations_.at(commit_); }
+    /// The configuration in force at `index`. Precondition: `index` is not before snapshot().
+    const configuration_at& configuration_of(log_index index) const noexcept { return configurations_.at(index); }
+    /// The configuration in force at snapshot(), and then all later ones.
+    const std::vector<configuration_at>& configurations() const noexcept { return configurations_.all(); }
+    /// The voters of configuration(), without those that are only outgoing.
+    const std::set<node_id>& voters() const noexcept { return voters_.incoming; }
+    /// Whether configuration() lists this node's disk in either set of voters.
+    bool is_voter() const noexcept { return votes_; }
+    /// Whether this node leads, has committed an entry of its term, and has no change or transfer in progress.
+    LOCKSTEP_DECL bool may_change_configuration() const;
+    /// The node to which this leader is handing over; otherwise no_node.
+    node_id transferee() const noexcept { return transfer_ ? transfer_->to : no_node; }
+
     /// The other members, in ascending order of id. Only valid on the leader.
     const std::vector<progress>& peers() const noexcept { return peers_; }
     std::size_t uncommitted_bytes() const noexcept { return uncommitted_.bytes(); }
@@ -77,6 +100,16 @@ public:
     LOCKSTEP_DECL std::uint64_t fingerprint() const;
 
 private:
+    struct leadership_transfer {
+        node_id to;
+        time_point deadline;
+        std::uint64_t told_in_round = 0;   // the heartbeat round in which timeout_now was last sent
+        std::vector<shared_bytes> held{};  // commands that were proposed during the transfer
+        std::size_t held_bytes = 0;
+    };
+
+    template <fingerprint_sink Sink>
+    void fingerprint_of_members_into(Sink& sink) const;
     template <fingerprint_sink Sink>
     void fingerprint_of_peers_into(Sink& sink) const;
 
@@ -88,10 +121,10 @@ private:
     LOCKSTEP_DECL void on(const input::applied& a);
     LOCKSTEP_DECL void on(const input::fetched& f);
     LOCKSTEP_DECL void on(const input::peer_unreachable& p);
-    LOCKSTEP_DECL void on(const input::peer_standing& p);
     LOCKSTEP_DECL void on(const input::yield_leadership&);
     LOCKSTEP_DECL void on(const input::wake&);
     LOCKSTEP_DECL void check_order() const;
+    LOCKSTEP_DECL bool admits(const message& m);
     LOCKSTEP_DECL bool check_term(const message& m);
     LOCKSTEP_DECL bool follow_sender(const message& m);
     LOCKSTEP_DECL progress* find_peer(node_id id);
@@ -101,11 +134,11 @@ private:
     // election.ipp
     LOCKSTEP_DECL void become_follower(lockstep::term t, node_id leader);
     LOCKSTEP_DECL void become_pre_candidate();
-    LOCKSTEP_DECL void become_candidate();
+    LOCKSTEP_DECL void become_candidate(bool transfer);
     LOCKSTEP_DECL void become_leader();
     LOCKSTEP_DECL void set_role(role r);
     LOCKSTEP_DECL void set_leader(node_id leader);
-    LOCKSTEP_DECL void start_vote(bool pre);
+    LOCKSTEP_DECL void start_vote(const vote_request& request);
     LOCKSTEP_DECL void count_ballots();
     LOCKSTEP_DECL void handle(const message& m, const vote_request& v);
     LOCKSTEP_DECL void handle(const message& m, const vote_reply& v);
@@ -113,6 +146,31 @@ private:
     LOCKSTEP_DECL bool has_promised() const;
     LOCKSTEP_DECL bool heard_by_quorum() const;
     LOCKSTEP_DECL void rearm_election();
+
+    // members.ipp
+    LOCKSTEP_DECL static configuration_at first_configuration(const initial_state& initial);
+    LOCKSTEP_DECL static disk_id fixed_disk(bool counts);
+    LOCKSTEP_DECL void adopt_configuration();
+    LOCKSTEP_DECL void append_configuration(const entry& e);
+    LOCKSTEP_DECL void truncate_configurations(log_index from);
+    LOCKSTEP_DECL disk_id disk_of(node_id peer) const;
+    LOCKSTEP_DECL void remember_disk(node_id peer, disk_id disk);
+    LOCKSTEP_DECL void on(const input::peer_standing& p);
+    LOCKSTEP_DECL bool is_only_voter() const;
+    LOCKSTEP_DECL bool may_stand() const;
+    LOCKSTEP_DECL bool may_vote() const;
+    LOCKSTEP_DECL bool configuration_is_settled() const;
+    LOCKSTEP_DECL void on(const input::change_configuration& c);
+    LOCKSTEP_DECL void end_joint_configuration();
+    LOCKSTEP_DECL void write_configuration(const raft::configuration& c);
+    LOCKSTEP_DECL void step_down_if_demoted();
+
+    // transfer.ipp
+    LOCKSTEP_DECL void on(const input::transfer_leadership& t);
+    LOCKSTEP_DECL void continue_transfer();
+    LOCKSTEP_DECL void hold_proposals(leadership_transfer& transfer, const std::vector<shared_bytes>& commands);
+    LOCKSTEP_DECL void end_transfer();
+    LOCKSTEP_DECL void handle(const message& m, const timeout_now&);
 
     // replication.ipp
     LOCKSTEP_DECL void handle(const message& m, const append_request& a);
@@ -135,7 +193,7 @@ private:
     LOCKSTEP_DECL void on(const input::install_failed& f);
     LOCKSTEP_DECL void handle(const message& m, const snapshot_offer& s);
     LOCKSTEP_DECL void offer_snapshot(progress& p);
-    LOCKSTEP_DECL void restart_log();
+    LOCKSTEP_DECL void restart_log(const std::optional<configuration_at>& at_snapshot);
     LOCKSTEP_DECL void acknowledge_position(log_index index);
 
     // reads.ipp
@@ -157,10 +215,15 @@ private:
 
     options options_;
     node_id self_;
-    std::set<node_id> voters_;
-    bool votes_ = true;
     random_generator random_;
     time_point now_;
+
+    bool fixed_members_;
+    disk_id disk_;
+    std::map<node_id, disk_id> disks_;  // of other nodes, as last reported
+    configuration_history configurations_;
+    joint_voters voters_;  // the ids of the newest configuration's voters
+    bool votes_ = false;   // whether it lists `disk_`
 
     role role_ = role::follower;
     hard_state hard_;
@@ -189,6 +252,8 @@ private:
     time_point heartbeat_deadline_;
     log_index term_begin_;  // the first entry that this leader appended in its term
     byte_ledger uncommitted_;
+    std::optional<leadership_transfer> transfer_;
+    bool lease_given_up_ = false;  // a transfer began in this term
 
     // Applying entries, and reading old entries back from storage.
     log_index handed_out_;
@@ -215,8 +280,10 @@ private:
 #ifndef LOCKSTEP_SEPARATE_COMPILATION
 #include <lockstep/raft/impl/core.ipp>
 #include <lockstep/raft/impl/election.ipp>
+#include <lockstep/raft/impl/members.ipp>
 #include <lockstep/raft/impl/output.ipp>
 #include <lockstep/raft/impl/reads.ipp>
 #include <lockstep/raft/impl/replication.ipp>
 #include <lockstep/raft/impl/snapshots.ipp>
+#include <lockstep/raft/impl/transfer.ipp>
 #endif

@@ -9,7 +9,7 @@ namespace lockstep::raft {
 enum class entry_kind : std::uint8_t {
     empty = 0,          ///< appended by a new leader, so that it can commit in its own term
     command = 1,        ///< opaque bytes for the state machine
-    configuration = 2,  ///< a change of membership; reserved, as membership is fixed
+    configuration = 2,  ///< the members and their roles; see configuration.hpp
 };
 
 struct entry {

@@ -70,6 +70,13 @@ void fingerprint_into(Sink& sink, const shared_bytes& bytes) {
     sink.bytes(bytes.view());
 }
 
+/// The ids in a configuration are not renamed. So a sink must not rename nodes if the members can change.
+template <fingerprint_sink Sink>
+void fingerprint_into(Sink& sink, const configuration_at& c) {
+    sink.number(c.index.value);
+    fingerprint_into(sink, encode_configuration(c.value));
+}
+
 /// Hashes the size of a range, then its elements.
 template <fingerprint_sink Sink, class Range>
 requires requires(const Range& r) {
@@ -83,7 +90,7 @@ void fingerprint_into(Sink& sink, const Range& all) {
 
 template <fingerprint_sink Sink>
 void fingerprint_into(Sink& sink, const vote_request& v) {
-    sink.number(v.pre);
+    sink.number((v.pre ? 1u : 0u) | (v.transfer ? 2u : 0u));
     sink.number(v.last_index.value);
     sink.number(v.last_term.value);
 }
@@ -140,7 +147,11 @@ void fingerprint_into(Sink& sink, const read_reply& r) {
 template <fingerprint_sink Sink>
 void fingerprint_into(Sink& sink, const snapshot_offer& s) {
     fingerprint_into(sink, s.at);
+    if (s.configuration) fingerprint_into(sink, *s.configuration);
 }
+
+template <fingerprint_sink Sink>
+void fingerprint_into(Sink&, const timeout_now&) {}
 
 template <fingerprint_sink Sink>
 void fingerprint_into(Sink& sink, const message& m) {

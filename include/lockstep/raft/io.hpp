@@ -1,6 +1,7 @@
 // The inputs and outputs of a core, as plain values.
 #pragma once
 
+#include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/raft/message.hpp>
 
@@ -25,6 +26,8 @@ struct term_run {
 
 /// The state that a core starts from. The log can lack the snapshot's position if the process crashed after installing
 /// a snapshot and before updating the log. The first output then clears the log and starts it after the snapshot.
+///
+/// With `configuration`, the members can change, and `voters` and `votes` are ignored. Without it they are fixed.
 struct initial_state {
     node_id self;
     std::set<node_id> voters;
@@ -35,12 +38,19 @@ struct initial_state {
     log_index last_index;        ///< last index of the durable log; equals the base's index if there are no entries
     log_position snapshot;       ///< position of the snapshot that the applied state starts from; never before `base`
     std::uint64_t seed = 0;      ///< for random election timeouts
+
+    disk_id disk{};  ///< this node's disk; the node is a voter only of configurations that list it
+    /// The configuration in force at `snapshot`. It need not list this node, which may have joined later.
+    std::optional<configuration_at> configuration{};
+    /// The configuration entries of the log after `snapshot`, in ascending order.
+    std::vector<configuration_at> later_configurations{};
 };
 
 /// A snapshot to fetch, from `from` or from any other node that has it.
 struct install_request {
     log_position at;
     node_id from;
+    std::optional<configuration_at> configuration{};  ///< the one in force at `at`; empty if that is the founding one
     friend bool operator==(const install_request&, const install_request&) = default;
 };
 
@@ -69,12 +79,15 @@ struct fetched {
 struct peer_unreachable {
     node_id peer;
 };
-/// Sets whether the peer counts in quorums. A peer that does not count still receives entries. `another_disk` means
+/// Decides whether the peer counts in quorums. A peer that does not count still receives entries. `another_disk` means
 /// that the peer has a new state directory, so its earlier acknowledgements are void.
+///
+/// If the members can change, step this before the messages of each connection, also for a node that is no member yet.
 struct peer_standing {
     node_id peer;
-    bool counts = true;
+    bool counts = true;  ///< used only if the members are fixed
     bool another_disk = false;
+    disk_id disk{};  ///< used only if they can change: the peer counts while the configuration lists this disk
 };
 /// A snapshot of the applied state at `index` is durable. Entries up to `keep_from`, which is at most `index`, can be
 /// deleted; later ones are kept for slow followers.
@@ -86,6 +99,7 @@ struct snapshot_saved {
 /// output::install, and the caller had not applied any entry after it.
 struct snapshot_installed {
     log_position at;
+    std::optional<configuration_at> configuration{};  ///< from the install_request
 };
 /// The snapshot could not be fetched. The core requests it again when the leader offers it again.
 struct install_failed {
@@ -93,14 +107,26 @@ struct install_failed {
 };
 /// Steps down from leadership, and waits longer than the other nodes before the next candidacy.
 struct yield_leadership {};
+/// Starts a change to `next`, which is not joint. If the voters differ, the core writes the joint configuration, and
+/// later the one that ends it. Ignored unless core::may_change_configuration() holds and begin_change() allows the
+/// step. A joint configuration cannot be taken back, so new voters should have caught up with the log.
+struct change_configuration {
+    configuration next;
+};
+/// Hands leadership to the voter `to`. Ignored on other nodes than the leader, and during another transfer. The leader
+/// holds proposals back, and appends them if it still leads after election_timeout_min. It has no lease for the rest
+/// of its term.
+struct transfer_leadership {
+    node_id to;
+};
 /// The time returned by core::deadline() has been reached.
 struct wake {};
 }  // namespace input
 
-using input_value =
-    std::variant<message, input::propose, input::read_barrier, input::persisted, input::applied, input::fetched,
-                 input::peer_unreachable, input::peer_standing, input::snapshot_saved, input::snapshot_installed,
-                 input::install_failed, input::yield_leadership, input::wake>;
+using input_value = std::variant<message, input::propose, input::read_barrier, input::persisted, input::applied,
+                                 input::fetched, input::peer_unreachable, input::peer_standing, input::snapshot_saved,
+                                 input::snapshot_installed, input::install_failed, input::yield_leadership, input::wake,
+                                 input::change_configuration, input::transfer_leadership>;
 
 /// One atomic durable write of hard state and entries. `entries` replace all entries from entries.front().index on. If
 /// `begin_anew` is set, the whole log is cleared first and then starts after that position. Clearing the log and
@@ -153,6 +179,8 @@ struct output {
     /// Entries up to this position are no longer needed. They are durable, and not part of a write in progress.
     std::optional<log_position> drop;
     std::vector<event> events;
+    /// The newest or the committed configuration changed. `send` may have messages for new members.
+    bool reconfigured = false;
 };
 
 }  // namespace lockstep::raft

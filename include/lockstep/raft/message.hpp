@@ -1,9 +1,12 @@
 // The messages between Raft cores, as plain values. `codec/` defines their encoding.
 #pragma once
 
+#include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/entry.hpp>
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -15,6 +18,7 @@ struct vote_request {
     bool pre = false;
     log_index last_index;
     lockstep::term last_term;
+    bool transfer = false;  ///< the leader asked for this election, so voters answer although they hear a leader
     friend bool operator==(const vote_request&, const vote_request&) = default;
 };
 
@@ -84,11 +88,17 @@ struct read_reply {
 /// appended the entries.
 struct snapshot_offer {
     log_position at;
+    std::optional<configuration_at> configuration{};  ///< the one in force at `at`; empty if that is the founding one
     friend bool operator==(const snapshot_offer&, const snapshot_offer&) = default;
 };
 
+/// The leader hands over: the receiver stands for election at once, without a pre-vote.
+struct timeout_now {
+    friend bool operator==(const timeout_now&, const timeout_now&) = default;
+};
+
 using message_body = std::variant<vote_request, vote_reply, append_request, append_reply, heartbeat, heartbeat_reply,
-                                  forwarded_proposal, read_request, read_reply, snapshot_offer>;
+                                  forwarded_proposal, read_request, read_reply, snapshot_offer, timeout_now>;
 
 struct message {
     node_id from;
@@ -97,5 +107,13 @@ struct message {
     message_body body;
     friend bool operator==(const message&, const message&) = default;
 };
+
+/// Whether `m` is an append with a configuration entry, or a snapshot offer with a configuration.
+inline bool carries_configuration(const message& m) {
+    if (const auto* offer = std::get_if<snapshot_offer>(&m.body)) return offer->configuration.has_value();
+    const auto* append = std::get_if<append_request>(&m.body);
+    const auto is_configuration = [](const entry& e) { return e.kind == entry_kind::configuration; };
+    return append != nullptr && std::any_of(append->entries.begin(), append->entries.end(), is_configuration);
+}
 
 }  // namespace lockstep::raft

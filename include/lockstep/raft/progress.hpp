@@ -26,7 +26,7 @@ struct progress {
     explicit progress(node_id id_) noexcept : id(id_) {}
 
     node_id id;
-    bool counts = true;  ///< counts in quorums; false: only receives entries
+    bool counts = true;  ///< its disk is a voter; false: only receives entries
     log_index match;     ///< last matching index durable on the follower; if `counts`, never decreases within a term
     log_index next;      ///< next entry to send; always after `match`
     progress_state state = progress_state::probe;

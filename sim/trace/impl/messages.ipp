@@ -25,7 +25,8 @@ struct message_speaker {
     }
 
     std::string operator()(const raft::vote_request& m) {
-        return of(m.pre ? "pre-vote request" : "vote request", "has " + position(m.last_index, m.last_term));
+        return of(m.pre ? "pre-vote request" : "vote request",
+                  "has " + position(m.last_index, m.last_term) + (m.transfer ? ", by transfer" : ""));
     }
     std::string operator()(const raft::vote_reply& m) {
         return of(m.pre ? "pre-vote reply" : "vote reply", m.granted ? "granted" : "refused");
@@ -59,8 +60,10 @@ struct message_speaker {
                   "number " + std::to_string(m.id) + (m.ok ? ", at " + text_of(m.index) : ", not possible"));
     }
     std::string operator()(const raft::snapshot_offer& m) {
-        return of("snapshot offer", position(m.at.index, m.at.term));
+        const std::string members = m.configuration ? ", configuration " + text_of(m.configuration->index) : "";
+        return of("snapshot offer", position(m.at.index, m.at.term) + members);
     }
+    std::string operator()(const raft::timeout_now&) { return of("timeout now", {}); }
 
     std::string operator()(const founding_query&) { return of("founding query", {}); }
     std::string operator()(const founding_state& m) {

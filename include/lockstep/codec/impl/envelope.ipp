@@ -2,6 +2,7 @@
 
 #include <lockstep/codec/envelope.hpp>
 
+#include <lockstep/codec/impl/configuration_at.ipp>
 #include <lockstep/codec/impl/node_messages.ipp>
 
 #include <tuple>
@@ -54,18 +55,32 @@ template <class Archive>
 void serialize(Archive& ar, snapshot_offer& s) {
     ar(s.at);
 }
+template <class Archive>
+void serialize(Archive&, timeout_now&) {}
 }  // namespace raft
 
 namespace codec {
 
-inline constexpr std::uint8_t envelope_version = 3;
+inline constexpr std::uint8_t envelope_version = 4;
+
+/// The bodies of Raft messages that have more fields than those of `raft::message_body` with the same type.
+inline constexpr std::uint8_t transfer_vote_request_body = 11;
+inline constexpr std::uint8_t configured_snapshot_offer_body = 12;
+static_assert(std::variant_size_v<raft::message_body> == transfer_vote_request_body);
+
+inline std::uint8_t version_of(const raft::message& m) {
+    const auto* const request = std::get_if<raft::vote_request>(&m.body);
+    const bool hands_over = std::holds_alternative<raft::timeout_now>(m.body) || (request && request->transfer);
+    if (hands_over || raft::carries_configuration(m)) return 4;
+    return std::holds_alternative<raft::snapshot_offer>(m.body) ? 2 : 1;
+}
 
 /// Returns the lowest format version that can represent the message. Receivers reject the message in any other version.
 inline std::uint8_t version_of(const envelope_body& body) {
     if (std::holds_alternative<barrier_verdict>(body)) return 3;
     if (std::holds_alternative<snapshot_query>(body) || std::holds_alternative<snapshot_answer>(body)) return 2;
     const auto* const m = std::get_if<raft::message>(&body);
-    return m != nullptr && std::holds_alternative<raft::snapshot_offer>(m->body) ? 2 : 1;
+    return m != nullptr ? version_of(*m) : 1;
 }
 
 template <class Variant>
@@ -90,11 +105,23 @@ void load_variant(input_archive& ar, Variant& v) {
 namespace raft {
 inline void save(codec::output_archive& ar, const message& m) {
     ar(m.from, m.to, m.term);
-    codec::save_variant(ar, m.body);
+    const auto* const request = std::get_if<vote_request>(&m.body);
+    const auto* const offer = std::get_if<snapshot_offer>(&m.body);
+    if (request && request->transfer) ar(codec::transfer_vote_request_body, *request);
+    else if (offer && offer->configuration) ar(codec::configured_snapshot_offer_body, *offer, *offer->configuration);
+    else codec::save_variant(ar, m.body);
 }
 inline void load(codec::input_archive& ar, message& m) {
     ar(m.from, m.to, m.term);
-    codec::load_variant(ar, m.body);
+    const auto body = ar.number<std::uint8_t>();
+    if (body == codec::transfer_vote_request_body) {
+        ar(m.body.emplace<vote_request>(vote_request{.last_index = {}, .last_term = {}, .transfer = true}));
+    } else if (body == codec::configured_snapshot_offer_body) {
+        snapshot_offer& offer = m.body.emplace<snapshot_offer>();
+        ar(offer, offer.configuration.emplace());
+    } else {
+        codec::load_alternative(ar, m.body, body, std::make_index_sequence<std::variant_size_v<message_body>>{});
+    }
 }
 }  // namespace raft
 

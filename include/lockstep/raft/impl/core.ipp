@@ -10,25 +10,31 @@
 namespace lockstep::raft {
 
 LOCKSTEP_DECL core::core(const options& o, const initial_state& initial, time_point now)
-    : options_(o), self_(initial.self), voters_(initial.voters), votes_(initial.votes), random_(initial.seed),
-      now_(now), hard_(initial.hard), log_(initial.base, initial.runs, initial.last_index),
+    : options_(o), self_(initial.self), random_(initial.seed), now_(now), fixed_members_(!initial.configuration),
+      disk_(fixed_members_ ? fixed_disk(initial.votes) : initial.disk), configurations_(first_configuration(initial)),
+      hard_(initial.hard), log_(initial.base, initial.runs, initial.last_index),
       writes_(initial.hard, initial.last_index), commit_(initial.snapshot.index), snapshot_(initial.snapshot),
       handed_out_(initial.snapshot.index), applied_(initial.snapshot.index) {
-    LOCKSTEP_ASSERT(voters_.contains(self_) && !voters_.contains(no_node) && voters_.size() <= 9);
     LOCKSTEP_ASSERT(log_.last_term() <= hard_.term);
     LOCKSTEP_ASSERT(o.election_timeout_min > o.heartbeat_interval && o.election_timeout_max >= o.election_timeout_min);
-    for (const node_id id : voters_)
-        if (id != self_) peers_.emplace_back(id);
+    for (const configuration_at& later : initial.later_configurations) {
+        LOCKSTEP_ASSERT(is_valid(later.value) && later.index > snapshot_.index && later.index <= log_.last_index());
+        configurations_.append(later);
+    }
+    adopt_configuration();
     LOCKSTEP_ASSERT(o.lease_drift_ppm < 1'000'000);
     LOCKSTEP_ASSERT(snapshot_.index >= log_.base().index);
     if (!log_.has(snapshot_)) {
         sometimes(probe::start_with_snapshot_ahead_of_log);
-        restart_log();
+        restart_log(initial.configuration);
     }
+    out_.reconfigured = false;
     check_order();
     leader_heard_ = now_;  // with leases, a promise from before the restart may still hold
     rearm_election();
-    if (peers_.empty()) election_deadline_ = now_;  // a single node starts its election at once
+    // The only voter stands at once, unless a leader that is on its way out may hold a lease by this node's promise.
+    const bool may_have_promised = has_promised() && configuration().index > commit_;
+    if (is_only_voter() && !may_have_promised) election_deadline_ = now_;
 }
 
 LOCKSTEP_DECL void core::step(input_value in, time_point now) {
@@ -45,10 +51,17 @@ LOCKSTEP_DECL void core::check_order() const {
 
 LOCKSTEP_DECL void core::on(const message& m) {
     if (m.to != self_ || m.term.value >= detail::number_max) return;
-    progress* const peer = find_peer(m.from);
-    if (peer == nullptr) return;
+    if (!admits(m)) return;
     if (detail::is_termless(m.body) ? m.term.value != 0 : !check_term(m)) return;
     std::visit([&](const auto& body) { handle(m, body); }, m.body);
+}
+
+/// A node follows any leader and answers any candidate, because its own configuration may be outdated (Ongaro 4.1).
+/// Other messages must come from a member. Fixed members are never outdated.
+LOCKSTEP_DECL bool core::admits(const message& m) {
+    const progress* const peer = find_peer(m.from);
+    if (fixed_members_) return peer != nullptr && (peer->counts || !std::holds_alternative<vote_request>(m.body));
+    return peer != nullptr || (m.from != self_ && m.from != no_node && detail::is_from_leader_or_candidate(m.body));
 }
 
 /// Applies Raft's rules about terms, and drops invalid messages. Returns whether the message must be handled.
@@ -60,9 +73,8 @@ LOCKSTEP_DECL bool core::check_term(const message& m) {
     if (offer != nullptr && !detail::is_sane(*offer, m.term)) return false;
     if (const auto* v = std::get_if<vote_request>(&m.body)) {
         if (!detail::is_position(v->last_index, v->last_term) || v->last_term >= m.term) return false;
-        if (!find_peer(m.from)->counts) return false;
         // A node that lost contact must not depose a leader that a quorum still hears (Ongaro 4.2.3).
-        const bool deposes = !v->pre && m.term > hard_.term && leader_is_alive();
+        const bool deposes = !v->pre && !v->transfer && m.term > hard_.term && leader_is_alive();
         sometimes(probe::vote_request_ignored_leader_is_well, deposes);
         if (deposes) return false;
     }
@@ -143,18 +155,10 @@ LOCKSTEP_DECL void core::on(const input::peer_unreachable& p) {
     if (member != nullptr && role_ == role::leader) member->unreachable();
 }
 
-LOCKSTEP_DECL void core::on(const input::peer_standing& p) {
-    progress* const member = find_peer(p.peer);
-    if (member == nullptr || (member->counts == p.counts && !p.another_disk)) return;
-    member->counts = p.counts;
-    member->ballot.reset();
-    member->reset(log_.last_index(), now_);
-}
-
 /// Steps down. If no other node becomes leader for some time, this one stands for election again: a slow leader
 /// is better than none.
 LOCKSTEP_DECL void core::on(const input::yield_leadership&) {
-    if (role_ != role::leader || voters_.size() == 1) return;
+    if (role_ != role::leader || is_only_voter()) return;
     become_follower(hard_.term, no_node);
     election_deadline_ = now_ + 4 * options_.election_timeout_max;
 }
@@ -165,6 +169,7 @@ LOCKSTEP_DECL void core::on(const input::wake&) {
             sometimes(probe::read_timed_out);
             answer(r, false, {});
         }
+    if (transfer_ && now_ >= transfer_->deadline) end_transfer();
     if (role_ == role::leader) {
         // Heartbeat rounds triggered by reads do not move this deadline. Otherwise a leader with constant reads would
         // not notice that it lost its quorum.
@@ -188,12 +193,13 @@ LOCKSTEP_DECL void core::on(const input::wake&) {
         sometimes(probe::election_waited_for_disk);
         return;
     }
-    if (votes_) become_pre_candidate();
+    if (may_stand()) become_pre_candidate();
 }
 
 LOCKSTEP_DECL time_point core::deadline() const {
     time_point at = role_ == role::leader ? heartbeat_deadline_ : election_deadline_;
     at = std::min({at, leader_reads_.deadline(), follower_reads_.deadline()});
+    if (transfer_) at = std::min(at, transfer_->deadline);
     if (!fetch_needs_.empty() && !fetching_) at = std::min(at, fetch_retry_);
     return at;
 }

@@ -4,6 +4,7 @@
 #include <lockstep/raft/core.hpp>
 
 #include <algorithm>
+#include <span>
 #include <vector>
 
 namespace lockstep::raft {
@@ -17,7 +18,7 @@ void core::fingerprint_into(Sink& sink) const {
     raft::fingerprint_into(sink, hard_);
     sink.node(leader_);
     sink.number((votes_ ? 1u : 0u) | (own_vote_counts_ ? 2u : 0u) | (owes_ack_ ? 4u : 0u) |
-                (leader_is_alive() ? 8u : 0u) | (now_ < fetch_retry_ ? 16u : 0u));
+                (leader_is_alive() ? 8u : 0u) | (now_ < fetch_retry_ ? 16u : 0u) | (lease_given_up_ ? 32u : 0u));
     log_.fingerprint_into(sink);
     writes_.fingerprint_into(sink);
     for (const log_index i : {commit_, verified_, acked_, handed_out_, applied_}) sink.number(i.value);
@@ -29,6 +30,12 @@ void core::fingerprint_into(Sink& sink) const {
     sink.number(round_);
     sink.number(role_ == role::leader ? term_begin_.value : 0);
     fingerprint_of_peers_into(sink);
+    if (!fixed_members_) fingerprint_of_members_into(sink);
+    if (transfer_) {
+        sink.node(transfer_->to);
+        sink.number(transfer_->told_in_round);
+        raft::fingerprint_into(sink, transfer_->held);
+    }
     uncommitted_.fingerprint_into(sink);
     applying_.fingerprint_into(sink);
     sink.number(fetching_ ? fetching_->from.value : 0);
@@ -51,6 +58,17 @@ void core::fingerprint_of_peers_into(Sink& sink) const {
         sink.number(p->counts);
         if (counts_ballots) sink.number(p->ballot ? (*p->ballot ? 2u : 1u) : 0u);
         if (role_ == role::leader) p->fingerprint_into(sink);
+    }
+}
+
+template <fingerprint_sink Sink>
+void core::fingerprint_of_members_into(Sink& sink) const {
+    raft::fingerprint_into(sink, configurations_.all());
+    sink.bytes(std::as_bytes(std::span(disk_.bytes)));
+    sink.number(disks_.size());
+    for (const auto& [peer, disk] : disks_) {
+        sink.node(peer);
+        sink.bytes(std::as_bytes(std::span(disk.bytes)));
     }
 }
 

@@ -45,17 +45,20 @@ LOCKSTEP_DECL void core::become_follower(lockstep::term t, node_id leader) {
     if (leader_ != leader || stepped_down) fail_reads();
     set_role(role::follower);
     set_leader(leader);
-    if (stepped_down) rearm_election();
+    if (!stepped_down) return;
+    rearm_election();
+    end_transfer();
+    lease_given_up_ = false;
 }
 
 LOCKSTEP_DECL void core::become_pre_candidate() {
     set_role(role::pre_candidate);
     own_vote_counts_ = true;  // a pre-vote is no promise, so it need not be durable
-    start_vote(/*pre=*/true);
+    start_vote({.pre = true, .last_index = log_.last_index(), .last_term = log_.last_term()});
     count_ballots();
 }
 
-LOCKSTEP_DECL void core::become_candidate() {
+LOCKSTEP_DECL void core::become_candidate(bool transfer) {
     held_until_durable_.clear();
     owes_ack_ = false;
     verified_ = acked_ = log_index{};
@@ -63,21 +66,24 @@ LOCKSTEP_DECL void core::become_candidate() {
     set_role(role::candidate);
     own_vote_counts_ = false;
     rearm_election();
-    start_vote(/*pre=*/false);
+    start_vote({.pre = false, .last_index = log_.last_index(), .last_term = log_.last_term(), .transfer = transfer});
 }
 
-LOCKSTEP_DECL void core::start_vote(bool pre) {
+LOCKSTEP_DECL void core::start_vote(const vote_request& request) {
+    const bool pre = request.pre;
     for (auto& p : peers_) {
         p.ballot.reset();
+        if (!configuration().value.is_voter(p.id)) continue;
         const lockstep::term asked = pre ? hard_.term + 1 : hard_.term;
-        message m{self_, p.id, asked, vote_request{pre, log_.last_index(), log_.last_term()}};
+        message m{self_, p.id, asked, request};
         // A vote request implies the candidate's vote for itself, so it is sent only once that vote is durable.
         (pre ? out_.send : held_until_durable_).push_back(std::move(m));
     }
 }
 
+/// Like every quorum, this one asks only about the ids in each set. So the node counts itself only where it is listed.
 LOCKSTEP_DECL void core::count_ballots() {
-    const vote_result result = majority_vote(voters_, [&](node_id id) -> std::optional<bool> {
+    const vote_result result = joint_vote(voters_, [&](node_id id) -> std::optional<bool> {
         if (id == self_) return own_vote_counts_ ? std::optional(true) : std::nullopt;
         const progress* const p = find_peer(id);
         return p->counts ? p->ballot : std::nullopt;
@@ -85,7 +91,7 @@ LOCKSTEP_DECL void core::count_ballots() {
     if (result == vote_result::pending) return;
     sometimes(probe::election_lost, result == vote_result::lost);
     if (result == vote_result::lost) become_follower(hard_.term, no_node);
-    else if (role_ == role::pre_candidate) become_candidate();
+    else if (role_ == role::pre_candidate) become_candidate(/*transfer=*/false);
     else become_leader();
 }
 
@@ -116,7 +122,7 @@ LOCKSTEP_DECL bool core::has_promised() const {
 }
 
 LOCKSTEP_DECL bool core::heard_by_quorum() const {
-    return majority_vote(voters_, [&](node_id id) -> std::optional<bool> {
+    return joint_vote(voters_, [&](node_id id) -> std::optional<bool> {
                if (id == self_) return true;
                for (const auto& p : peers_)
                    if (p.id == id) return p.counts && now_ - p.heard < options_.election_timeout_max;
@@ -131,16 +137,16 @@ LOCKSTEP_DECL void core::handle(const message& m, const vote_request& v) {
         const bool term_is_open = m.term > hard_.term || (m.term == hard_.term && free_to_vote);
         const bool well = leader_is_alive();
         sometimes(probe::pre_vote_refused_leader_is_well, well);
-        const bool granted = votes_ && term_is_open && log_is_current && !well;
+        const bool granted = may_vote() && term_is_open && log_is_current && !well;
         if (granted) out_.send.push_back({self_, m.from, m.term, vote_reply{.pre = true, .granted = true}});
         else reply(m, vote_reply{.pre = true, .granted = false});
         return;
     }
     sometimes(probe::vote_refused_given_to_another, !free_to_vote);
     sometimes(probe::vote_refused_log_is_behind, !log_is_current);
-    const bool promised = has_promised();
+    const bool promised = !v.transfer && has_promised();
     sometimes(probe::vote_refused_promised, promised);
-    if (!votes_ || !free_to_vote || !log_is_current || promised || role_ == role::leader) {
+    if (!may_vote() || !free_to_vote || !log_is_current || promised || role_ == role::leader) {
         reply(m, vote_reply{.pre = false, .granted = false});
         return;
     }

@@ -12,8 +12,11 @@ namespace lockstep::raft {
 LOCKSTEP_DECL output core::take_output() {
     fetch_needs_.clear();
     if (role_ == role::leader) {
+        end_joint_configuration();
         if (leader_reads_.wants_round()) start_round();
         for (auto& p : peers_) replicate_to(p);
+        continue_transfer();
+        step_down_if_demoted();
     }
     form_write();
     acknowledge();

@@ -52,7 +52,7 @@ LOCKSTEP_DECL void core::register_read(node_id origin, std::uint64_t id) {
 /// Returns the newest heartbeat round that a quorum answered. No quorum followed another leader when that round
 /// started, so all reads that arrived earlier may be answered.
 LOCKSTEP_DECL std::uint64_t core::proven_round() {
-    return majority_reached(voters_, [&](node_id id) {
+    return joint_reached(voters_, [&](node_id id) {
         if (id == self_) return round_;
         const progress* const p = find_peer(id);
         return p->counts ? p->round_answered : 0;
@@ -67,6 +67,7 @@ LOCKSTEP_DECL void core::release_reads() {
 
 /// Whether the leader's lease is valid. While it is, no other leader can have committed anything.
 LOCKSTEP_DECL bool core::lease_holds() {
+    if (lease_given_up_) return false;
     if (options_.lease_drift_ppm == 0 || role_ != role::leader || commit_ < term_begin_) return false;
     return now_ < round_times_.lease_end(proven_round(),
                                          lease_length(options_.election_timeout_min, options_.lease_drift_ppm));

@@ -59,8 +59,12 @@ LOCKSTEP_DECL bool core::accept_entries(const append_request& a) {
         sometimes(probe::tail_truncated_while_written, writes_.outstanding());
         log_.truncate(next->index);
         writes_.truncate(next->index);
+        truncate_configurations(next->index);
     }
-    for (; next != a.entries.end(); ++next) log_.append(*next);
+    for (; next != a.entries.end(); ++next) {
+        log_.append(*next);
+        if (next->kind == entry_kind::configuration) append_configuration(*next);
+    }
     return true;
 }
 
@@ -75,6 +79,7 @@ LOCKSTEP_DECL void core::handle(const message& m, const heartbeat& h) {
 }
 
 LOCKSTEP_DECL void core::advance_commit(log_index to) {
+    if (configuration().index > commit_ && configurations_.at(to).index > commit_) out_.reconfigured = true;
     commit_ = std::max(commit_, to);
     uncommitted_.release(commit_);
     if (!installing_ || installing_->at.index > commit_) return;
@@ -99,6 +104,7 @@ LOCKSTEP_DECL void core::handle(const message&, const forwarded_proposal& p) {
 }
 
 LOCKSTEP_DECL void core::take_proposals(const std::vector<shared_bytes>& commands) {
+    if (transfer_) return hold_proposals(*transfer_, commands);
     for (std::size_t i = 0; i < commands.size(); ++i) {
         entry e{log_.last_index() + 1, hard_.term, entry_kind::command, commands[i]};
         const bool full = !uncommitted_.empty() && uncommitted_.bytes() + weight(e) > options_.uncommitted_bytes_max;
@@ -148,7 +154,7 @@ LOCKSTEP_DECL void core::handle(const message& m, const heartbeat_reply& h) {
 /// A leader commits only entries of its own term by counting replicas. Earlier entries are committed with
 /// them (Ongaro 3.6.2).
 LOCKSTEP_DECL void core::count_replicas() {
-    const std::uint64_t reached = majority_reached(voters_, [&](node_id id) {
+    const std::uint64_t reached = joint_reached(voters_, [&](node_id id) {
         if (id == self_) return writes_.durable().value;
         const progress* const p = find_peer(id);
         return p->counts ? p->match.value : 0;

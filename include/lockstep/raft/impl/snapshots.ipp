@@ -12,6 +12,7 @@ namespace lockstep::raft {
 LOCKSTEP_DECL void core::on(const input::snapshot_saved& s) {
     if (s.index > applied_ || s.index < snapshot_.index) return;
     snapshot_ = {s.index, *log_.term_at(s.index)};
+    configurations_.compact(s.index);
     // Drop only durable entries: the others must still be written.
     const log_index to = std::min({s.keep_from, s.index, writes_.durable()});
     if (to <= log_.base().index) return;
@@ -43,7 +44,8 @@ LOCKSTEP_DECL void core::on(const input::snapshot_installed& s) {
         applied_ = s.at.index;
         handed_out_ = std::max(handed_out_, applied_);
         applying_.release(applied_);
-        if (!held) restart_log();
+        if (held) configurations_.compact(s.at.index);
+        else restart_log(s.configuration);
     }
     acknowledge_position(s.at.index);
 }
@@ -52,12 +54,18 @@ LOCKSTEP_DECL void core::on(const input::install_failed& f) {
     if (installing_ == f.what) installing_.reset();
 }
 
-/// The log does not contain the snapshot's position. Clear it, and start it after the snapshot.
-LOCKSTEP_DECL void core::restart_log() {
+/// The log does not contain the snapshot's position. Clear it, and start it after the snapshot. Without
+/// `at_snapshot`, the oldest configuration is still in force there.
+LOCKSTEP_DECL void core::restart_log(const std::optional<configuration_at>& at_snapshot) {
     sometimes(probe::log_begun_anew);
     log_.restart(snapshot_);
     writes_.restart(snapshot_.index);
     begin_anew_ = snapshot_;
+    truncate_configurations(configurations_.oldest().index + 1);
+    if (at_snapshot && at_snapshot->index > configuration().index) {
+        configurations_ = configuration_history(*at_snapshot);
+        adopt_configuration();
+    }
     verified_ = std::min(verified_, snapshot_.index);
     acked_ = std::min(acked_, snapshot_.index);
     // A crash can leave the hard state older than the snapshot.
@@ -85,7 +93,7 @@ LOCKSTEP_DECL void core::handle(const message& m, const snapshot_offer& s) {
         acknowledge_position(s.at.index);
         return;
     }
-    const install_request wanted{s.at, m.from};
+    const install_request wanted{s.at, m.from, s.configuration};
     // Prefer the current leader's offer, even if it is older: the former leader may be gone, and its snapshot with it.
     const bool better = !installing_ || installing_->from != m.from || installing_->at.index < s.at.index;
     if (!better) return;
@@ -100,7 +108,10 @@ LOCKSTEP_DECL void core::handle(const message& m, const snapshot_offer& s) {
 LOCKSTEP_DECL void core::offer_snapshot(progress& p) {
     if (p.state != progress_state::snapshot) p.needs_snapshot();
     if (p.paused) return;
-    send(p.id, snapshot_offer{snapshot_});
+    snapshot_offer offer{snapshot_};
+    const configuration_at& at_snapshot = configuration_of(snapshot_.index);
+    if (at_snapshot.index.value != 0) offer.configuration = at_snapshot;
+    send(p.id, std::move(offer));
     p.offered(round_);
 }
 
