@@ -69,6 +69,7 @@ TEST_CASE("every identity is decoded unchanged") {
         auto identity = v.identity();
         if (round % 2 == 0) identity.written_to = {static_cast<std::uint64_t>(round), 7 - round};
         if (round % 3 == 0) identity.written_to.subvolume = static_cast<std::uint64_t>(round) << 32;
+        identity.configured = round % 5 == 0;
         const auto decoded = decode_identity(encode_identity(identity));
         REQUIRE(decoded.has_value());
         REQUIRE(*decoded == identity);
@@ -76,13 +77,15 @@ TEST_CASE("every identity is decoded unchanged") {
 }
 
 TEST_CASE("truncated, damaged and newer identities are rejected") {
-    torture(encode_identity(example()), decode_identity, encode_identity, 3);
-    torture(encode_identity(node_identity{}), decode_identity, encode_identity, 3);
+    torture(encode_identity(example()), decode_identity, encode_identity, 4);
+    torture(encode_identity(node_identity{}), decode_identity, encode_identity, 4);
     auto located = example();
     located.written_to = {5, 6};
-    torture(encode_identity(located), decode_identity, encode_identity, 3);
+    torture(encode_identity(located), decode_identity, encode_identity, 4);
     located.written_to.subvolume = 7;
-    torture(encode_identity(located), decode_identity, encode_identity, 3);
+    torture(encode_identity(located), decode_identity, encode_identity, 4);
+    located.configured = true;
+    torture(encode_identity(located), decode_identity, encode_identity, 4);
     values v(22);
     for (int round = 0; round < 20; ++round)
         fuzz(v.random(), encode_identity(v.identity()), 2000, decode_identity, encode_identity);
@@ -113,7 +116,7 @@ TEST_CASE("the encoding of a snapshot record matches the example in its format p
 
 TEST_CASE("truncated, damaged, newer and oversized snapshot records are rejected") {
     const snapshot_record record{{log_index(7), term(2)}, {}, shared_bytes::copy_of("some manifest")};
-    torture(encode_snapshot_record(record), decode_snapshot_record, encode_snapshot_record);
+    torture(encode_snapshot_record(record), decode_snapshot_record, encode_snapshot_record, 2);
     values v(24);
     fuzz(v.random(), encode_snapshot_record(record), 20'000, decode_snapshot_record, encode_snapshot_record);
     snapshot_record large = record;
@@ -121,4 +124,22 @@ TEST_CASE("truncated, damaged, newer and oversized snapshot records are rejected
     CHECK(decode_snapshot_record(encode_snapshot_record(large)).has_value());
     large.manifest = shared_bytes(byte_buffer(content::encoded_manifest_bytes_max + 1));
     CHECK(decode_snapshot_record(encode_snapshot_record(large)).error() == errc::too_large);
+}
+
+TEST_CASE("a state that may hold configurations has versions that the released programs refuse") {
+    auto identity = example();
+    identity.configured = true;
+    CHECK(encode_identity(identity).view().front() == std::byte{4});
+
+    const snapshot_record record{{log_index(7), term(2)}, {}, shared_bytes::copy_of("m"), values(25).members()};
+    const shared_bytes bytes = encode_snapshot_record(record);
+    CHECK(bytes.view().front() == std::byte{2});
+    CHECK(decode_snapshot_record(bytes).value() == record);
+    torture(bytes, decode_snapshot_record, encode_snapshot_record, 2);
+}
+
+TEST_CASE("stored members are decoded unchanged, and damaged ones are rejected") {
+    const raft::configuration_at members = values(26).members();
+    CHECK(decode_members(encode_members(members)).value() == members);
+    torture(encode_members(members), decode_members, encode_members);
 }

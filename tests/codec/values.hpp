@@ -119,6 +119,27 @@ public:
             default: return raft::timeout_now{};
         }
     }
+    raft::configuration_at members() {
+        const node_id only(1 + random_.below(9));
+        return {strong<log_index>(), {{{only, uuid<disk_id>()}}, {}, {{only, {}}}, only, false}};
+    }
+    member_message_body member_body() {
+        switch (random_.below(std::variant_size_v<member_message_body>)) {
+            case 0: return members_notice{members(), text(30)};
+            case 1:
+                return change_request{number(),          static_cast<change_request::what>(random_.below(3)),
+                                      strong<node_id>(), flag(),
+                                      strong<node_id>(), {hash().bytes},
+                                      text(30)};
+            case 2: return change_answer{number(), static_cast<change_answer::what>(random_.below(3)), text(30)};
+            case 3: return readiness_query{strong<log_index>(), flag(), flag()};
+            case 4: return readiness_report{strong<log_index>(), flag(), flag(), flag(), flag()};
+            case 5: return join_request{uuid<invitation_secret>(), text(30), flag()};
+            default:
+                if (flag()) return join_answer{join_verdict::admitted, {}, members()};
+                return join_answer{static_cast<join_verdict>(1 + random_.below(6)), text(30)};
+        }
+    }
     /// `kind` selects a Raft message, or after those, a message of the node.
     envelope_body body(std::size_t kind) {
         if (kind < std::variant_size_v<raft::message_body>)
@@ -147,7 +168,8 @@ public:
             case 11: return prepare_answer{number()};
             case 12: return snapshot_query{position()};
             case 13: return snapshot_answer{position(), bytes(40)};
-            default: return barrier_verdict{number(), static_cast<barrier_state>(random_.below(3)), text(30)};
+            case 14: return barrier_verdict{number(), static_cast<barrier_state>(random_.below(3)), text(30)};
+            default: return member_message{member_body()};
         }
     }
     static constexpr std::size_t kinds =

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/result.hpp>
+#include <lockstep/codec/member_messages.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/raft/message.hpp>
 
@@ -15,7 +16,7 @@ namespace lockstep {
 using envelope_body =
     std::variant<raft::message, founding_query, founding_state, synced_query, synced_report, barrier_query,
                  barrier_answer, digest_report, problem_report, chunk_query, chunk_answer, prepare_query,
-                 prepare_answer, snapshot_query, snapshot_answer, barrier_verdict>;
+                 prepare_answer, snapshot_query, snapshot_answer, barrier_verdict, member_message>;
 
 struct envelope {
     group_id group;

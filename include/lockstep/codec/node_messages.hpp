@@ -38,6 +38,8 @@ struct node_identity {
     identity_file written_to;
     disk_id copied_from;     ///< the previous disk id, if this state directory was found to be a copy; else empty
     bool unmatched = false;  ///< the records of synced files may describe another copy of the replicated directory
+    /// The state may hold configurations, or a key. Programs that would ignore them cannot read this identity.
+    bool configured = false;
     friend bool operator==(const node_identity&, const node_identity&) = default;
 };
 

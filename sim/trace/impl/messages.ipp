@@ -79,6 +79,14 @@ struct message_speaker {
         return of("barrier answer", m.ok ? "passed" : "missing " + m.missing);
     }
     std::string operator()(const barrier_verdict& m) { return of("barrier verdict", "missing " + m.missing); }
+    std::string operator()(const member_message& m) {
+        static constexpr const char* types[] = {"members notice",  "change request",   "change answer",
+                                                "readiness query", "readiness report", "join request",
+                                                "join answer"};
+        static_assert(std::size(types) == std::variant_size_v<member_message_body>);
+        const auto* const answer = std::get_if<change_answer>(&m.body);
+        return of(types[m.body.index()], answer ? answer->text : std::string());
+    }
     std::string operator()(const digest_report& m) { return of("digest report", "at " + text_of(m.index)); }
     std::string operator()(const problem_report& m) { return of("problem report", m.text); }
     std::string operator()(const chunk_query& m) {

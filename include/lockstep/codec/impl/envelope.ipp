@@ -3,6 +3,7 @@
 #include <lockstep/codec/envelope.hpp>
 
 #include <lockstep/codec/impl/configuration_at.ipp>
+#include <lockstep/codec/impl/member_messages.ipp>
 #include <lockstep/codec/impl/node_messages.ipp>
 
 #include <tuple>
@@ -77,6 +78,7 @@ inline std::uint8_t version_of(const raft::message& m) {
 
 /// Returns the lowest format version that can represent the message. Receivers reject the message in any other version.
 inline std::uint8_t version_of(const envelope_body& body) {
+    if (std::holds_alternative<member_message>(body)) return 4;
     if (std::holds_alternative<barrier_verdict>(body)) return 3;
     if (std::holds_alternative<snapshot_query>(body) || std::holds_alternative<snapshot_answer>(body)) return 2;
     const auto* const m = std::get_if<raft::message>(&body);
@@ -124,6 +126,9 @@ inline void load(codec::input_archive& ar, message& m) {
     }
 }
 }  // namespace raft
+
+inline void save(codec::output_archive& ar, const member_message& m) { codec::save_variant(ar, m.body); }
+inline void load(codec::input_archive& ar, member_message& m) { codec::load_variant(ar, m.body); }
 
 inline void save(codec::output_archive& ar, const envelope& e) {
     ar(e.group);

@@ -1,0 +1,50 @@
+// Encodes the messages of member_messages.hpp. The fields are in the order of the format.
+#pragma once
+
+#include <lockstep/codec/archive.hpp>
+#include <lockstep/codec/impl/configuration_at.ipp>
+#include <lockstep/codec/member_messages.hpp>
+
+#include <cstring>
+#include <span>
+
+namespace lockstep {
+
+inline void save(codec::output_archive& ar, const public_key& key) { ar.raw(std::as_bytes(std::span(key.bytes))); }
+inline void load(codec::input_archive& ar, public_key& key) {
+    std::memcpy(key.bytes.data(), ar.take(key.bytes.size()).data(), key.bytes.size());
+}
+
+template <class Archive>
+void serialize(Archive& ar, members_notice& n) {
+    ar(n.committed, codec::text_field{n.address});
+}
+template <class Archive>
+void serialize(Archive& ar, change_request& r) {
+    ar(r.id, codec::bounded_enum<change_request::what>{r.kind, change_request::what::transfer}, r.node, r.force, r.seen,
+       r.key, codec::text_field{r.address});
+}
+template <class Archive>
+void serialize(Archive& ar, change_answer& a) {
+    ar(a.id, codec::bounded_enum<change_answer::what>{a.outcome, change_answer::what::waiting},
+       codec::note_field{a.text});
+}
+template <class Archive>
+void serialize(Archive& ar, readiness_query& q) {
+    ar(q.index, q.audit, q.flush);
+}
+template <class Archive>
+void serialize(Archive& ar, readiness_report& r) {
+    ar(r.index, r.in_sync, r.has_room, r.audited, r.flushed);
+}
+template <class Archive>
+void serialize(Archive& ar, join_request& r) {
+    ar(r.secret, codec::text_field{r.address}, r.has_cluster);
+}
+template <class Archive>
+void serialize(Archive& ar, join_answer& a) {
+    ar(codec::bounded_enum<join_verdict>{a.verdict, join_verdict::waiting}, codec::note_field{a.text});
+    if (a.verdict == join_verdict::admitted) ar(a.committed);
+}
+
+}  // namespace lockstep

@@ -1,0 +1,94 @@
+// The messages with which nodes join a cluster and change its members. Plain values. Format: docs/formats/members.md.
+#pragma once
+
+#include <lockstep/base/ids.hpp>
+#include <lockstep/base/keys.hpp>
+#include <lockstep/raft/configuration.hpp>
+
+#include <cstdint>
+#include <string>
+#include <variant>
+
+namespace lockstep {
+
+/// Sent to each peer that connects, and to all peers when the sender's committed configuration changes.
+struct members_notice {
+    raft::configuration_at committed;
+    std::string address;  ///< where the sender can be reached; empty if it does not know
+    friend bool operator==(const members_notice&, const members_notice&) = default;
+};
+
+/// Asks the leader for a change. The leader remembers nothing, so the sender repeats it until it is done or refused.
+struct change_request {
+    enum class what : std::uint8_t { add = 0, remove = 1, transfer = 2 };
+    std::uint64_t id = 0;
+    what kind = what::add;
+    node_id node{};  ///< the member to remove, to make leader, or to replace by the newcomer
+    bool force = false;
+    /// Keeps a late copy of the request from acting twice. For `add`, the highest id that the sender knows. For
+    /// `transfer`, the leader at the first attempt.
+    node_id seen{};
+    public_key key{};  ///< of the newcomer
+    std::string address{};
+    friend bool operator==(const change_request&, const change_request&) = default;
+};
+
+struct change_answer {
+    enum class what : std::uint8_t { done = 0, refused = 1, waiting = 2 };
+    std::uint64_t id = 0;
+    what outcome = what::waiting;
+    std::string text;  ///< the reason of a refusal, or what the change waits for
+    friend bool operator==(const change_answer&, const change_answer&) = default;
+};
+
+/// The leader asks a member how far it has come, while a change waits.
+struct readiness_query {
+    log_index index;     ///< of the leader's configuration
+    bool audit = false;  ///< check that every content is stored, and fetch those that are not
+    bool flush = false;  ///< commit the edits that were made so far, since the member is about to be dropped
+    friend bool operator==(const readiness_query&, const readiness_query&) = default;
+};
+
+struct readiness_report {
+    log_index index;       ///< of the query
+    bool in_sync = false;  ///< its state, or its directory, has everything up to `index`
+    bool has_room = false;
+    bool audited = false;  ///< it stores every content of its state at `index` or later
+    bool flushed = false;
+    friend bool operator==(const readiness_report&, const readiness_report&) = default;
+};
+
+struct join_request {
+    invitation_secret secret;
+    std::string address;
+    bool has_cluster = false;  ///< the sender's state already belongs to a cluster
+    friend bool operator==(const join_request&, const join_request&) = default;
+};
+
+enum class join_verdict : std::uint8_t {
+    admitted = 0,
+    unknown = 1,  ///< the inviter has no such invitation
+    used = 2,
+    expired = 3,
+    has_cluster = 4,  ///< the invitation is valid, and stays so, but needs a new state directory
+    refused = 5,      ///< by the leader
+    waiting = 6,      ///< the leader has not added the key yet, and may still do so
+};
+
+struct join_answer {
+    join_verdict verdict = join_verdict::unknown;
+    std::string text{};                  ///< for `refused` and `waiting`, as in change_answer
+    raft::configuration_at committed{};  ///< only if admitted; it lists the newcomer's key
+    friend bool operator==(const join_answer&, const join_answer&) = default;
+};
+
+/// The position of a type in this list is its number on the wire. Only append to the list.
+using member_message_body = std::variant<members_notice, change_request, change_answer, readiness_query,
+                                         readiness_report, join_request, join_answer>;
+
+struct member_message {
+    member_message_body body;
+    friend bool operator==(const member_message&, const member_message&) = default;
+};
+
+}  // namespace lockstep
