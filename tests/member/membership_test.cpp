@@ -151,7 +151,8 @@ TEST_CASE("a peer without its founding disk does not count for a quorum, and eac
     wiped.identity.disk = disk_of(3, 5);
     REQUIRE(wiped.open().empty());
     CHECK(wiped.part.follows_only());
-    CHECK_FALSE(wiped.part.initial({}, {}, 1).votes);
+    const raft::initial_state initial = wiped.part.initial({}, {}, 1);
+    CHECK_FALSE(initial.configuration->value.is_voter(initial.self, initial.disk));
 }
 
 TEST_CASE("a start fails if so many peers belong to another cluster that no majority is left") {

@@ -58,8 +58,8 @@ struct alone {
     }
     node_id id() const { return node_id(1); }
     node_id leader() const { return leads ? node_id(1) : no_node; }
-    std::set<node_id> voters() const { return {node_id(1)}; }
-    bool is_proven(node_id) const { return true; }
+    std::set<node_id> peers() const { return {}; }
+    bool is_quorum(const std::set<node_id>&) const { return true; }
 
     testing::manual_runtime* rt = nullptr;
     std::function<void()> turn;

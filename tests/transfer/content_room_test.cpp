@@ -37,8 +37,8 @@ struct fetching {
     }
     node_id id() const { return node_id(1); }
     node_id leader() const { return peer; }
-    std::set<node_id> voters() const { return {id(), peer}; }
-    bool is_proven(node_id) const { return true; }
+    std::set<node_id> peers() const { return {peer}; }
+    bool is_quorum(const std::set<node_id>& nodes) const { return nodes.contains(peer); }
 
     exchange_callbacks callbacks() {
         exchange_callbacks told;

@@ -84,8 +84,15 @@ public:
         }
         node_id id() const { return self_; }
         node_id leader() const { return w_.leader; }
-        std::set<node_id> voters() const { return w_.voters; }
-        bool is_proven(node_id n) const { return !w_.strangers.contains(n); }
+        std::set<node_id> peers() const {
+            std::set<node_id> others = w_.voters;
+            others.erase(self_);
+            return others;
+        }
+        bool is_quorum(const std::set<node_id>& nodes) const {
+            const auto counts = [&](node_id n) { return nodes.contains(n) && !w_.strangers.contains(n); };
+            return 2 * static_cast<std::size_t>(std::ranges::count_if(w_.voters, counts)) > w_.voters.size();
+        }
 
         // --- for tests ---
 

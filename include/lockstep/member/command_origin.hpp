@@ -32,6 +32,9 @@ public:
     command_origin(const command_origin_options& options, std::uint64_t run)
         : options_(options), run_(run), outbox_(options.resend_after) {}
 
+    /// For a node that learns its id during its start. Call before open().
+    void set_self(node_id self) noexcept { options_.self = self; }
+
     /// Queues a command, which is sent once the session is open. Errors: too_large, would_block.
     result<> add(shared_bytes command, applied_handler applied, time_point now) {
         if (command.size() > options_.command_bytes_max) return make_error_code(errc::too_large);

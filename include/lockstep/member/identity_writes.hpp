@@ -1,5 +1,5 @@
-// Writes updates of a node's identity file, one at a time and in order. Retries while the disk is full. Runs on the
-// event loop.
+// Writes updates of a node's identity file, or of another small file of its state, one at a time and in order. Retries
+// while the disk is full. Runs on the event loop.
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -16,11 +16,11 @@
 
 namespace lockstep {
 
-template <runtime Runtime>
+template <runtime Runtime, class Value = node_identity>
 class identity_writes {
 public:
-    /// Replaces the identity file and fsyncs it. Blocking.
-    using writer = std::function<result<>(const node_identity&)>;
+    /// Replaces the file and fsyncs it. Blocking.
+    using writer = std::function<result<>(const Value&)>;
 
     /// `waits` is called when writes begin to wait because the disk is full.
     identity_writes(Runtime& rt, unique_function<void()> waits) : rt_(rt), waits_(std::move(waits)) {}
@@ -33,24 +33,26 @@ public:
     }
 
     bool empty() const noexcept { return queue_.empty(); }
+    /// The value of the last write in the queue. Precondition: not empty().
+    const Value& newest() const { return queue_.back().value; }
     /// Whether the writes wait because the disk is full.
     bool is_waiting() const noexcept { return is_waiting_; }
     /// Queues a write, and calls `done` with its result. The error is never no_space: such a write is retried.
-    void add(node_identity identity, unique_function<void(result<>)> done) {
-        queue_.push_back({std::move(identity), std::move(done)});
+    void add(Value value, unique_function<void(result<>)> done) {
+        queue_.push_back({std::move(value), std::move(done)});
         if (queue_.size() == 1) write_next();
     }
 
 private:
     struct item {
-        node_identity identity;
+        Value value;
         unique_function<void(result<>)> done;
     };
     static constexpr duration pause = std::chrono::seconds(1);
 
     void write_next() {
         offload(
-            rt_, lane::files, [write = write_, identity = queue_.front().identity] { return write(identity); },
+            rt_, lane::files, [write = write_, value = queue_.front().value] { return write(value); },
             alive_.guard([this](const result<>& written) { ended(written); }));
     }
 

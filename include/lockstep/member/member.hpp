@@ -7,8 +7,13 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
+#include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/member/digest_watch.hpp>
-#include <lockstep/member/identity_writes.hpp>
+#include <lockstep/member/logged_configurations.hpp>
+#include <lockstep/member/member_changes.hpp>
+#include <lockstep/member/member_options.hpp>
+#include <lockstep/member/member_records.hpp>
+#include <lockstep/member/members_report.hpp>
 #include <lockstep/member/membership.hpp>
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/member/replica.hpp>
@@ -27,59 +32,6 @@
 
 namespace lockstep {
 
-/// The arguments of member::start(), known once the state directory and the log are open.
-struct member_start {
-    /// Replaces the identity file and fsyncs it. Blocking; runs outside the event loop.
-    using identity_writer = std::function<result<>(const node_identity&)>;
-
-    node_identity identity;
-    identity_writer write_identity;
-    bool copy_reported = false;  ///< the caller has already warned that the state directory is a copy
-    log_position snapshot;       ///< position of the snapshot that the log continues from
-};
-
-struct member_options {
-    node_id id;
-    std::string directory;                        ///< holds the Raft log and the identity file
-    std::string listen;                           ///< "host:port"
-    std::vector<peer_address> peers;              ///< the other members
-    group_id group;                               ///< the same on all members
-    std::uint8_t log_format = newest_log_format;  ///< the newest log format that this member can read
-    raft::options raft;
-    duration turn_interval = std::chrono::milliseconds(200);
-    std::uint64_t digest_interval = 1024;  ///< log entries between checks that the members' states agree
-    /// For messages: the name of the option that declares a restored state directory up to date.
-    std::string state_moved_option;
-};
-
-/// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
-/// `peer_up`, `peer_down` and `peer_drained` may be empty.
-struct member_callbacks {
-    /// The cluster is known and the consensus core runs: the member takes proposals from now on.
-    unique_function<void()> begun;
-    /// Called for each committed entry in order, including leaders' empty entries. Returns an error if this program
-    /// cannot read the entry. The member then stops, because skipping the entry would make its state diverge.
-    unique_function<result<>(const raft::entry&)> apply;
-    /// The digest of the applied state. Members that applied the same entries have the same one.
-    unique_function<std::uint64_t()> digest;
-    /// Fetch this snapshot from another member, because the logs no longer contain all entries that this node lacks.
-    unique_function<void(const raft::install_request&)> install;
-    /// A message that the member does not handle itself.
-    unique_function<void(node_id from, envelope_body&)> message;
-    /// A message for the consensus core. The node passes it to step(), now or later. If this callback is empty, the
-    /// core gets each message at once.
-    unique_function<void(raft::message)> intercept;
-    unique_function<void(node_id)> peer_up;
-    unique_function<void(node_id)> peer_down;
-    unique_function<void(node_id)> peer_drained;  ///< the peer's send queue has room for bulk messages again
-    unique_function<void()> leader_elected;
-    unique_function<void()> proposals_lost;  ///< commands that were proposed may have to be proposed again
-    /// Called every `turn_interval` once started. Also called after turn_soon(), even before start().
-    unique_function<void()> turn;
-    /// The member failed. The node must stop the member and its own other parts.
-    unique_function<void()> failed;
-};
-
 /// Runs on the event loop of one runtime. The runtime, file system, streams and observer must outlive the member.
 /// Destroying the member is like a crash of the process: nothing durable is lost.
 template <member_policies P>
@@ -89,16 +41,23 @@ class member {
 
 public:
     using started_handler = unique_function<void(start_result)>;
+    static constexpr bool can_change_members = changes_peers<typename P::transport>;
+    static constexpr bool can_have_keys =
+        carries_joins<typename P::transport> && secure_streams<typename P::byte_streams>;
 
     member(member_options options, runtime_type& rt, typename P::file_system& fs, typename P::byte_streams& streams,
            typename P::observer& observer, member_callbacks callbacks)
-        : options_(std::move(options)), rt_(rt), observer_(observer), callbacks_(std::move(callbacks)),
-          transport_(rt, streams), log_(rt, fs, options_.directory),
+        : options_(std::move(options)), rt_(rt), streams_(streams), observer_(observer),
+          callbacks_(std::move(callbacks)), transport_(rt, streams), log_(rt, fs, options_.directory),
           membership_(options_.id, options_.peers, options_.directory, callbacks_for_membership()),
-          identity_writes_(rt, [this] {
-              observe(report::level::error,
-                      "the disk of " + options_.directory + " is full: this node waits for free space");
-          }) {}
+          records_(
+              rt,
+              [this] {
+                  observe(report::level::error,
+                          "the disk of " + options_.directory + " is full: this node waits for free space");
+              },
+              [this](const std::string& file, const error_code& why) { fail_writing(file, why); }),
+          changes_(*this, rt, options_.group, options_.raft.election_timeout_min) {}
     member(const member&) = delete;
     member& operator=(const member&) = delete;
     ~member() { stop(); }
@@ -118,17 +77,38 @@ public:
     /// The checks to make before the state directory is written, so that a start with wrong options changes nothing:
     /// the stored members, the presence of the log, and the listening address. The result may outlive this object.
     start_check check_of_start(typename P::file_system& fs) {
-        start_result port;
-        if constexpr (requires { transport_.try_listen(options_.listen); })
-            if (auto up = transport_.try_listen(options_.listen); !up) port = cannot_listen(up.error());
         return [&fs, directory = options_.directory, listed = membership_.listed(),
-                port](const node_identity& stored) -> start_result {
-            if (stored.founding)
+                port = try_listen()](const node_identity& stored) -> start_result {
+            if (stored.founding && !stored.configured)
                 if (auto wrong = wrong_members_text(listed, *stored.founding, directory); !wrong.empty())
                     return {errc::wrong_cluster, std::move(wrong), start_option::peers};
             if (auto lost = find_lost_log(fs, directory, stored); lost.code) return lost;
             return port;
         };
+    }
+
+    /// The error that listening would give now.
+    start_result try_listen() {
+        if constexpr (requires { transport_.try_listen(options_.listen); })
+            if (!options_.listen.empty())
+                if (auto up = transport_.try_listen(options_.listen); !up) return cannot_listen(up.error());
+        return {};
+    }
+
+    // --- before the start, for a node that has no id yet (node/enrolment.hpp) ----------------------------------------
+
+    std::string own_address() const { return reachable_address(options_); }
+    void ask_to_join(const invitation& to, const join_request& request,
+                     unique_function<void(result<join_answer>)> done) {
+        if constexpr (can_have_keys)
+            transport_.ask_to_join(to.address, to.inviter, encode_member_message(options_.group, request),
+                                   [done = std::move(done)](result<shared_bytes> bytes) {
+                                       done(bytes ? decode_member_message<join_answer>(*bytes) : bytes.error());
+                                   });
+    }
+    void set_id(node_id id) {
+        options_.id = id;
+        membership_.set_self(id);
     }
 
     // --- starting: call begin_start(), open_log(), start(). refuse_start() aborts between any two --------------------
@@ -152,12 +132,18 @@ public:
 
     void start(member_start with) {
         with_ = std::move(with);
-        identity_writes_.start(std::exchange(with_.write_identity, {}));
+        records_.start(with_);
         if (recovered_.torn_bytes > 0)
             observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
                                                 " bytes of an interrupted write at the end of the Raft log");
-        if (has_lost_votes()) give_up_vote();
-        else join();
+        if (has_lost_votes()) return give_up_vote();
+        if (!records_.is_configured()) return join();
+        scan_.find(with_.snapshot.index + 1, recovered_.last_index,
+                   [this](start_result why, std::vector<raft::configuration_at> found) {
+                       if (why.code) return refuse_start(std::move(why));
+                       logged_ = std::move(found);
+                       join();
+                   });
     }
 
     void refuse_start(start_result why) {
@@ -177,7 +163,9 @@ public:
         rt_.cancel(tick_);
         transport_.stop();
         log_.close();
-        identity_writes_.stop();
+        scan_.stop();
+        records_.stop();
+        changes_.stop();
     }
 
     /// Stops the node after a fatal error, so that it answers no peer. One such error is a failed fsync, which leaves
@@ -191,7 +179,9 @@ public:
 
     /// Calls fail() for a file of the state directory that cannot be written.
     void fail_writing(const std::string& file, const error_code& why) {
-        fail("writing " + options_.directory + "/" + file + " failed, this node stops (" + why.message() + ")");
+        const std::string path = options_.directory + "/" + file;
+        if (started_) refuse_start({why, path + ": " + why.message()});
+        else fail("writing " + path + " failed, this node stops (" + why.message() + ")");
     }
 
     bool stopped() const noexcept { return stopped_; }
@@ -238,10 +228,9 @@ public:
     }
     node_id id() const noexcept { return options_.id; }
     const membership& members() const noexcept { return membership_; }
-    /// The members that the founding record lists. Empty until the cluster is known.
-    std::set<node_id> voters() const { return membership_.founded() ? membership_.voters() : std::set<node_id>{}; }
-    /// Whether `node` is known to vote: its disk id matches the founding record. False until a peer has connected.
-    bool is_proven(node_id node) const { return membership_.proven(node); }
+    std::set<node_id> peers() const { return membership_.peers(); }
+    /// Whether these nodes are known to be a majority of each set of voters.
+    bool is_quorum(const std::set<node_id>& nodes) const { return membership_.is_quorum(nodes); }
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
     /// meeting peers of another cluster does not stop the node.
     void worked() noexcept { membership_.worked(); }
@@ -275,20 +264,40 @@ public:
     std::uint64_t malformed_frames() const noexcept { return malformed_frames_; }
     const typename P::transport& transport() const noexcept { return transport_; }
 
+    // --- changes of members ------------------------------------------------------------------------------------------
+
+    member_changes<member, runtime_type>& changes() noexcept { return changes_; }
+    /// Gives an invitation for one new node. With `replaces`, it takes the place of that member once it is in sync.
+    invite_result invite(node_id replaces, duration lifetime) {
+        invitation_secret secret;
+        if constexpr (can_have_keys) secret = streams_.new_secret();
+        return changes_.invitations().invite(secret, replaces, lifetime, rt_.now());
+    }
+    members_status status_of_members() const {
+        return lockstep::status_of_members(
+            membership_, [this](node_id peer) { return transport_.is_connected(peer, channel::control); });
+    }
+    readiness_report readiness(const readiness_query& query) {
+        if (applied_index() < query.index) return {query.index, false, false, false, false};
+        return callbacks_.readiness ? callbacks_.readiness(query)
+                                    : readiness_report{query.index, true, true, true, true};
+    }
+    /// Whether a configuration may go into the log. If not yet, it may soon.
+    bool may_store_configurations() {
+        if (options_.log_format >= members_log_format) records_.configure();
+        return records_.is_configured();
+    }
+
     // --- this node's identity ----------------------------------------------------------------------------------------
 
-    const node_identity& identity() const noexcept { return with_.identity; }
-    bool is_writing_identity() const noexcept { return !identity_writes_.empty(); }
+    const node_identity& identity() const noexcept { return records_.identity(); }
+    bool is_writing_identity() const noexcept { return records_.is_writing_identity(); }
     /// Whether a write of the identity file is waiting for free disk space.
-    bool waits_for_room() const noexcept { return identity_writes_.is_waiting(); }
+    bool waits_for_room() const noexcept { return records_.waits_for_room(); }
     /// Durably replaces the identity file, and then calls `done`. Waits while the disk is full. After other errors, the
     /// member fails.
     void write_identity(node_identity identity, unique_function<void()> done) {
-        identity_writes_.add(identity, [this, identity, done = std::move(done)](const result<>& written) mutable {
-            if (!written) return fail_writing("identity", written.error());
-            with_.identity = std::move(identity);
-            done();
-        });
+        records_.write(std::move(identity), std::move(done));
     }
 
     // --- time -------------------------------------------------------------------------------------------------------
@@ -325,6 +334,7 @@ private:
     /// was merely never written.
     bool has_lost_votes() const {
         if (!identity().founding || !is_blank(recovered_)) return false;
+        if (identity().configured) return true;  // a node that joined later may have become a voter
         const auto& listed = identity().founding->members;
         return std::ranges::find(listed, std::pair(options_.id, identity().disk)) != listed.end();
     }
@@ -333,14 +343,11 @@ private:
     /// the log is written again.
     void give_up_vote() {
         const std::string lost = "the Raft log of " + options_.directory + " is empty, although this node wrote to it";
-        if (identity().founding->members.size() == 1) return refuse_start({errc::corrupt, lost + lost_state_advice});
+        if (lists_only_itself(identity(), with_.files)) return refuse_start({errc::corrupt, lost + lost_state_advice});
         node_identity changed = identity();
         const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
         changed.copied_from = std::exchange(changed.disk, disk_id::from(rt_.random(), low));
-        identity_writes_.add(changed, [this, changed, lost](const result<>& written) {
-            if (!written)
-                return refuse_start({written.error(), options_.directory + "/identity: " + written.error().message()});
-            with_.identity = changed;
+        records_.write(std::move(changed), [this, lost] {
             with_.copy_reported = true;
             observe(report::level::warning, lost + ": " + nodes_text(std::set{options_.id}) +
                                                 " catches up with the other nodes and does not vote any more");
@@ -350,8 +357,7 @@ private:
 
     /// Starts to talk to the other members, and completes the start.
     void join() {
-        if (auto wrong = membership_.open(identity(), recovered_); !wrong.empty())
-            return refuse_start({errc::wrong_cluster, std::move(wrong), start_option::peers});
+        if (auto why = open_membership(); why.code) return refuse_start(std::move(why));
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
         const hello self{options_.id, identity().disk, cluster, options_.log_format};
         if (auto up = transport_.start(self, options_.listen, options_.peers, callbacks_for_transport()); !up)
@@ -359,6 +365,31 @@ private:
         tick();
         if (membership_.founded()) begin();
         std::exchange(started_, {})({});
+    }
+
+    start_result open_membership() {
+        membership::stored stored{own_address(), {}, {}, logged_};
+        if constexpr (can_have_keys)
+            if (with_.files.key) stored.key = streams_.set_key(*with_.files.key);
+        for (const auto* c : {&with_.files.members, &with_.configuration})
+            if (*c) stored.committed.push_back(**c);
+        if (auto wrong = membership_.open(identity(), recovered_, stored); !wrong.empty())
+            return {errc::wrong_cluster, std::move(wrong), start_option::peers};
+        const roster& known = membership_.known();
+        if (known.is_removed()) return {errc::wrong_cluster, removed_text()};
+        if ((known.is_keyed() || with_.files.key) && !can_have_keys)
+            return {errc::unsupported,
+                    options_.directory + " belongs to a cluster with keys, which needs secure streams"};
+        if (known.is_keyed() && !with_.files.key)
+            return {errc::corrupt, options_.directory + "/key is missing" + new_state_advice};
+        linked_ = membership_.peers();
+        if (options_.listen.empty() && known.has_changed() && !linked_.empty())
+            options_.listen = known.committed().value.members.at(options_.id).address;
+        if (options_.listen.empty() && !linked_.empty())
+            return {errc::address_invalid, "a node with peers needs an address to listen on", start_option::listen};
+        if constexpr (can_change_members)
+            if (records_.is_configured()) transport_.set_peers(known.links());
+        return {};
     }
 
     start_result cannot_listen(const error_code& why) const {
@@ -376,6 +407,7 @@ private:
         callbacks.begin = [this] { begin(); };
         callbacks.tell = [this](raft::input::peer_standing standing) { step(standing); };
         callbacks.fail = [this](std::string why) { fail(std::move(why)); };
+        callbacks.changed = [this](bool committed) { roster_changed(committed); };
         callbacks.fresh_cluster = [this] {
             const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
             return cluster_id::from(rt_.random(), low);
@@ -405,6 +437,7 @@ private:
             alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
         callbacks.connected = alive_.guard([this](const hello& peer) {
             if (callbacks_.peer_up) callbacks_.peer_up(peer.node);
+            changes_.forget(peer.node);
             membership_.connected(peer);
         });
         callbacks.disconnected = alive_.guard([this](node_id peer) {
@@ -417,6 +450,11 @@ private:
         callbacks.problem =
             alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
         callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
+        callbacks.removed = alive_.guard([this](node_id) { leave(); });
+        callbacks.join = alive_.guard(
+            [this](const public_key& key, const shared_bytes& bytes, unique_function<void(shared_bytes)> answer) {
+                changes_.handle_join(key, bytes, std::move(answer));
+            });
         return callbacks;
     }
 
@@ -440,11 +478,51 @@ private:
         callbacks.damaged = [this](const storage_error& e) {
             fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")");
         };
-        replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft,
-                                                  membership_.initial(recovered_, with_.snapshot, rt_.random()),
-                                                  std::move(callbacks));
+        callbacks.reconfigured = [this] { reconfigured(); };
+        const raft::initial_state initial =
+            membership_.initial(recovered_, with_.snapshot, rt_.random(), with_.configuration, std::move(logged_));
+        replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft, initial, std::move(callbacks));
         membership_.tell_all();
         callbacks_.begun();
+    }
+
+    // --- changes of members ------------------------------------------------------------------------------------------
+
+    void reconfigured() {
+        if (stopped_ || !records_.is_configured()) return;
+        membership_.reconfigured(core()->committed_configuration(), core()->configurations());
+        changes_.turn_soon();
+    }
+
+    void roster_changed(bool committed) {
+        const roster& known = membership_.known();
+        if (known.is_removed()) return leave();
+        if constexpr (can_change_members) transport_.set_peers(known.links());
+        for (const node_id peer : std::exchange(linked_, membership_.peers()))
+            if (!linked_.contains(peer)) forget(peer);
+        if (!committed) return;
+        records_.write(known.committed());
+        for (const node_id peer : linked_) membership_.notify(peer);
+        changes_.invitations().reconfigured();
+        const std::string roles = roles_text(known.committed().value);
+        if (std::exchange(told_roles_, roles) != roles) observe(report::level::info, roles);
+    }
+
+    void forget(node_id peer) {
+        if (callbacks_.peer_down) callbacks_.peer_down(peer);
+        heard_.erase(peer);
+        changes_.forget(peer);
+        membership_.forget(peer);
+    }
+
+    /// Stops a node that was removed. If it asked for that itself, it first gets its answer.
+    void leave() {
+        changes_.requests().removed();
+        rt_.post(alive_.guard([this] { fail(removed_text()); }));
+    }
+    std::string removed_text() const {
+        return node_text(options_.id) + " was removed from the cluster: it stops, and keeps its files" +
+               new_state_advice;
     }
 
     // --- output of the consensus core --------------------------------------------------------------------------------
@@ -457,7 +535,7 @@ private:
         if (e.index.value % options_.digest_interval != 0) return;
         const digest_report mine{e.index, callbacks_.digest()};
         digests_.say(options_.id, mine);
-        for (const auto& peer : options_.peers) send(peer.node, mine);
+        for (const peer_address& peer : membership_.known().peers()) send(peer.node, mine);
         compare_digests();
     }
 
@@ -467,6 +545,7 @@ private:
         observe(report::level::info, "node " + std::to_string(e.leader.value) + " leads the cluster in term " +
                                          std::to_string(e.term.value));
         callbacks_.leader_elected();
+        if (!changes_.requests().empty()) changes_.turn_soon();
     }
     void on(const raft::proposal_dropped&) { callbacks_.proposals_lost(); }
 
@@ -489,19 +568,27 @@ private:
         else if (auto* query = std::get_if<founding_query>(&envelope->body)) membership_.handle(from, *query);
         else if (auto* state = std::get_if<founding_state>(&envelope->body)) membership_.handle(from, *state);
         else if (auto* digest = std::get_if<digest_report>(&envelope->body)) received(from, *digest);
+        else if (auto* change = std::get_if<member_message>(&envelope->body)) received(from, change->body);
         else if (callbacks_.message) callbacks_.message(from, envelope->body);
     }
 
     void received(node_id from, raft::message m) {
         if (!replica_ || m.from != from) return;
+        if (!records_.is_configured() && raft::carries_configuration(m) && !may_store_configurations())
+            return;  // it is sent again
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(from, m.term, *answer);
         if (callbacks_.intercept) callbacks_.intercept(std::move(m));
         else step(std::move(m));
     }
     void received(node_id from, const digest_report& digest) {
-        if (!membership_.founded()) return;
+        if (!membership_.known().newest().voters.contains(from)) return;
         digests_.say(from, digest);
         compare_digests();
+    }
+    void received(node_id from, const member_message_body& body) {
+        if (options_.log_format < members_log_format) return;
+        if (const auto* notice = std::get_if<members_notice>(&body)) membership_.handle(from, *notice);
+        else changes_.handle(from, body);
     }
 
     void watch_for_rollback(node_id from, term at, const raft::append_reply& answer) {
@@ -516,6 +603,7 @@ private:
 
     void tick() {
         turn();
+        changes_.turn();
         if (replica_) tell_without_majority();  // on a timer, so that one report names all non-voting members
         tick_ = rt_.schedule(rt_.now() + options_.turn_interval, alive_.guard([this] { tick(); }));
     }
@@ -533,6 +621,7 @@ private:
 
     member_options options_;
     runtime_type& rt_;
+    typename P::byte_streams& streams_;
     typename P::observer& observer_;
     member_callbacks callbacks_;
     typename P::transport transport_;
@@ -548,7 +637,13 @@ private:
     rollback_watch rollbacks_;
     std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
 
-    identity_writes<runtime_type> identity_writes_;
+    member_records<runtime_type> records_;
+    member_changes<member, runtime_type> changes_;
+    logged_configurations<typename P::log_storage> scan_{log_};
+    std::vector<raft::configuration_at> logged_;  ///< the result of `scan_`, until the consensus core starts
+    std::set<node_id> linked_;                    ///< the peers, as the transport has them
+    std::string told_roles_;
+
     timer_id tick_ = 0;
     bool turn_posted_ = false;
     bool told_no_majority_ = false;

@@ -8,6 +8,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/result.hpp>
+#include <lockstep/raft/configuration.hpp>
 
 #include <cstdint>
 #include <map>
@@ -77,6 +78,12 @@ public:
 
     explicit session_table(std::set<node_id> members = {}) {
         for (node_id member : members) sessions_[member];
+    }
+
+    /// Call for each configuration entry, in log order. Later commands of a removed member are refused.
+    void set_members(const raft::configuration& c) {
+        std::erase_if(sessions_, [&](const auto& known) { return !c.members.contains(known.first); });
+        for (const auto& [member, record] : c.members) sessions_[member];
     }
 
     outcome take(log_index at, const numbered_command& c) {

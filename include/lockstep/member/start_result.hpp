@@ -3,9 +3,11 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/codec/node_messages.hpp>
+#include <lockstep/raft/configuration.hpp>
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 namespace lockstep {
@@ -16,6 +18,22 @@ enum class start_option : std::uint8_t { none, directory, state_directory, liste
 /// Advice appended to the message when a start fails because part of the state directory is missing.
 inline constexpr const char* lost_state_advice =
     ". To start over, use an empty state directory; in an existing cluster, the node then does not vote";
+
+/// Advice appended to the message of a node that cannot be a member with its present state.
+inline constexpr const char* new_state_advice = ". To use the directory again, give it a new state directory";
+
+/// What a state directory says about the members, if its identity is `configured`.
+struct member_files {
+    std::optional<raft::configuration_at> members;  ///< the newest committed configuration that the node knew
+    std::optional<private_key> key;                 ///< only in a cluster with keys
+};
+
+/// Whether the stored state shows no other member than this node.
+inline bool lists_only_itself(const node_identity& identity, const member_files& files) {
+    if (files.members) return files.members->value.members.size() == 1;
+    return identity.founding && identity.founding->members.size() == 1 &&
+           identity.founding->members.front().first == identity.node;
+}
 
 struct start_result {
     error_code code;

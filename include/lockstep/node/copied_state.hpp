@@ -7,6 +7,7 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/codec/state.hpp>
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/member/start_result.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
 #include <string>
@@ -88,7 +89,8 @@ enum class copied_state : std::uint8_t {
 struct state_origin {
     bool is_copy = false;  ///< the state directory was copied or restored since the last start
     bool moved = false;    ///< an administrator has declared the state directory up to date
-    bool alone = false;    ///< unused: the founding record says whether the cluster has only this node
+    bool alone = false;    ///< unused: the stored members say whether the cluster has only this node
+    member_files files{};
 };
 
 /// Decides whether a node with a copied state directory may vote, and updates `identity`. An outdated copy lacks votes
@@ -98,7 +100,9 @@ struct state_origin {
 inline copied_state adopt_copied_state(node_identity& identity, const state_origin& origin, disk_id fresh) {
     const bool returns = !origin.is_copy && origin.moved && !identity.copied_from.empty();
     if (!origin.is_copy && !returns) return copied_state::none;
-    const bool is_alone = identity.founding && identity.founding->members.size() == 1;
+    const bool is_alone = identity.founding && lists_only_itself(identity, origin.files);
+    // The copy may be older than the first invitation. Under its old id, it would lead a second cluster of that name.
+    if (is_alone && identity.configured && !origin.moved) identity.founding->cluster = cluster_id{fresh.bytes};
     if (origin.moved || is_alone) {
         if (!identity.copied_from.empty()) identity.disk = std::exchange(identity.copied_from, {});
         return copied_state::newest;

@@ -8,7 +8,9 @@
 #include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
 #include <lockstep/node/conflict_copies.hpp>
+#include <lockstep/node/enrolment.hpp>
 #include <lockstep/node/folder_options.hpp>
+#include <lockstep/node/folder_readiness.hpp>
 #include <lockstep/node/folder_recovery.hpp>
 #include <lockstep/node/folder_session.hpp>
 #include <lockstep/node/identity_renewal.hpp>
@@ -48,7 +50,8 @@ public:
                                                                 .resend_lost_after = options_.formation_interval,
                                                                 .log_format = options_.log_format}),
           recovery_(rt, fs, state_path(options_), options_.retry_after, callbacks_for_recovery()),
-          renewal_(member_, rt), barriers_(options_.id, options_.formation_interval, callbacks_for_barriers()) {}
+          renewal_(member_, rt), enrolment_(member_, rt, fs, streams, observer),
+          barriers_(options_.id, options_.formation_interval, callbacks_for_barriers()) {}
     folder_node(const folder_node&) = delete;
     folder_node& operator=(const folder_node&) = delete;
     ~folder_node() { stop(); }
@@ -57,22 +60,23 @@ public:
     /// left running. Replication starts automatically once the cluster has a leader.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
-        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
-        const std::uint64_t hi = rt_.random();
-        barriers_.number_from(hi);
-        offload(
-            rt_, lane::files,
-            [&fs = fs_, options = options_, hi, lo = rt_.random(), check = member_.check_of_start(fs_)] {
-                return state_type::open(fs, options, disk_id::from(hi, lo), check);
-            },
-            alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
+        if (options_.id != no_node && options_.join.empty()) return open_state(/*enrolled=*/false);
+        auto check = [&fs = fs_, options = options_] { return state_locks(fs, options).check(); };
+        enrolment_.begin(state_path(options_), options_.join, std::move(check), [this] {
+            options_.id = member_.id();
+            barriers_.set_self(options_.id);
+            open_state(/*enrolled=*/true);
+        });
     }
+    /// Valid once the node has started.
+    node_id id() const noexcept { return options_.id; }
 
     /// Stops the node. No callback follows. Durable state stays as it is.
     void stop() {
         if (member_.stopped()) return;
         if (!member_.failed()) renewal_.finish();
         alive_.end();
+        enrolment_.stop();
         if (mirror_) mirror_->stop();
         watcher_.stop();
         member_.stop();
@@ -101,18 +105,28 @@ public:
         return paths;
     }
 
+    /// Gives an invitation for one new node of a cluster with keys. With `replaces`, the newcomer takes the place of that
+    /// member once it is in sync. The invitation ends after `invitation_lifetime`, or when this node stops.
+    invite_result invite(node_id replaces = no_node) { return member_.invite(replaces, options_.invitation_lifetime); }
+    /// Removes a member, or hands leadership over. Calls `done` once that is committed or refused, or after `timeout`.
+    void change_members(const member_change& change, duration timeout, unique_function<void(change_result)> done) {
+        member_.changes().change(change, timeout, std::move(done));
+    }
+    /// Call before stop(), so that the others need not wait for an election timeout if this node leads.
+    void hand_over(unique_function<void()> done) { member_.changes().hand_over(std::move(done)); }
+
     /// Asks each peer up to which log index its directory is up to date. status() includes the latest answers.
     /// Call it about once a second, since the durations in the status are measured from these calls.
     void ask_peers() {
         if (!member_.core()) return;
-        peer_disks_.ask(options_.peers, member_.commit_index(), rt_.now(),
+        peer_disks_.ask(member_.members().known().peers(), member_.commit_index(), rt_.now(),
                         [this](node_id to, const synced_query& query) { member_.send(to, query); });
         peer_disks_.answered(
             options_.id, {peer_disks::progress_query, condition().synced_index(), condition().blocked_by()}, rt_.now());
     }
 
     node_status status() const {
-        node_status s = status_of_member(member_, options_.peers, peer_disks_, rt_.now());
+        node_status s = status_of_member(member_, peer_disks_, rt_.now());
         s.state = condition().state_text();
         s.waiting_for = condition().waiting_for();
         s.synced = condition().synced_index();
@@ -168,6 +182,9 @@ private:
         callbacks.proposals_lost = [this] { session_.lost(); };
         callbacks.turn = [this] { turn(); };
         callbacks.failed = [this] { stop(); };
+        callbacks.readiness = [this](const readiness_query& query) {
+            return readiness_.answer(query, condition(), tree_, mirror_running_ ? mirror_.get() : nullptr);
+        };
         return callbacks;
     }
 
@@ -212,7 +229,8 @@ private:
         callbacks.turn_soon = [this] { member_.turn_soon(); };
         callbacks.leader = [this] { return member_.leader(); };
         callbacks.is_leader = [this] { return member_.is_leader(); };
-        callbacks.peers = [this] { return member_.members().peers(); };
+        callbacks.peers = [this] { return member_.peers(); };
+        callbacks.joining = [this] { return member_.members().joining(); };
         callbacks.reachable = [this] { return member_.reachable(); };
         callbacks.send = [this](node_id to, const envelope_body& message) { member_.send(to, message); };
         callbacks.confirm_committed = [this](auto done) { member_.read_barrier(std::move(done)); };
@@ -232,6 +250,18 @@ private:
 
     // --- starting ---------------------------------------------------------------------------------------------------
 
+    void open_state(bool enrolled) {
+        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
+        const std::uint64_t hi = rt_.random();
+        barriers_.number_from(hi);
+        offload(
+            rt_, lane::files,
+            [&fs = fs_, options = options_, hi, lo = rt_.random(), check = member_.check_of_start(fs_), enrolled] {
+                return state_type::open(fs, options, disk_id::from(hi, lo), check, enrolled);
+            },
+            alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
+    }
+
     void state_opened(typename state_type::opened opened) {
         if (opened.failure.code) return member_.refuse_start(std::move(opened.failure));
         directory_ = std::make_shared<state_type>(std::move(*opened.state));
@@ -241,9 +271,12 @@ private:
         member_start with;
         with.identity = directory_->identity();
         with.write_identity = [state = directory_](const node_identity& identity) { return state->write(identity); };
+        with.files = directory_->files();
+        with.write_members = [state = directory_](const raft::configuration_at& c) { return state->write(c); };
         with.copy_reported = !opened.copied.empty();
         const auto snapshot = opened.snapshot.value_or(snapshot_record{});
         with.snapshot = snapshot.at;
+        with.configuration = snapshot.configuration;
         tree_.open(
             snapshot, [state = directory_](const snapshot_record& record) { return state->write(record); },
             [this, with = std::move(with)]() mutable { join_cluster(std::move(with)); });
@@ -396,6 +429,8 @@ private:
     folder_session<member_type, runtime_type, file_system_type> session_;
     folder_recovery<runtime_type, file_system_type> recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
+    enrolment<P> enrolment_;
+    folder_readiness readiness_;
     std::unique_ptr<mirror_type> mirror_;
     bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory
     barriers barriers_;

@@ -20,6 +20,7 @@ inline member_options member_options_of(const node_options& o) {
     m.id = o.id;
     m.directory = state_path(o);
     m.listen = o.listen;
+    m.advertise = o.advertise;
     m.peers = o.peers;
     m.group = group_id{1};
     m.log_format = o.log_format;

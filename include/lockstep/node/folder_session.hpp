@@ -116,7 +116,7 @@ private:
         // After the state directory was wiped, the session numbers of earlier runs are unknown. Their commands may
         // still be in transit, and only a higher session number makes the cluster reject them. The current time in
         // nanoseconds is higher than any earlier number.
-        if (identity.session == 0 && member_.members().follows_only()) {
+        if (identity.session == 0 && !member_.members().is_founder()) {
             sometimes(probe::session_numbers_lost);
             last = std::max(last, static_cast<std::uint64_t>(fs_.clock_ns()));
         }

@@ -7,6 +7,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/node/copied_state.hpp>
+#include <lockstep/node/member_files.hpp>
 #include <lockstep/node/replicated_options.hpp>
 #include <lockstep/storage/durable_file.hpp>
 
@@ -26,9 +27,10 @@ public:
     };
 
     /// Opens the state directory, which must exist. `fresh` becomes the disk id if the directory is new, or is a
-    /// possibly outdated copy. `check` may refuse the start before the identity file is written.
-    static opened open(FileSystem& fs, const replicated_options& options, disk_id fresh,
-                       const start_check& check = {}) {
+    /// possibly outdated copy. `check` may refuse the start before the identity file is written. `enrolled`: a new
+    /// state belongs to a cluster with keys.
+    static opened open(FileSystem& fs, const replicated_options& options, disk_id fresh, const start_check& check = {},
+                       bool enrolled = false) {
         const std::string& path = options.directory;
         const node_id self = options.id;
         const auto failed = [&](error_code code, const std::string& what) {
@@ -53,12 +55,16 @@ public:
         } else {
             state->identity_.node = self;
             state->identity_.disk = fresh;
+            state->identity_.configured = enrolled;
         }
+        if (state->identity_.configured)
+            if (auto why = read_member_files(fs, state->directory_, path, state->files_); why.code)
+                return {std::move(why), nullptr, {}};
         if (auto why = check ? check(state->identity_) : start_result{}; why.code) return {std::move(why), nullptr, {}};
 
         const bool is_copy = bytes && is_copied_state(fs, state->directory_, state->identity_);
-        const copied_state what =
-            adopt_copied_state(state->identity_, {.is_copy = is_copy, .moved = options.state_moved}, fresh);
+        const copied_state what = adopt_copied_state(
+            state->identity_, {.is_copy = is_copy, .moved = options.state_moved, .files = state->files_}, fresh);
         // A new identity lacks the birth time by which copies are detected, and so does one of format version 1.
         if (what != copied_state::none || state->identity_.written_to == identity_file{})
             if (auto written = state->write(state->identity_); !written)
@@ -75,12 +81,15 @@ public:
 
     /// Replaces the identity file and fsyncs it. Blocking.
     result<> write(const node_identity& identity) { return write_identity(fs_, directory_, identity); }
+    const member_files& files() const noexcept { return files_; }
+    result<> write(const raft::configuration_at& members) { return write_members(fs_, directory_, members); }
 
 private:
     FileSystem& fs_;
     typename FileSystem::directory directory_;
     typename FileSystem::lock lock_;
     node_identity identity_;
+    member_files files_;
 };
 
 }  // namespace lockstep

@@ -9,6 +9,7 @@
 #include <lockstep/member/command_origin.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/member/session_table.hpp>
+#include <lockstep/node/enrolment.hpp>
 #include <lockstep/node/member_state.hpp>
 #include <lockstep/node/replicated_options.hpp>
 
@@ -35,7 +36,7 @@ public:
                typename P::byte_streams& streams, typename P::observer& observer)
         : options_(std::move(options)), machine_(machine), rt_(rt), fs_(fs), observer_(observer),
           member_(of_member(options_), rt, fs, streams, observer, callbacks()),
-          origin_(of_origin(options_), rt.random()) {}
+          enrolment_(member_, rt, fs, streams, observer), origin_(of_origin(options_), rt.random()) {}
     replicated(const replicated&) = delete;
     replicated& operator=(const replicated&) = delete;
     ~replicated() { stop(); }
@@ -44,18 +45,22 @@ public:
     /// left running. The cluster forms automatically once all its members have started. Call only once.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
-        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
-        const std::uint64_t low = rt_.random();
-        offload(
-            rt_, lane::files,
-            [&fs = fs_, options = options_, disk = disk_id::from(rt_.random(), low),
-             check = member_.check_of_start(fs_)] { return state_type::open(fs, options, disk, check); },
-            alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
+        if (options_.id != no_node && options_.join.empty()) return open_state(/*enrolled=*/false);
+        enrolment_.begin(
+            options_.directory, options_.join, [] { return start_result{}; },
+            [this] {
+                options_.id = member_.id();
+                origin_.set_self(options_.id);
+                open_state(/*enrolled=*/true);
+            });
     }
+    /// Valid once the member has started.
+    node_id id() const noexcept { return options_.id; }
 
     /// Stops the member. No callback follows. Durable state stays as it is.
     void stop() {
         alive_.end();
+        enrolment_.stop();
         member_.stop();
     }
 
@@ -79,6 +84,17 @@ public:
         return {};
     }
 
+    /// Gives an invitation for one new member of a cluster with keys. With `replaces`, the newcomer takes the place of
+    /// that member once it is in sync. The invitation ends after `invitation_lifetime`, or when this member stops.
+    invite_result invite(node_id replaces = no_node) { return member_.invite(replaces, options_.invitation_lifetime); }
+    /// Removes a member, or hands leadership over. Calls `done` once that is committed or refused, or after `timeout`.
+    void change_members(const member_change& change, duration timeout, unique_function<void(change_result)> done) {
+        member_.changes().change(change, timeout, std::move(done));
+    }
+    /// Call before stop(), so that the others need not wait for an election timeout if this node leads.
+    void hand_over(unique_function<void()> done) { member_.changes().hand_over(std::move(done)); }
+    members_status members() const { return member_.status_of_members(); }
+
     node_id leader() const { return member_.leader(); }
     /// What the member waits for, for messages. Empty if it takes part in the cluster.
     std::string waiting_for() const { return member_.stopped() ? "nothing: it has stopped" : member_.waiting_for(); }
@@ -97,6 +113,7 @@ private:
         m.id = o.id;
         m.directory = o.directory;
         m.listen = o.listen;
+        m.advertise = o.advertise;
         m.peers = o.peers;
         m.group = o.group;
         m.raft = o.raft;
@@ -131,11 +148,24 @@ private:
         return from;
     }
 
+    void open_state(bool enrolled) {
+        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
+        const std::uint64_t low = rt_.random();
+        offload(
+            rt_, lane::files,
+            [&fs = fs_, options = options_, disk = disk_id::from(rt_.random(), low),
+             check = member_.check_of_start(fs_),
+             enrolled] { return state_type::open(fs, options, disk, check, enrolled); },
+            alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
+    }
+
     void state_opened(typename state_type::opened opened) {
         if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
         member_start with;
         with.identity = opened.state->identity();
         with.write_identity = [state = opened.state](const node_identity& identity) { return state->write(identity); };
+        with.files = opened.state->files();
+        with.write_members = [state = opened.state](const raft::configuration_at& c) { return state->write(c); };
         with.copy_reported = !opened.copied.empty();
         if (with.copy_reported) observer_.observe({report::level::warning, std::move(opened.copied)});
         member_.open_log({}, [this, with = std::move(with)]() mutable { member_.start(std::move(with)); });
@@ -143,7 +173,7 @@ private:
 
     /// Called once the cluster is known. Opens a session for this node's commands.
     void begun() {
-        sessions_ = session_table(member_.members().voters());
+        sessions_ = session_table(member_.members().founders());
         origin_.open({}, rt_.now());
         member_.turn_soon();
     }
@@ -155,6 +185,10 @@ private:
             const auto command = decode_numbered(e.data);
             if (command) apply(e.index, *command);
             else if (command.error() == errc::newer_format) return command.error();
+        } else if (e.kind == raft::entry_kind::configuration) {
+            const auto members = raft::decode_configuration(e.data.view());
+            if (!members) return members.error();
+            sessions_.set_members(*members);
         }
         if (on_applied && !member_.stopped()) on_applied(e);
         return {};
@@ -202,6 +236,7 @@ private:
     file_system_type& fs_;
     typename P::observer& observer_;
     member<P> member_;
+    enrolment<P> enrolment_;
 
     session_table sessions_;
     command_origin origin_;

@@ -15,6 +15,7 @@
 namespace lockstep {
 
 struct replicated_options {
+    /// `no_node` takes the id from `directory`. A new one founds a cluster with keys, or joins one by `join`.
     node_id id;
     std::string directory;            ///< holds the Raft log and identity file; one per member; must exist
     std::string listen;               ///< "host:port"
@@ -33,6 +34,11 @@ struct replicated_options {
     /// Declares that a moved or restored `directory` is up to date, so that the member keeps its vote. Set it for one
     /// start only, and only if no other member has newer state.
     bool state_moved = false;
+
+    // For a cluster with keys. There, an empty `listen` runs a cluster of one member without a port.
+    std::string advertise{};  ///< the address at which the other members reach this one; if empty: `listen`
+    std::string join{};       ///< an invitation from replicated::invite(); may stay set at later starts
+    duration invitation_lifetime = std::chrono::hours(1);
 };
 
 }  // namespace lockstep

@@ -14,6 +14,7 @@
 #include <lockstep/mirror/recovery/stray_files.hpp>
 #include <lockstep/node/copied_state.hpp>
 #include <lockstep/node/directory_place.hpp>
+#include <lockstep/node/member_files.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/state_locks.hpp>
 #include <lockstep/storage/durable_file.hpp>
@@ -45,10 +46,12 @@ public:
         std::optional<snapshot_record> snapshot;  ///< the snapshot that the log continues from, if any
     };
 
-    /// `check` may refuse the start before anything is written.
-    static opened open(FileSystem& fs, const node_options& options, disk_id fresh, const start_check& check = {}) {
+    /// `check` may refuse the start before anything is written. `enrolled`: a new state belongs to a cluster with keys.
+    static opened open(FileSystem& fs, const node_options& options, disk_id fresh, const start_check& check = {},
+                       bool enrolled = false) {
         opened out;
         state_directory s(fs, options);
+        s.enrolled_ = enrolled;
         auto failed = [&](start_result why) {
             out.failure = std::move(why);
             return std::move(out);
@@ -103,6 +106,10 @@ public:
         if (auto written = write(identity); !written || !locks_.is_apart()) return written;
         return write_place(fs_, control());
     }
+
+    const member_files& files() const noexcept { return files_; }
+    /// Durably replaces the file `members`. Blocking.
+    result<> write(const raft::configuration_at& members) const { return write_members(fs_, home(), members); }
 
     /// Durably replaces the file that names the snapshot to load at the next start. Blocking.
     result<> write(const snapshot_record& snapshot) const {
@@ -193,6 +200,8 @@ private:
                     locks_.root_path() +
                         " does not contain this node's marker file .lockstep/marker: is its disk mounted?",
                     start_option::directory};
+        if (identity_.configured && locks_.home())
+            if (auto why = read_member_files(fs_, home(), locks_.state_path(), files_); why.code) return why;
         return check ? check(identity_) : start_result{};
     }
 
@@ -220,6 +229,7 @@ private:
         identity_ = {};
         identity_.node = options.id;
         identity_.disk = fresh;
+        identity_.configured = enrolled_;
         return {};
     }
 
@@ -232,7 +242,7 @@ private:
     /// If the state directory is a copy, updates the identity file and the marker file, and sets `told` to a warning.
     start_result handle_copy(const node_options& options, disk_id fresh, std::string& told) {
         const copied_state what =
-            adopt_copied_state(identity_, {.is_copy = is_copy_, .moved = options.state_moved}, fresh);
+            adopt_copied_state(identity_, {.is_copy = is_copy_, .moved = options.state_moved, .files = files_}, fresh);
         if (what == copied_state::none) return {};
         if (what == copied_state::older && !identity_.founding)
             identity_.marked = false;  // lets mark() overwrite the marker file, which has the old disk id
@@ -401,6 +411,8 @@ private:
     std::shared_ptr<journal_type> journal_;
     std::shared_ptr<journal_type> proposals_;
     node_identity identity_;
+    member_files files_;
+    bool enrolled_ = false;
     std::string boot_;  ///< the boot id for remember_boot(); empty if an earlier run has stored it
     bool fresh_ = false;
     bool is_copy_ = false;  ///< the state directory is a copy, such as a restored backup

@@ -4,6 +4,7 @@
 
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/node/member_files.hpp>
 #include <lockstep/node/options.hpp>
 
 #include <memory>
@@ -33,12 +34,17 @@ public:
         else if (auto why = find_state_apart(root); why.code) return why;
         return lock(/*create=*/false);
     }
+    /// Returns why take_existing() would refuse the start. For use on a temporary, which releases the locks again.
+    start_result check() {
+        auto root = fs_.open_directory(root_path_);
+        return root ? take_existing(*root) : about_root(root.error());
+    }
     bool holds_all() const noexcept { return state_lock_ && (root_lock_ || !is_apart_); }
 
     /// Creates and locks whatever take_existing() did not find. Does not create the parents of the state directory.
     start_result take_rest(directory& root) {
         if (!home_ && is_apart_) {
-            const auto [parent, name] = split_state_path();
+            const auto [parent, name] = split_directory_path(state_path_);
             auto above = fs_.open_directory(parent);
             auto made = above ? subdirectory(*above, name) : result<directory>(above.error());
             if (!made) return about_state(made.error());
@@ -92,22 +98,13 @@ private:
     start_result find_state_apart(directory& root) {
         auto there = fs_.open_directory(state_path_);
         if (!there && there.error() != errc::not_found) return about_state(there.error());
-        if (lies_in(there ? state_path_ : split_state_path().first, root))
+        if (lies_in(there ? state_path_ : split_directory_path(state_path_).first, root))
             return state_refused(errc::invalid_argument,
                                  " is inside the replicated directory and would be replicated itself. Choose a "
                                  "directory outside it, or use the default, " +
                                      root_path_ + "/.lockstep");
         if (there) home_ = std::make_shared<directory>(std::move(*there));
         return {};
-    }
-
-    /// The path of the state directory's parent, and its name there.
-    std::pair<std::string, std::string> split_state_path() const {
-        std::string path = state_path_;
-        while (path.size() > 1 && path.back() == '/') path.pop_back();
-        const auto slash = path.rfind('/');
-        if (slash == std::string::npos) return {".", path};
-        return {slash == 0 ? "/" : path.substr(0, slash), path.substr(slash + 1)};
     }
 
     static bool is_same_directory(const file_status& a, const file_status& b) noexcept {

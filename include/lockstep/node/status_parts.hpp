@@ -39,8 +39,7 @@ peer_status status_of_peer(const Member& member, const peer_address& peer, const
 }
 
 template <class Member>
-node_status status_of_member(const Member& member, const std::vector<peer_address>& peers, const peer_disks& disks,
-                             time_point now) {
+node_status status_of_member(const Member& member, const peer_disks& disks, time_point now) {
     node_status s;
     s.id = member.id();
     s.role = role_text(member.core());
@@ -48,7 +47,9 @@ node_status status_of_member(const Member& member, const std::vector<peer_addres
     s.leader = member.leader();
     s.commit = member.commit_index();
     s.applied = member.applied_index();
-    for (const auto& peer : peers) s.peers.push_back(status_of_peer(member, peer, disks, now));
+    s.members = member.status_of_members();
+    for (const auto& peer : member.members().known().peers())
+        s.peers.push_back(status_of_peer(member, peer, disks, now));
     const transport_counters net = member.transport().counters();
     s.bytes_sent = net.bytes_sent;
     s.bytes_received = net.bytes_received;

@@ -58,11 +58,15 @@ public:
         if (snapshot.at.index <= kept_) return rt_.post(alive_.guard([done = std::move(done)] { done(false); }));
         kept_ = snapshot.at.index;
         const raft::core& core = *member_.core();
+        if (snapshot.at.index <= applied_.index) {  // this node's own snapshot; an offered one brings its configuration
+            const raft::configuration_at& members = core.configuration_of(snapshot.at.index);
+            if (members.index != log_index{}) snapshot.configuration = members;
+        }
         const bool drops = drop_to > core.base().index;
         const log_position base = drops ? log_position{drop_to, *core.term_at(drop_to)} : core.base();
+        const snapshot_record record{snapshot.at, base, snapshot.manifest, snapshot.configuration};
         offload(
-            rt_, lane::files,
-            [write = write_, record = snapshot_record{snapshot.at, base, snapshot.manifest}] { return write(record); },
+            rt_, lane::files, [write = write_, record] { return write(record); },
             alive_.guard([this, snapshot, done = std::move(done)](const result<>& written) {
                 if (!written && written.error() == errc::no_space) {
                     kept_ = newest_.at.index;

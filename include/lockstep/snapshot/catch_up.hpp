@@ -66,7 +66,7 @@ public:
             sometimes(probe::snapshot_gone_at_source);
             return fail();
         }
-        job_->snapshot = {a.at, a.manifest, {}};
+        job_->snapshot = {a.at, a.manifest, {}, job_->wanted.configuration};
         wait_for([&](auto done) { return exchange_.ensure(a.manifest, from, std::move(done)); }, [this] { read(); });
     }
 

@@ -13,6 +13,7 @@
 #include <lockstep/transfer/blocked_leader.hpp>
 #include <lockstep/transfer/collection.hpp>
 #include <lockstep/transfer/committed_contents.hpp>
+#include <lockstep/transfer/content_audit.hpp>
 #include <lockstep/transfer/content_exchange.hpp>
 #include <lockstep/transfer/newer_entries.hpp>
 #include <lockstep/transfer/payload_gate.hpp>
@@ -123,6 +124,13 @@ public:
         contents_.read(index, content, std::move(done));
     }
     void fetch(const raft::install_request& wanted) { catch_up_.begin(wanted); }
+    /// Whether this node has had every content of the tree at `index` or later. If not, starts to check and to fetch.
+    /// Precondition: `index` is applied.
+    bool audit(log_index index) {
+        if (!audit_.has_passed(index) && !audit_.under_way())
+            audit_.begin(state_.applied().index, committed(), state_.newest_snapshot().tree, rt_.now());
+        return audit_.has_passed(index);
+    }
 
     // --- messages of other members -----------------------------------------------------------------------------------
 
@@ -163,6 +171,7 @@ public:
             member_.yield_leadership();
         }
         blocked_leader_.turn(now);
+        audit_.turn(now);
         catch_up_.turn();
         compaction_.turn();
         collection_.turn();
@@ -245,7 +254,7 @@ private:
             if (!tree)
                 return member_.refuse_start({errc::corrupt, name + " cannot be read from the chunk store in " +
                                                                 options_.directory + lost_state_advice});
-            state_.begin({snapshot.at, snapshot.manifest, std::move(*tree)}, std::move(write));
+            state_.begin({snapshot.at, snapshot.manifest, std::move(*tree), snapshot.configuration}, std::move(write));
             opened();
         };
         trees_.read(snapshot.manifest, alive_.guard(std::move(read)));
@@ -257,7 +266,7 @@ private:
         std::vector<entry_id> changed = state_.install_newest();
         ++installs_;
         compaction_.installed(at.index);
-        member_.step(raft::input::snapshot_installed{at});
+        member_.step(raft::input::snapshot_installed{at, state_.newest_snapshot().configuration});
         sometimes(probe::snapshot_installed_while_append_waits, gate_.waiting() != 0);
         gate_.covered(at.index);
         callbacks_.installed(std::move(changed), at);
@@ -284,6 +293,7 @@ private:
     void damaged() {
         collection_.hurry();
         blocked_leader_.doubt();
+        audit_.doubt();
         compaction_.doubt_newest();
         rt_.post(alive_.guard([this] { callbacks_.damaged(); }));
     }
@@ -311,6 +321,7 @@ private:
     exchange_type exchange_;
     gate_type gate_;
     blocked_leader<Member, exchange_type> blocked_leader_;
+    content_audit<Member, exchange_type> audit_{member_, exchange_};
     applied_type state_;
     committed_contents<Member, applied_type, exchange_type> contents_;
     tree_store<Runtime, exchange_type> trees_;

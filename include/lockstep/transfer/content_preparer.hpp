@@ -27,12 +27,12 @@ public:
 
     content_preparer(Member& member, Runtime& rt, Fetcher& fetcher) : member_(member), rt_(rt), fetcher_(fetcher) {}
 
-    /// Calls `done` once a majority of the voters, including the leader, has stored the content durably. Precondition:
+    /// Calls `done` once the leader and a majority of each set of voters have stored the content durably. Precondition:
     /// the content is in this node's chunk store.
     id prepare(const shared_bytes& manifest, unique_function<void()> done) {
         const id ticket = fetcher_.next_id();
         preparations_[ticket] = {manifest, {}, std::move(done)};
-        ask_to_prepare(ticket, member_.voters());
+        ask_to_prepare(ticket, member_.peers());
         member_.turn_soon();
         return ticket;
     }
@@ -74,10 +74,9 @@ public:
     void forget_stale_requests() { forget_peers(fetched_for - stale_after); }
 
     void turn() {
-        const auto voters = preparations_.empty() ? std::set<node_id>{} : member_.voters();
         for (auto at = preparations_.begin(); at != preparations_.end();) {
             const auto next = std::next(at);
-            if (prepared(at->second, voters)) {
+            if (prepared(at->second)) {
                 auto done = std::move(at->second.done);
                 preparations_.erase(at);
                 done();
@@ -89,7 +88,7 @@ public:
             ask_again_at_ = rt_.now() + ask_again_after;
             for (const auto& [ticket, p] : preparations_) {
                 std::set<node_id> silent;
-                for (const node_id node : voters)
+                for (const node_id node : member_.peers())
                     if (!p.ready.contains(node)) silent.insert(node);
                 ask_to_prepare(ticket, silent);
             }
@@ -151,17 +150,15 @@ private:
 
     void ask_to_prepare(id ticket, const std::set<node_id>& nodes) {
         if (ask_again_at_ == never) ask_again_at_ = rt_.now() + ask_again_after;
-        for (const node_id node : nodes)
-            if (node != member_.id()) member_.send(node, prepare_query{ticket, preparations_.at(ticket).manifest});
+        for (const node_id node : nodes) member_.send(node, prepare_query{ticket, preparations_.at(ticket).manifest});
     }
 
-    bool prepared(const preparation& p, const std::set<node_id>& voters) const {
+    bool prepared(const preparation& p) const {
         const node_id leader = member_.leader();
         if (leader == no_node || (leader != member_.id() && !p.ready.contains(leader))) return false;
-        std::size_t ready = 0;
-        for (const node_id node : voters)
-            ready += member_.is_proven(node) && (node == member_.id() || p.ready.contains(node));
-        return 2 * ready > voters.size();
+        std::set<node_id> ready = p.ready;
+        ready.insert(member_.id());
+        return member_.is_quorum(ready);
     }
 
     Member& member_;

@@ -8,6 +8,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/raft/configuration.hpp>
 
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@ struct tree_snapshot {
     log_position at;
     shared_bytes manifest;  ///< lists the chunks of the encoded tree
     folder::tree tree;
+    std::optional<raft::configuration_at> configuration{};  ///< in force at `at`; empty if that is the founding one
 };
 
 /// `Exchange` is a content_exchange. Runs on the event loop of `rt`; background jobs encode and decode piece by piece.

@@ -26,6 +26,7 @@ struct fake_host {
         callbacks.is_leader = [this] { return leads == node_id(1); };
         callbacks.peers = [] { return std::set{node_id(2), node_id(3)}; };
         callbacks.reachable = [this] { return reachable; };
+        callbacks.joining = [this] { return joining; };
         callbacks.send = [this](node_id to, const envelope_body& m) { sent.emplace_back(to, m); };
         callbacks.confirm_committed = [this](auto done) { done(true, log_index(10 + ++confirmed)); };
         callbacks.can_sync = [] { return true; };
@@ -50,6 +51,7 @@ struct fake_host {
 
     node_id leads{1};
     std::set<node_id> reachable{node_id(1), node_id(2), node_id(3)};
+    std::set<node_id> joining;
     std::uint64_t confirmed = 0;
     int retries = 0;
     log_index synced{100};
@@ -371,4 +373,20 @@ TEST_CASE("a node that is behind forgets the queries that the leader no longer r
     follower.turn();
     REQUIRE(host.sent.size() == 1);
     CHECK(std::get<synced_report>(host.sent[0].second).id == 100);
+}
+
+TEST_CASE("a barrier names a newcomer without waiting for its first copy") {
+    asked a;
+    a.host.joining = {node_id(3)};
+    a.report(2, all);
+    REQUIRE(a.results.size() == 1);
+    CHECK(a.results[0].ok);
+    CHECK(a.results[0].not_waited_for == std::vector{node_id(3)});
+}
+
+TEST_CASE("a newcomer's own barrier waits for its first copy") {
+    barrier_desk desk;
+    const std::set both{node_id(1), node_id(3)};
+    desk.report(node_id(1), desk.ask(node_id(3), 7, all, {}), all, {});
+    CHECK(desk.verdicts(both, {}, {node_id(3)}).at(0).what == barrier_state::waits);
 }

@@ -96,12 +96,13 @@ public:
     };
 
     /// The current answer for each open barrier, given the reachable nodes. Answers other than `waits` end their
-    /// barrier.
-    std::vector<verdict> verdicts(const std::set<node_id>& reachable, time_point now) {
+    /// barrier. A node in `joining` has no complete copy yet, and only its own barriers wait for it.
+    std::vector<verdict> verdicts(const std::set<node_id>& reachable, time_point now,
+                                  const std::set<node_id>& joining = {}) {
         std::vector<verdict> out;
         for (auto at = open_.begin(); at != open_.end();) {
             const gathering& open = at->second;
-            verdict said = verdict_on(open, reachable);
+            verdict said = verdict_on(open, reachable, joining);
             const bool final = said.what != barrier_state::waits;
             out.push_back(std::move(said));
             if (final || open.expires <= now) at = open_.erase(at);
@@ -115,13 +116,15 @@ public:
     void clear() { open_.clear(); }
 
 private:
-    static verdict verdict_on(const gathering& open, const std::set<node_id>& reachable) {
+    static verdict verdict_on(const gathering& open, const std::set<node_id>& reachable,
+                              const std::set<node_id>& joining) {
         verdict said{open.origin, open.id, barrier_state::in_step, {}, open.answered};
         const auto add = [&](node_id node, const std::string& what) {
             said.missing += (said.missing.empty() ? "node " : "; node ") + std::to_string(node.value) + " " + what;
         };
         for (node_id node : reachable) {
             if (open.answered.contains(node) || open.unwritable.contains(node)) continue;
+            if (joining.contains(node) && node != open.origin) continue;
             said.what = barrier_state::waits;
             add(node, "is not in sync yet");
         }

@@ -38,6 +38,7 @@ struct barriers_callbacks {
     unique_function<bool()> is_leader;
     unique_function<std::set<node_id>()> peers;
     unique_function<std::set<node_id>()> reachable;  ///< the nodes that a barrier waits for, including this one
+    unique_function<std::set<node_id>()> joining = [] { return std::set<node_id>{}; };  ///< still in their first copy
     unique_function<void(node_id, const envelope_body&)> send;
     /// Runs a Raft read barrier. Passes false if no leader confirmed the commit index.
     unique_function<void(unique_function<void(bool ok, log_index)>)> confirm_committed;
@@ -68,6 +69,9 @@ public:
 
     barriers(node_id self, duration retry, barriers_callbacks callbacks)
         : self_(self), retry_(retry), callbacks_(std::move(callbacks)) {}
+
+    /// For a node that learns its id during its start.
+    void set_self(node_id self) noexcept { self_ = self; }
 
     /// Numbers new barriers from `number` + 1. The leader may still answer barriers from before a restart, so each run
     /// of the node must use different numbers.
@@ -135,7 +139,7 @@ public:
             at = next;
         }
         if (!callbacks_.is_leader()) return desk_.clear();
-        for (const auto& verdict : desk_.verdicts(callbacks_.reachable(), now)) {
+        for (const auto& verdict : desk_.verdicts(callbacks_.reachable(), now, callbacks_.joining())) {
             if (verdict.origin == self_) answered(verdict.id, verdict.what, verdict.missing, verdict.waited_for);
             else answer(verdict);
         }

@@ -1,0 +1,151 @@
+// The leader's part in a change of members: it answers requests, asks the members how far they have come, and proposes
+// the moves that next_move() decides. It keeps nothing that the next leader would need.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+#include <lockstep/codec/member_messages.hpp>
+#include <lockstep/member/next_move.hpp>
+#include <lockstep/member/node_names.hpp>
+#include <lockstep/raft/core.hpp>
+
+#include <chrono>
+#include <map>
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+/// `Member` is a lockstep::member. Runs on the event loop.
+template <class Member>
+class change_desk {
+public:
+    explicit change_desk(Member& member) : member_(member) {}
+
+    /// Call regularly, and when the configuration has changed.
+    void turn(time_point now) {
+        if (!member_.is_leader()) return reports_.clear();
+        if (now >= sample_at_) {
+            recent_commit_ = std::exchange(sampled_commit_, member_.commit_index());
+            sample_at_ = now + lag_max;
+        }
+        if (!advance()) return;
+        ask();
+        advance();  // the leader's own report may have been the last one missing
+    }
+
+    /// Precondition: this node leads.
+    change_answer decide(const change_request& request) {
+        if (request.kind == change_request::what::transfer) return transfer(request);
+        if (is_fulfilled(core().committed_configuration().value, request) &&
+            (has_changed() || request.kind == change_request::what::add))
+            return {request.id, outcome::done, {}};
+        if (!Member::can_change_members) return {request.id, outcome::refused, "the transport has fixed peers"};
+        if (!has_changed() && !present().members.contains(request.node) && request.kind == change_request::what::remove)
+            return {request.id, outcome::refused, node_text(request.node) + " is not a member"};
+        const progress_map known = progress();
+        granted_request granted = grant(present(), request, known);
+        if (!granted.refusal.empty()) return {request.id, outcome::refused, std::move(granted.refusal)};
+        std::string waits = has_changed() ? std::string() : member_.members().waits_for_upgrade(member_.reachable());
+        if (waits.empty() && granted.next) propose(std::move(*granted.next));
+        else if (waits.empty() && core().may_change_configuration()) waits = next_move(present(), known).waits_for;
+        return {request.id, outcome::waiting, waits.empty() ? "a majority of the voters" : std::move(waits)};
+    }
+
+    void handle(node_id from, const readiness_report& report) {
+        if (!member_.is_leader()) return;
+        reports_[from] = report;
+        advance();
+    }
+    /// Call when a peer connects or is dropped. It may have restarted, perhaps with another disk.
+    void forget(node_id peer) { reports_.erase(peer); }
+
+private:
+    using outcome = change_answer::what;
+    /// A member follows if it has the entries that were committed this long ago, or at most twice as long.
+    static constexpr duration lag_max = std::chrono::seconds(1);
+
+    const raft::core& core() const { return *member_.core(); }
+    bool has_changed() const { return core().configuration().index != log_index{}; }
+    /// The founding configuration lacks addresses and keys, which the first entry takes from this node's roster.
+    const raft::configuration& present() const {
+        return has_changed() ? core().configuration().value : member_.members().known().committed().value;
+    }
+
+    progress_map progress() const {
+        const auto reachable = member_.reachable();
+        progress_map all;
+        for (const auto& [node, record] : present().members) {
+            if (!reachable.contains(node)) continue;
+            const raft::progress* const replication = member_.progress_of(node);
+            member_progress& p = all[node];
+            p.answers = true;
+            p.disk = member_.members().disk_of(node);
+            p.address = member_.members().known().address_told_by(node);
+            p.follows = !replication || replication->match >= recent_commit_;
+            const auto report = reports_.find(node);
+            if (report != reports_.end() && report->second.index == core().configuration().index)
+                p.report = report->second;
+        }
+        return all;
+    }
+
+    /// Makes the next move, if there is one. Returns whether a change waits for a member.
+    bool advance() {
+        if (!has_changed() || !core().may_change_configuration()) return false;
+        member_move move = next_move(present(), progress());
+        if (move.next) propose(std::move(*move.next));
+        return !move.waits_for.empty();
+    }
+
+    void propose(raft::configuration next) {
+        // A leader that has heard of a newer configuration than its own is deposed, and does not know it yet.
+        if (member_.members().known().committed().index > core().configuration().index) return;
+        if (member_.may_store_configurations()) member_.step(raft::input::change_configuration{std::move(next)});
+    }
+
+    void ask() {
+        const raft::configuration_at c = core().configuration();
+        const bool drops = awaits_drop(c.value);
+        for (const auto& [node, record] : c.value.members) {
+            const bool votes = c.value.is_voter(node);
+            const readiness_query query{c.index, drops && votes, !votes && record.goal == raft::member_goal::gone};
+            if (node == member_.id()) reports_[node] = member_.readiness(query);
+            else member_.send(node, member_message{query});
+        }
+    }
+
+    change_answer transfer(const change_request& request) {
+        const bool to_any = request.node == no_node;
+        if (to_any ? request.seen != member_.id() : request.node == member_.id())
+            return {request.id, outcome::done, {}};
+        const node_id target = to_any ? successor() : request.node;
+        if (target == no_node) return {request.id, outcome::refused, "no other voter can lead"};
+        if (const char* const why = why_not_leader(target))
+            return {request.id, outcome::refused, node_text(target) + why};
+        if (core().transferee() == no_node) member_.step(raft::input::transfer_leadership{target});
+        return {request.id, outcome::waiting, node_text(target) + " to take over"};
+    }
+
+    /// The voter that could lead, and lacks the fewest entries.
+    node_id successor() const {
+        const raft::progress* best = nullptr;
+        for (const raft::progress& peer : core().peers())
+            if (!why_not_leader(peer.id) && (!best || peer.match > best->match)) best = &peer;
+        return best ? best->id : no_node;
+    }
+
+    const char* why_not_leader(node_id node) const {
+        if (!present().members.contains(node)) return " is not a member";
+        if (!member_.reachable().contains(node)) return " does not answer";
+        if (!present().voters.contains(node) || !member_.members().proven(node)) return " does not vote";
+        return member_.members().reads_configurations(node) ? nullptr : " runs an older program";
+    }
+
+    Member& member_;
+    std::map<node_id, readiness_report> reports_;
+    log_index recent_commit_;
+    log_index sampled_commit_;
+    time_point sample_at_{};
+};
+
+}  // namespace lockstep

@@ -1,0 +1,93 @@
+// What a node gives to its member: options, stored state and callbacks.
+#pragma once
+
+#include <lockstep/base/result.hpp>
+#include <lockstep/base/time.hpp>
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/codec/envelope.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/start_result.hpp>
+#include <lockstep/raft/io.hpp>
+#include <lockstep/raft/options.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace lockstep {
+
+/// The arguments of member::start(), known once the state directory and the log are open.
+struct member_start {
+    /// Replaces the identity file and fsyncs it. Blocking; runs outside the event loop.
+    using identity_writer = std::function<result<>(const node_identity&)>;
+
+    node_identity identity;
+    identity_writer write_identity;
+    bool copy_reported = false;  ///< the caller has already warned that the state directory is a copy
+    log_position snapshot;       ///< position of the snapshot that the log continues from
+    /// The configuration of that snapshot, unless it is the founding one.
+    std::optional<raft::configuration_at> configuration{};
+    member_files files{};
+    /// Replaces the file `members` and fsyncs it. Blocking; runs outside the event loop.
+    std::function<result<>(const raft::configuration_at&)> write_members{};
+};
+
+struct member_options {
+    node_id id;
+    std::string directory;                        ///< holds the Raft log and the identity file
+    std::string listen;                           ///< "host:port"
+    std::vector<peer_address> peers;              ///< the other members
+    group_id group;                               ///< the same on all members
+    std::uint8_t log_format = newest_log_format;  ///< the newest log format that this member can read
+    raft::options raft;
+    duration turn_interval = std::chrono::milliseconds(200);
+    std::uint64_t digest_interval = 1024;  ///< log entries between checks that the members' states agree
+    /// For messages: the name of the option that declares a restored state directory up to date.
+    std::string state_moved_option;
+    std::string advertise{};  ///< the address at which the others reach this member; if empty: `listen`
+};
+
+/// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
+/// `peer_up`, `peer_down`, `peer_drained` and `readiness` may be empty.
+struct member_callbacks {
+    /// The cluster is known and the consensus core runs: the member takes proposals from now on.
+    unique_function<void()> begun;
+    /// Called for each committed entry in order, including leaders' empty entries. Returns an error if this program
+    /// cannot read the entry. The member then stops, because skipping the entry would make its state diverge.
+    unique_function<result<>(const raft::entry&)> apply;
+    /// The digest of the applied state. Members that applied the same entries have the same one.
+    unique_function<std::uint64_t()> digest;
+    /// Fetch this snapshot from another member, because the logs no longer contain all entries that this node lacks.
+    unique_function<void(const raft::install_request&)> install;
+    /// A message that the member does not handle itself.
+    unique_function<void(node_id from, envelope_body&)> message;
+    /// A message for the consensus core. The node passes it to step(), now or later. If this callback is empty, the
+    /// core gets each message at once.
+    unique_function<void(raft::message)> intercept;
+    unique_function<void(node_id)> peer_up;
+    unique_function<void(node_id)> peer_down;
+    unique_function<void(node_id)> peer_drained;  ///< the peer's send queue has room for bulk messages again
+    unique_function<void()> leader_elected;
+    unique_function<void()> proposals_lost;  ///< commands that were proposed may have to be proposed again
+    /// Called every `turn_interval` once started. Also called after turn_soon(), even before start().
+    unique_function<void()> turn;
+    /// The member failed. The node must stop the member and its own other parts.
+    unique_function<void()> failed;
+    /// Answers the leader, who waits with a change of members. Called once the query's index is applied. If this
+    /// callback is empty, that is all that a node needs.
+    unique_function<readiness_report(const readiness_query&)> readiness;
+};
+
+/// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.
+inline std::string reachable_address(const member_options& o) {
+    const std::string& address = o.advertise.empty() ? o.listen : o.advertise;
+    const std::string_view host = std::string_view(address).substr(0, address.rfind(':'));
+    const bool is_any = host.find_first_not_of("0.:[]") == std::string_view::npos;
+    return is_any || o.listen.empty() ? std::string() : address;
+}
+
+}  // namespace lockstep

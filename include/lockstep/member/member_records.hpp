@@ -1,0 +1,71 @@
+// The small files in which a member records who it is and who the others are: `identity` and `members`. Runs on the
+// event loop.
+#pragma once
+
+#include <lockstep/member/identity_writes.hpp>
+#include <lockstep/member/member_options.hpp>
+
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+template <runtime Runtime>
+class member_records {
+public:
+    /// `waits` is called when a write of the identity begins to wait for free space, and `failed` after other errors.
+    member_records(Runtime& rt, unique_function<void()> waits,
+                   unique_function<void(const std::string& file, const error_code&)> failed)
+        : identities_(rt, std::move(waits)), members_(rt, [] {}), failed_(std::move(failed)) {}
+
+    /// Takes the identity and the writers out of `with`.
+    void start(member_start& with) {
+        identity_ = with.identity;
+        is_configured_ = identity_.configured;
+        identities_.start(std::exchange(with.write_identity, {}));
+        members_.start(std::exchange(with.write_members, {}));
+    }
+    void stop() {
+        identities_.stop();
+        members_.stop();
+    }
+
+    const node_identity& identity() const noexcept { return identity_; }
+    bool is_writing_identity() const noexcept { return !identities_.empty(); }
+    bool waits_for_room() const noexcept { return identities_.is_waiting(); }
+
+    /// Durably replaces the identity file, and then calls `done`. Waits while the disk is full.
+    void write(node_identity changed, unique_function<void()> done) {
+        changed.configured = identity_.configured;
+        identities_.add(changed, [this, changed, done = std::move(done)](const result<>& written) mutable {
+            if (!written) return failed_("identity", written.error());
+            changed.configured = identity_.configured;
+            identity_ = std::move(changed);
+            done();
+        });
+    }
+    void write(const raft::configuration_at& committed) {
+        configure();
+        members_.add(committed, [this](const result<>& written) {
+            if (!written) failed_("members", written.error());
+        });
+    }
+
+    /// Whether the identity file keeps older programs away, which would ignore a configuration entry.
+    bool is_configured() const noexcept { return is_configured_; }
+    /// Makes is_configured() true soon. This waits for the first configuration, so that a cluster whose members never
+    /// change can go back to an older program.
+    void configure() {
+        if (std::exchange(identity_.configured, true)) return;
+        write(identities_.empty() ? identity_ : identities_.newest(), [this] { is_configured_ = true; });
+    }
+
+private:
+    identity_writes<Runtime> identities_;
+    identity_writes<Runtime, raft::configuration_at> members_;
+    unique_function<void(const std::string&, const error_code&)> failed_;
+    node_identity identity_;  ///< `configured` is set ahead of the disk, so that no other write can undo it
+    bool is_configured_ = false;
+};
+
+}  // namespace lockstep

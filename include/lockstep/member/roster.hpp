@@ -1,0 +1,127 @@
+// The members that a node knows of: those of the newest committed configuration that it has heard of, and of every later
+// one in its log. The roster decides who is dialled and admitted. It never reaches the consensus core, whose
+// configuration comes from the log alone.
+#pragma once
+
+#include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/raft/configuration.hpp>
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// The configuration at index 0. It is the same on every node, so it has neither addresses nor keys.
+inline raft::configuration founding_configuration(const founding_record& record) {
+    raft::configuration c;
+    for (const auto& [node, disk] : record.members) {
+        c.voters.emplace(node, disk);
+        c.members[node];
+        c.highest = std::max(c.highest, node);
+    }
+    return c;
+}
+
+class roster {
+public:
+    /// Until a configuration is committed, the members are this node and `configured`. After that, `configured` only
+    /// overrides addresses.
+    explicit roster(std::vector<peer_address> configured) : configured_(std::move(configured)) {}
+
+    /// `own` has this node's address and key, if it has them.
+    void open(peer_address own) {
+        own_ = std::move(own);
+        committed_.value.keyed = !own_.key.empty();
+        committed_.value.members[own_.node] = {own_.address, own_.key, false, no_node, raft::member_goal::automatic};
+        for (const peer_address& peer : configured_) committed_.value.members[peer.node].address = peer.address;
+    }
+    void found(const founding_record& record) {
+        if (has_changed()) return;
+        const raft::configuration founding = founding_configuration(record);
+        committed_.value.voters = founding.voters;
+        committed_.value.highest = founding.highest;
+    }
+
+    /// Takes a configuration that is known to be committed. Returns whether it is newer than the last one.
+    bool learn(const raft::configuration_at& committed) {
+        if (committed.index <= committed_.index) return false;
+        committed_ = committed;
+        std::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
+        std::erase_if(told_, [&](const auto& told) { return committed_.value.has_removed(told.first); });
+        return true;
+    }
+    /// Takes the configurations of this node's log, in ascending order.
+    void set_logged(std::vector<raft::configuration_at> logged) {
+        later_ = std::move(logged);
+        std::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
+    }
+    /// Takes the address that a peer gives for itself. It counts at once, since no leader could write it if a majority
+    /// has moved. Only a peer that has proven its key is believed.
+    void told_address(node_id peer, std::string address) {
+        if (is_keyed() && !address.empty() && address.size() <= raft::address_bytes_max)
+            told_[peer] = std::move(address);
+    }
+
+    /// Whether a configuration entry is known to be committed. Otherwise committed() comes from this node's options.
+    bool has_changed() const noexcept { return committed_.index != log_index{}; }
+    const raft::configuration_at& committed() const noexcept { return committed_; }
+    const raft::configuration& newest() const noexcept {
+        return later_.empty() ? committed_.value : later_.back().value;
+    }
+    bool is_keyed() const noexcept { return newest().keyed; }
+    bool is_removed() const { return has_changed() && committed_.value.has_removed(own_.node); }
+    const peer_address& own() const noexcept { return own_; }
+
+    /// The address that a member of a cluster with keys has given for itself; otherwise empty.
+    std::string address_told_by(node_id node) const {
+        if (node == own_.node) return is_keyed() ? own_.address : std::string();
+        return told_.contains(node) ? told_.at(node) : std::string();
+    }
+
+    /// The other members.
+    std::vector<peer_address> peers() const {
+        if (!has_changed() && later_.empty()) return configured_;
+        std::map<node_id, peer_address> by_id;
+        const auto add = [&](const raft::configuration& c) {
+            for (const auto& [node, member] : c.members) by_id[node] = {node, member.address, member.key};
+        };
+        add(committed_.value);
+        for (const raft::configuration_at& c : later_) add(c.value);
+        by_id.erase(own_.node);
+        std::vector<peer_address> list;
+        for (auto& [node, peer] : by_id) {
+            if (told_.contains(node)) peer.address = told_.at(node);
+            const auto given = std::ranges::find(configured_, node, &peer_address::node);
+            if (given != configured_.end()) peer.address = given->address;
+            list.push_back(std::move(peer));
+        }
+        return list;
+    }
+
+    peer_list links() const {
+        peer_list list{peers(), is_keyed(), no_node, first_log_format};
+        if (has_changed()) {
+            list.highest = committed_.value.highest;
+            list.log_format_min = members_log_format;
+        }
+        // A machine that was set up again has the address of the member that it replaces. That member is not dialled.
+        for (auto peer = list.peers.begin(); peer != list.peers.end(); ++peer) {
+            const auto has_it = [&](const peer_address& newer) { return newer.address == peer->address; };
+            if (is_keyed() && (has_it(own_) || std::any_of(peer + 1, list.peers.end(), has_it))) peer->address.clear();
+        }
+        return list;
+    }
+
+private:
+    std::vector<peer_address> configured_;
+    peer_address own_;
+    raft::configuration_at committed_;
+    std::vector<raft::configuration_at> later_;
+    std::map<node_id, std::string> told_;
+};
+
+}  // namespace lockstep

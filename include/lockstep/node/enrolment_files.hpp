@@ -1,0 +1,103 @@
+// What an enrolment reads and writes in a state directory, which it locks meanwhile. Blocking.
+#pragma once
+
+#include <lockstep/node/copied_state.hpp>
+#include <lockstep/node/member_files.hpp>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep {
+
+template <file_system FileSystem>
+class enrolment_files {
+public:
+    enrolment_files(FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
+
+    const std::optional<node_identity>& identity() const noexcept { return identity_; }
+    const member_files& held() const noexcept { return held_; }
+
+    /// Reads what exists. Creates nothing.
+    start_result read() {
+        auto opened = fs_.open_directory(path_);
+        if (!opened) return opened.error() == errc::not_found ? start_result{} : failed(opened.error());
+        directory_ = std::move(*opened);
+        if (fs_.status_at(*directory_, lock_name))
+            if (auto why = lock(); why.code) return why;
+        auto bytes = storage::read_file(fs_, *directory_, identity_file_name);
+        if (bytes) {
+            auto identity = decode_identity(shared_bytes(std::move(*bytes)));
+            if (!identity) return failed(identity.error(), "/identity");
+            identity_ = std::move(*identity);
+        } else if (bytes.error() != errc::not_found) {
+            return failed(bytes.error(), "/identity");
+        }
+        return read_member_files(fs_, *directory_, path_, held_);
+    }
+
+    /// Stores the key of a new node. Creates the state directory, but not its parents.
+    start_result create(const private_key& key) {
+        if (!directory_) {
+            auto parent = fs_.open_directory(split_directory_path(path_).first);
+            if (!parent) return failed(parent.error());
+            if (auto made = fs_.make_directory(*parent, split_directory_path(path_).second, 0700); !made)
+                return failed(made.error());
+            if (auto synced = fs_.sync_directory(*parent); !synced) return failed(synced.error());
+            made_directory_ = true;
+        }
+        if (auto why = read(); why.code) return why;
+        if (!directory_) return failed(errc::not_found);
+        made_lock_ = !lock_;
+        if (auto why = lock(); why.code) return why;
+        if (identity_ || held_.key) return failed(errc::busy);  // another process came first
+        if (auto written = write_key(fs_, *directory_, key); !written) return failed(written.error(), "/key");
+        held_.key = key;
+        made_key_ = true;
+        return {};
+    }
+
+    start_result store(const raft::configuration_at& members) {
+        if (auto written = write_members(fs_, *directory_, members); !written)
+            return failed(written.error(), "/members");
+        held_.members = members;
+        return {};
+    }
+
+    /// Removes what create() has made. Errors are ignored, since a key that is left over does no harm.
+    start_result undo() {
+        if (made_key_) (void)fs_.remove_file(*directory_, key_file_name);
+        if (made_lock_) (void)fs_.remove_file(*directory_, lock_name);
+        if (!made_directory_) return {};
+        const auto [above, name] = split_directory_path(path_);
+        if (auto parent = fs_.open_directory(above)) (void)fs_.remove_directory(*parent, name);
+        return {};
+    }
+
+private:
+    static constexpr std::string_view lock_name = "lock";
+
+    start_result lock() {
+        if (lock_) return {};
+        auto taken = fs_.lock_file(*directory_, lock_name);
+        if (!taken) return failed(taken.error());
+        lock_ = std::move(*taken);
+        return {};
+    }
+    start_result failed(const error_code& why, const std::string& name = {}) const {
+        return {why, path_ + name + ": " + why.message()};
+    }
+
+    FileSystem& fs_;
+    std::string path_;
+    std::optional<typename FileSystem::directory> directory_;
+    std::optional<typename FileSystem::lock> lock_;
+    std::optional<node_identity> identity_;
+    member_files held_;
+    bool made_directory_ = false;
+    bool made_lock_ = false;
+    bool made_key_ = false;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,63 @@
+// The files of a state directory that say who the members are, and who this node is: `members` and `key`. Blocking.
+// Format: docs/formats/members.md.
+#pragma once
+
+#include <lockstep/codec/state.hpp>
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/member/start_result.hpp>
+#include <lockstep/storage/durable_file.hpp>
+
+#include <cstring>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep {
+
+inline constexpr std::string_view members_file_name = "members";
+inline constexpr std::string_view key_file_name = "key";
+
+/// The path of a directory's parent, and its name there.
+inline std::pair<std::string, std::string> split_directory_path(std::string path) {
+    while (path.size() > 1 && path.back() == '/') path.pop_back();
+    const auto slash = path.rfind('/');
+    if (slash == std::string::npos) return {".", path};
+    return {slash == 0 ? "/" : path.substr(0, slash), path.substr(slash + 1)};
+}
+
+/// Reads the files that exist. `path` names the state directory in the result's text.
+template <file_system FileSystem>
+start_result read_member_files(FileSystem& fs, typename FileSystem::directory& state, const std::string& path,
+                               member_files& files) {
+    const auto failed = [&](std::string_view name, const error_code& why) {
+        return start_result{why, path + "/" + std::string(name) + ": " + why.message()};
+    };
+    files = {};
+    if (const auto key = storage::read_file(fs, state, key_file_name)) {
+        auto& bytes = files.key.emplace().bytes;
+        if (key->size() != bytes.size()) return failed(key_file_name, errc::corrupt);
+        std::memcpy(bytes.data(), key->data(), bytes.size());
+    } else if (key.error() != errc::not_found) {
+        return failed(key_file_name, key.error());
+    }
+    auto bytes = storage::read_file(fs, state, members_file_name);
+    if (!bytes) return bytes.error() == errc::not_found ? start_result{} : failed(members_file_name, bytes.error());
+    auto members = decode_members(shared_bytes(std::move(*bytes)));
+    if (!members) return failed(members_file_name, members.error());
+    files.members = std::move(*members);
+    return {};
+}
+
+template <file_system FileSystem>
+result<> write_members(FileSystem& fs, typename FileSystem::directory& state, const raft::configuration_at& members) {
+    return storage::replace_file_durably(fs, state, members_file_name, encode_members(members).view());
+}
+
+/// Like every durable file, it gets the mode 0600.
+template <file_system FileSystem>
+result<> write_key(FileSystem& fs, typename FileSystem::directory& state, const private_key& key) {
+    return storage::replace_file_durably(fs, state, key_file_name, std::as_bytes(std::span(key.bytes)));
+}
+
+}  // namespace lockstep
