@@ -28,7 +28,7 @@ if(PROJECT_IS_TOP_LEVEL)
     endif()
 endif()
 
-# Every dependency of the library is used header-only, except OpenSSL's libcrypto.
+# Every dependency of the library is used header-only, except OpenSSL's libcrypto. Only lockstep::tls needs libssl.
 find_package(Boost 1.81 REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
@@ -42,7 +42,8 @@ file(GLOB_RECURSE lockstep_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/inclu
 # of the check that each header compiles on its own.
 file(GLOB_RECURSE lockstep_bodies CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.ipp)
 set(lockstep_source ${PROJECT_SOURCE_DIR}/include/lockstep/src.hpp)
-list(REMOVE_ITEM lockstep_headers ${lockstep_source})
+set(lockstep_tls_source ${PROJECT_SOURCE_DIR}/include/lockstep/tls_src.hpp)
+list(REMOVE_ITEM lockstep_headers ${lockstep_source} ${lockstep_tls_source})
 include(include/former_paths.cmake)
 
 add_library(lockstep INTERFACE)
@@ -51,12 +52,18 @@ set_target_properties(lockstep PROPERTIES INTERFACE_HEADER_SETS_TO_VERIFY HEADER
 target_compile_features(lockstep INTERFACE cxx_std_20)
 target_sources(lockstep INTERFACE
     FILE_SET HEADERS BASE_DIRS include FILES ${lockstep_headers}
-    FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source}
+    FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source} ${lockstep_tls_source}
     FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_headers})
 target_link_libraries(lockstep INTERFACE Boost::headers OpenSSL::Crypto Threads::Threads)
 # The installed package finds these headers itself.
 target_include_directories(lockstep SYSTEM INTERFACE
     $<BUILD_INTERFACE:${XXHASH_INCLUDE_DIR}> $<BUILD_INTERFACE:${CEREAL_INCLUDE_DIR}>)
+
+# For programs that include tls_policies.hpp or os/tls_streams.hpp.
+add_library(lockstep_tls INTERFACE)
+add_library(lockstep::tls ALIAS lockstep_tls)
+set_target_properties(lockstep_tls PROPERTIES EXPORT_NAME tls)
+target_link_libraries(lockstep_tls INTERFACE lockstep OpenSSL::SSL)
 
 if(LOCKSTEP_DEVELOPER)
     find_package(CLI11 REQUIRED)
@@ -70,7 +77,7 @@ endif()
 
 add_subdirectory(sim)
 
-# --- install: find_package(lockstep) gives lockstep::lockstep and lockstep::sim ---
+# --- install: find_package(lockstep) gives lockstep::lockstep, lockstep::tls and lockstep::sim ---
 
 if(LOCKSTEP_INSTALL)
     # The component `development` is the library without the programs.
@@ -79,6 +86,7 @@ if(LOCKSTEP_INSTALL)
         FILE_SET HEADERS COMPONENT development
         FILE_SET bodies DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development
         FILE_SET former DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
+    install(TARGETS lockstep_tls EXPORT lockstep)
     # The simulator's headers get their own include directory: `sim` is too generic a name for a shared one.
     set(sim_dir ${CMAKE_INSTALL_INCLUDEDIR}/lockstep-sim)
     install(TARGETS lockstep_sim EXPORT lockstep
@@ -167,6 +175,10 @@ foreach(layer IN LISTS layers)
 endforeach()
 target_compile_definitions(lockstep_compiled PUBLIC LOCKSTEP_SEPARATE_COMPILATION LOCKSTEP_SEPARATE_DISK_JOBS)
 target_link_libraries(lockstep_compiled PUBLIC lockstep::lockstep lockstep_boost PRIVATE lockstep_warnings)
+
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/tls.cpp @ONLY CONTENT "#include <lockstep/tls_src.hpp>\n")
+add_library(lockstep_tls_compiled STATIC ${PROJECT_BINARY_DIR}/generated/tls.cpp)
+target_link_libraries(lockstep_tls_compiled PUBLIC lockstep_compiled lockstep::tls PRIVATE lockstep_warnings)
 
 enable_testing()
 include(tests/suites.cmake)

@@ -21,7 +21,7 @@ add_to_suites(thorough example_simulate_your_storage NEEDS lockstep-simulate-you
 set(node_sources lockstep/real_node.cpp lockstep/disk_jobs.cpp lockstep/describe_entry.cpp)
 add_library(lockstep_real_node STATIC ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(lockstep_real_node PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
 
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
 list(REMOVE_ITEM sources lockstep/main.cpp ${node_sources})

@@ -14,6 +14,7 @@ target_link_libraries(lockstep_test_main
 set(libraries_of_explore lockstep_sim_compiled)
 set(libraries_of_mirror lockstep_sim_compiled)
 set(libraries_of_node lockstep_real_node)
+set(libraries_of_os lockstep_tls_compiled)
 set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 

@@ -26,8 +26,8 @@ else
     base=$(base_commit "${1:-}")
     headers=$(affected_headers "$base")
 fi
-# src.hpp is for separate compilation only.
-headers=$(sort -u <<<"$headers" | grep -v -e '/src\.hpp$' -e '^$' || true)
+# src.hpp and tls_src.hpp are for separate compilation only.
+headers=$(sort -u <<<"$headers" | grep -v -e '[/_]src\.hpp$' -e '^$' || true)
 
 echo "headers alone: $(grep -c . <<<"$headers" || true)"
 xargs -r -n 1 -P "${LOCKSTEP_JOBS:-2}" <<<"$headers" clang++-19 -std=c++20 -Iinclude -I. -fsyntax-only -x c++-header

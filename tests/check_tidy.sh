@@ -32,14 +32,14 @@ trap 'rm -rf "$work"' EXIT
 headers=() programs=() reported=
 for file in "${files[@]}"; do
     case $file in
-        */src.hpp) ;;   # only includes the implementation files
+        *[/_]src.hpp) ;;   # only includes the implementation files
         *.cpp) programs+=("$file") ;;
         *)
             reported+="${reported:+,}{\"name\":\"$file\"}"
             if [[ $file == */impl/* ]]; then headers+=("${file%%/impl/*}"/*.hpp); else headers+=("$file"); fi ;;
     esac
 done
-printf '%s\n' "${headers[@]}" | grep -v -e '/src\.hpp$' -e '^$' | sort -u |
+printf '%s\n' "${headers[@]}" | grep -v -e '[/_]src\.hpp$' -e '^$' | sort -u |
     sed 's,^include/,,; s,.*,#include <&>,' >"$work/headers.cpp" || true
 
 # tidy FILE [OPTION...]: starts a job that prints the findings for FILE, and creates $work/found if there are any.

@@ -2,8 +2,8 @@
 
 #include "describe_entry.hpp"
 
-#include <lockstep/default_policies.hpp>
 #include <lockstep/node/folder_node.hpp>
+#include <lockstep/tls_policies.hpp>
 
 #include <utility>
 
@@ -15,7 +15,7 @@ struct observer {
     void observe(const lockstep::report& r) { tell(r); }
 };
 
-using policies = lockstep::default_policies<observer>;
+using policies = lockstep::tls_policies<observer>;
 static_assert(lockstep::policies<policies>, "see docs/concepts");
 
 /// The message for a failed start, prefixed with the command-line option that caused the error.
@@ -43,7 +43,7 @@ struct real_node::parts {
           node(std::move(options), rt, fs, streams, kernel, watching) {}
 
     lockstep::os::posix_file_system fs;
-    lockstep::asio_streams streams;
+    lockstep::tls_streams streams;
     lockstep::linux_kernel_events kernel;
     observer watching;
     lockstep::folder_node<policies> node;

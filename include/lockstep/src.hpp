@@ -48,5 +48,6 @@
 #include <lockstep/storage/impl/journal_format.ipp>
 #include <lockstep/storage/impl/pack_format.ipp>
 #include <lockstep/storage/impl/wal_format.ipp>
+#include <lockstep/transport/impl/admission.ipp>
 #include <lockstep/transport/impl/frame.ipp>
 #include <lockstep/transport/impl/handshake.ipp>

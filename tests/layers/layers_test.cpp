@@ -71,15 +71,17 @@ TEST_CASE("transitive includes obey the layer table", "[layers]") {
     CHECK(areas >= 4);
 }
 
-TEST_CASE("src.hpp includes every .ipp file", "[layers]") {
+TEST_CASE("src.hpp or tls_src.hpp includes every .ipp file", "[layers]") {
     for (const auto& [source, folder, prefix] :
          {std::tuple{"include/lockstep/src.hpp", "include", "include/"}, std::tuple{"sim/src.hpp", "sim", ""}}) {
         std::vector<std::string> bodies;
         for (const auto& path : sources_under(folder))
             if (path.ends_with(".ipp")) bodies.push_back(path.substr(std::string(prefix).size()));
         if (bodies.empty()) continue;
-        const auto collected = includes_of(read(source_dir / source));
         for (const auto& body : bodies) {
+            const bool needs_libssl = body.starts_with("lockstep/os/impl/tls_");
+            const auto collected =
+                includes_of(read(source_dir / (needs_libssl ? "include/lockstep/tls_src.hpp" : source)));
             INFO(source << " must include <" << body << '>');
             CHECK(std::count(collected.begin(), collected.end(), body) == 1);
         }

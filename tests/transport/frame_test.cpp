@@ -163,8 +163,8 @@ TEST_CASE("frames of other versions and unknown types are rejected") {
     CHECK(with(4, 1) == error_code());
     CHECK(with(4, 2) == errc::newer_format);
     CHECK(with(5, 0) == errc::corrupt);
-    CHECK(with(5, 7) == errc::corrupt);
-    CHECK(with(5, 6) == error_code());
+    CHECK(with(5, 9) == errc::corrupt);
+    CHECK(with(5, 8) == error_code());
 }
 
 TEST_CASE("a batch shares large payloads instead of copying them") {

@@ -572,10 +572,27 @@ TEST_CASE("the number of connections without a handshake is limited") {
     std::vector<std::unique_ptr<raw>> crowd;
     for (int i = 0; i < 5; ++i) crowd.push_back(dial(rt, net, 1));
     rt.run_until_idle();
-    CHECK((!crowd[2]->ended && crowd[3]->ended && crowd[4]->ended));
+    CHECK((crowd[0]->ended && crowd[1]->ended && !crowd[2]->ended && !crowd[4]->ended));
     crowd.clear();
     rt.run_until_idle();
     CHECK_FALSE(dial(rt, net, 1)->ended);
+}
+
+TEST_CASE("idle connections do not displace one that has begun its handshake") {
+    runtime_type rt;
+    network net(rt);
+    node a(rt, net, 1, {2});
+    framing::batch b;
+    b.add(framing::frame_type::hello, hello_of(2, 1));
+    const shared_bytes greeting = b.take().at(0);
+    const auto member = dial(rt, net, 1);
+    member->stream->write({greeting.slice(0, 1)}, [](error_code) {});
+    std::vector<std::unique_ptr<raw>> crowd;
+    for (int i = 0; i < 200; ++i) crowd.push_back(dial(rt, net, 1));
+    member->stream->write({greeting.slice(1, greeting.size() - 1)}, [](error_code) {});
+    rt.run_until_idle();
+    CHECK(a.hellos.size() == 1);
+    CHECK(a.problems.empty());
 }
 
 TEST_CASE("a second connection of the same peer replaces the first") {

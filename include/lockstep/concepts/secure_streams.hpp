@@ -4,6 +4,7 @@
 #include <lockstep/base/keys.hpp>
 #include <lockstep/concepts/byte_streams.hpp>
 
+#include <array>
 #include <concepts>
 #include <memory>
 #include <string>
@@ -14,7 +15,7 @@ namespace lockstep {
 /// Refines `byte_streams`. A stream proves which key is at its other end; the transport decides which keys may talk.
 ///
 /// connect() still makes a clear stream. Once set_key() was called, a listener accepts both kinds, and the transport
-/// refuses the kind that it does not want.
+/// refuses the kind that it does not want. Errors and optional members: docs/concepts/secure_streams.md.
 template <class B>
 concept secure_streams = byte_streams<B> &&
     requires(B& b, const typename B::stream& s, const private_key& key, const std::string& address,
@@ -26,5 +27,12 @@ concept secure_streams = byte_streams<B> &&
     // Empty on a clear stream. On an accepted stream, valid once a read has returned bytes.
     { s.peer_key() } -> std::same_as<public_key>;
 };
+
+/// The first bytes that the dialler of a secure stream sends. A clear stream must not start with them.
+inline constexpr std::array<std::byte, 2> tls_prefix{std::byte{0x16}, std::byte{0x03}};
+
+inline bool starts_like_tls(byte_view bytes) noexcept {
+    return bytes.size() >= tls_prefix.size() && equal(bytes.first(tls_prefix.size()), tls_prefix);
+}
 
 }  // namespace lockstep

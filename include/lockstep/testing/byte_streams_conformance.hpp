@@ -10,7 +10,7 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
-#include <lockstep/concepts/byte_streams.hpp>
+#include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/testing/fixture.hpp>
 
 #include <memory>
@@ -29,7 +29,9 @@ class byte_streams_check {
     static_assert(byte_streams<streams>);
 
 public:
-    explicit byte_streams_check(fixture_maker<Fixture> fixtures) : make_(std::move(fixtures)) {}
+    /// With `secure`, the tests connect with connect_secure(). Both machines must then have a key.
+    explicit byte_streams_check(fixture_maker<Fixture> fixtures, bool secure = false)
+        : make_(std::move(fixtures)), secure_(secure) {}
     std::vector<std::string> run() {
         run("bytes arrive in order in both directions", [](auto& c) { c.exchange(); });
         run("a write of many buffers arrives completely", [](auto& c) { c.many_buffers(); });
@@ -66,13 +68,20 @@ private:
         return fixture_->drive(p, patience);
     }
 
+    void dial(const std::string& address, unique_function<void(result<stream_ptr>)> connected) {
+        if constexpr (secure_streams<streams>) {
+            if (secure_) return fixture_->dialler().connect_secure(address, std::move(connected));
+        }
+        fixture_->dialler().connect(address, std::move(connected));
+    }
+
     /// Connects the two nodes, and sets dialled_ and accepted_.
     bool connect() {
         const std::string address = fixture_->address();
         const auto listening = fixture_->listener().listen(address, [this](stream_ptr s) { accepted_ = std::move(s); });
         if (!expect(listening.has_value(), "listen failed")) return false;
         bool inside = true;
-        fixture_->dialler().connect(address, [&](result<stream_ptr> s) {
+        dial(address, [&](result<stream_ptr> s) {
             expect(!inside, "connect() called the callback before it returned");
             if (s) dialled_ = std::move(*s);
         });
@@ -166,7 +175,7 @@ private:
 
     std::optional<error_code> try_connect(const std::string& address) {
         std::optional<error_code> outcome;
-        fixture_->dialler().connect(address, [&](result<stream_ptr> s) { outcome = s ? error_code() : s.error(); });
+        dial(address, [&](result<stream_ptr> s) { outcome = s ? error_code() : s.error(); });
         expect(wait([&] { return outcome.has_value(); }), "connect() never called the callback");
         return outcome;
     }
@@ -184,11 +193,12 @@ private:
 
     void stop_listening() {
         const std::string address = fixture_->address();
-        if (!expect(fixture_->listener().listen(address, [](stream_ptr) {}).has_value(), "listen failed")) return;
+        const auto keep = [this](stream_ptr s) { accepted_ = std::move(s); };
+        if (!expect(fixture_->listener().listen(address, keep).has_value(), "listen failed")) return;
         fixture_->listener().stop_listening();
         expect(try_connect(address) == errc::connection_refused,
                "connecting after stop_listening() did not fail with connection_refused");
-        expect(fixture_->listener().listen(address, [](stream_ptr) {}).has_value(), "listening again failed");
+        expect(fixture_->listener().listen(address, keep).has_value(), "listening again failed");
         expect(try_connect(address) == error_code(), "connecting again failed");
     }
 
@@ -244,6 +254,7 @@ private:
     std::string name_;
     std::vector<std::string> failures_;
     fixture_maker<Fixture> make_;
+    bool secure_;
     std::unique_ptr<Fixture> fixture_;
     stream_ptr dialled_;
     stream_ptr accepted_;

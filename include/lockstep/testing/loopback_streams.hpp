@@ -1,9 +1,10 @@
-// An in-memory `byte_streams` for tests, over any runtime. Tests can break connections, stall the network, limit the
-// size of reads and damage bytes.
+// An in-memory `secure_streams` for tests, over any runtime. Tests can break connections, stall the network, limit the
+// size of reads and damage bytes. Keys are handed to the other end without cryptography.
 #pragma once
 
-#include <lockstep/concepts/byte_streams.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/concepts/secure_streams.hpp>
+#include <lockstep/testing/pretend_keys.hpp>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -62,6 +64,7 @@ private:
 
     struct end {
         bool open = true;
+        public_key key;  ///< empty on a clear connection
         std::span<std::byte> into;
         unique_function<void(result<std::size_t>)> read_done;
         std::deque<shared_bytes> outgoing;
@@ -146,9 +149,11 @@ private:
         return true;
     }
 
-    void connect(const std::string& address, unique_function<void(result<std::shared_ptr<stream>>)> connected) {
+    /// `key` is the dialler's, or empty for a clear connection.
+    void connect(const std::string& address, const public_key& key,
+                 unique_function<void(result<std::shared_ptr<stream>>)> connected) {
         ++connects;
-        runtime_.post([this, address, connected = std::move(connected)]() mutable {
+        runtime_.post([this, address, key, connected = std::move(connected)]() mutable {
             if (stalled_) {
                 unanswered_.push_back(std::move(connected));
                 return;
@@ -157,16 +162,26 @@ private:
             if (l == listeners_.end()) return connected(error_code(errc::connection_refused));
             auto c = std::make_shared<connection>();
             connections_.push_back(c);
-            const auto accepted = l->second;
-            (*accepted)(std::make_shared<stream>(*this, c, 1));
-            connected(std::make_shared<stream>(*this, c, 0));
+            const listener there = l->second;
+            const bool unheard = !key.empty() && there.owner->key_.empty();
+            if (unheard) c->ends[1].inbox = pretend_tls_hello();
+            else if (!key.empty()) std::tie(c->ends[0].key, c->ends[1].key) = std::pair(key, there.owner->key_);
+            (*there.accepted)(std::make_shared<stream>(*this, c, 1));
+            auto mine = std::make_shared<stream>(*this, c, 0);
+            if (unheard) connected(error_code(errc::end_of_stream));
+            else connected(std::move(mine));
         });
     }
 
     using accept_function = unique_function<void(std::shared_ptr<stream>)>;
+    struct listener {
+        const node* owner;
+        std::shared_ptr<accept_function> accepted;
+    };
     Runtime& runtime_;
     bool stalled_ = false;
-    std::map<std::string, std::shared_ptr<accept_function>> listeners_;
+    std::uint64_t last_secret_ = 0;
+    std::map<std::string, listener> listeners_;
     std::vector<std::weak_ptr<connection>> connections_;
     std::vector<unique_function<void(result<std::shared_ptr<stream>>)>> unanswered_;
 };
@@ -200,6 +215,7 @@ public:
         const auto write_dropped = std::exchange(self().written, nullptr);
         network_.wake(connection_);
     }
+    public_key peer_key() const { return connection_->ends[1 - which_].key; }
 
 private:
     end& self() { return connection_->ends[which_]; }
@@ -208,7 +224,7 @@ private:
     std::size_t which_;
 };
 
-/// The byte_streams of one node.
+/// The secure_streams of one node.
 template <class Runtime>
 class loopback_network<Runtime>::node {
 public:
@@ -221,7 +237,7 @@ public:
 
     result<> listen(const std::string& address, unique_function<void(std::shared_ptr<stream>)> accepted) {
         if (network_.listeners_.contains(address)) return error_code(errc::address_in_use);
-        network_.listeners_[address] = std::make_shared<accept_function>(std::move(accepted));
+        network_.listeners_[address] = {this, std::make_shared<accept_function>(std::move(accepted))};
         address_ = address;
         return {};
     }
@@ -229,12 +245,25 @@ public:
         if (!address_.empty()) network_.listeners_.erase(std::exchange(address_, {}));
     }
     void connect(const std::string& address, unique_function<void(result<std::shared_ptr<stream>>)> connected) {
-        network_.connect(address, std::move(connected));
+        network_.connect(address, {}, std::move(connected));
+    }
+
+    private_key new_key() { return pretend_private_key(new_secret()); }
+    invitation_secret new_secret() { return invitation_secret::from(++network_.last_secret_, 0); }
+    public_key set_key(const private_key& key) {
+        key_ = pretend_public_key(key);
+        return key_;
+    }
+    void connect_secure(const std::string& address, unique_function<void(result<std::shared_ptr<stream>>)> connected) {
+        LOCKSTEP_ASSERT(!key_.empty());
+        network_.connect(address, key_, std::move(connected));
     }
 
 private:
+    friend class loopback_network;
     loopback_network& network_;
     std::string address_;
+    public_key key_;
 };
 
 }  // namespace lockstep::testing

@@ -1,95 +1,22 @@
-// Connections accepted from peers. This node receives the peers' frames on them, and sends only handshake
+// One accepted connection. This node receives a peer's frames or a newcomer's join request on it, and sends only
 // answers and pongs.
 #pragma once
 
+#include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/hub.hpp>
 
-#include <algorithm>
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace lockstep::framing {
 
 template <class Runtime, class Stream>
-class accepted_link;
+class acceptor;
 
-/// Owns the accepted connections. Of those that passed the handshake, it keeps one per peer and channel.
-template <class Runtime, class Stream>
-class acceptor : public std::enable_shared_from_this<acceptor<Runtime, Stream>> {
-public:
-    using link = accepted_link<Runtime, Stream>;
-
-    acceptor(std::shared_ptr<hub<Runtime>> h, std::vector<node_id> peers)
-        : hub_(std::move(h)), peers_(std::move(peers)) {}
-
-    void accept(std::shared_ptr<Stream> stream) {
-        // Refuse the connection if too many others are still in their handshake. Established connections are not
-        // affected. Dropping the stream closes it.
-        if (unidentified_.size() >= hub_->options.strangers_max) {
-            ++hub_->counters.rejected;
-            return;
-        }
-        unidentified_.push_back(std::make_shared<link>(hub_, this->weak_from_this(), std::move(stream)));
-        const auto added = unidentified_.back();
-        added->start();
-    }
-
-    bool knows(node_id peer) const { return std::find(peers_.begin(), peers_.end(), peer) != peers_.end(); }
-
-    /// Whether `who` has the disk id that the peer sent on its latest control connection. If not, a bulk connection is
-    /// refused: the peer may have restarted with a new disk, and its data must not be attributed to the old disk.
-    bool has_control_from(const hello& who) const {
-        const auto known = control_disks_.find(who.node);
-        return known != control_disks_.end() && known->second == who.disk;
-    }
-
-    /// Registers a connection that passed its handshake. It replaces any older connection of the same peer and channel,
-    /// which must have broken unnoticed. If the peer has a new disk id, its old bulk connection is closed too.
-    void identified(std::shared_ptr<link> l, const hello& who, channel on) {
-        std::erase(unidentified_, l);
-        replace({who.node, on}, std::move(l));
-        if (on == channel::bulk) return;
-        if (!has_control_from(who)) replace({who.node, channel::bulk}, nullptr);
-        control_disks_[who.node] = who.disk;
-    }
-
-    void gone(const link& l) {
-        std::erase_if(unidentified_, [&](const auto& s) { return s.get() == &l; });
-        std::erase_if(members_, [&](const auto& m) { return m.second.get() == &l; });
-    }
-
-    void stop() {
-        for (const auto& s : std::exchange(unidentified_, {})) s->close();
-        for (const auto& m : std::exchange(members_, {})) m.second->close();
-    }
-
-private:
-    using way = std::pair<node_id, channel>;
-
-    void replace(way w, std::shared_ptr<link> l) {
-        std::shared_ptr<link> old;
-        if (const auto found = members_.find(w); found != members_.end()) {
-            old = std::move(found->second);
-            members_.erase(found);
-        }
-        if (l) members_.emplace(w, std::move(l));
-        if (old) old->close();
-    }
-
-    std::shared_ptr<hub<Runtime>> hub_;
-    std::vector<node_id> peers_;
-    std::vector<std::shared_ptr<link>> unidentified_;
-    std::map<way, std::shared_ptr<link>> members_;
-    std::map<node_id, disk_id> control_disks_;  ///< the disk id that each peer sent on its latest control connection
-};
-
-/// One accepted connection. Must be owned by a shared_ptr. Runs on the event loop.
+/// Must be owned by a shared_ptr. Runs on the event loop.
 template <class Runtime, class Stream>
 class accepted_link : public std::enable_shared_from_this<accepted_link<Runtime, Stream>> {
 public:
@@ -109,8 +36,12 @@ public:
         c.written = guarded([](accepted_link& l, std::size_t bytes) { l.written(bytes); });
         c.broken = guarded([](accepted_link& l, error_code error) { l.broken(error); });
         connection_->start(std::move(c));
-        timer_.set(hub_->runtime.now() + hub_->options.handshake_timeout, guarded([](accepted_link& l) { l.end(); }));
+        end_after(hub_->options.handshake_timeout);
     }
+
+    bool is_idle() const { return !connection_->has_received(); }
+    /// Precondition: the handshake has passed.
+    bool is_admitted() const { return still_admitted(hub_->peers, peer_, key_); }
 
     /// Closes the connection without notifying the acceptor. The caller must then release this link.
     void close() {
@@ -119,7 +50,12 @@ public:
     }
 
 private:
-    enum class state { greeting, refusing, up };
+    enum class state {
+        greeting,
+        joining,  ///< the node has not answered the join request yet
+        parting,  ///< the last frame is being written
+        up,
+    };
 
     template <class F>
     auto guarded(F f) {
@@ -132,13 +68,15 @@ private:
     void arrived(frame f) {
         if (state_ == state::up && f.type == frame_type::data) {
             ++hub_->counters.frames_received;
-            hub_->callbacks.frame(peer_, channel_, std::move(f.payload));
+            hub_->callbacks.frame(peer_.node, channel_, std::move(f.payload));
         } else if (state_ == state::up && f.type == frame_type::ping) {
             pong_owed_ = true;
-            answer();
+            send_pong();
         } else if (state_ == state::greeting && f.type == frame_type::hello) {
             handle_hello(f.payload);
-        } else if (state_ != state::refusing) {
+        } else if (state_ == state::greeting && f.type == frame_type::join_request) {
+            handle_join(std::move(f.payload));
+        } else if (state_ != state::parting) {
             broken(errc::corrupt);
         }
     }
@@ -147,7 +85,13 @@ private:
         const auto m = decode_hello(payload.view());
         const auto from_owner = owner_.lock();
         if (!m || !from_owner) return broken(errc::corrupt);
-        if (const auto why = reason_to_refuse(*m, *from_owner)) return refuse(*m, *why);
+        key_ = connection_->peer_key();
+        if (const auto rejected = judge_hello(*m, key_, hub_->self, hub_->peers)) {
+            refuse(rejected->answer);
+            if (!rejected->problem.empty()) hub_->problem(rejected->problem);
+            if (rejected->answer.reason == refusal_reason::wrong_cluster) hub_->another_cluster(m->from.node);
+            return;
+        }
         if (m->on == channel::bulk && !from_owner->has_control_from(m->from)) {
             // A bulk connection arrived before the control connection. This is normal after this node restarts: the
             // peer has not yet noticed that its control connection broke. Close without a report; the peer will retry.
@@ -155,7 +99,7 @@ private:
             return end();
         }
         state_ = state::up;
-        peer_ = m->from.node;
+        peer_ = m->from;
         channel_ = m->on;
         connection_->set_payload_max(hub_->options.frame_bytes_max);
         batch b;
@@ -165,44 +109,39 @@ private:
         check_alive();
         ++hub_->counters.connects;
         if (channel_ == channel::bulk) return;
-        hub_->reachable(peer_);
+        hub_->reachable(peer_.node);
         hub_->callbacks.connected(m->from);
     }
 
-    std::optional<refusal_reason> reason_to_refuse(const hello_message& m, const owner& o) const {
-        if (m.version != protocol_version) return refusal_reason::protocol;
-        if (m.from.node == hub_->self.node) return refusal_reason::own_id;
-        if (m.expected != hub_->self.node) return refusal_reason::wrong_node;
-        if (!o.knows(m.from.node)) return refusal_reason::unknown_node;
-        if (!same_cluster(m.from.cluster, hub_->self.cluster)) return refusal_reason::wrong_cluster;
-        if (m.on != channel::control && m.on != channel::bulk) return refusal_reason::unknown_channel;
-        return std::nullopt;
+    void handle_join(shared_bytes request) {
+        key_ = connection_->peer_key();
+        if (key_.empty()) return refuse({protocol_version, refusal_reason::keys_required, {}});
+        if (!hub_->callbacks.join) return refuse({protocol_version, refusal_reason::unknown_key, {}});
+        state_ = state::joining;
+        end_after(hub_->options.join_timeout);
+        hub_->callbacks.join(key_, std::move(request),
+                             guarded([](accepted_link& l, const shared_bytes& bytes) { l.answer_join(bytes); }));
     }
 
-    void refuse(const hello_message& m, refusal_reason why) {
-        state_ = state::refusing;
+    void answer_join(const shared_bytes& bytes) {
+        if (state_ != state::joining) return;
+        if (bytes.size() > join_answer_bytes_max) return end();
+        part_with(frame_type::join_answer, bytes);
+    }
+
+    void refuse(const refusal_message& why) {
         ++hub_->counters.rejected;
-        batch b;
-        b.add(frame_type::refusal, encode(refusal_message{protocol_version, why, hub_->self}));
-        connection_->write(std::move(b));
-        // Report only the three reasons below, which may be mistakes in this node's configuration. The dialling node
-        // reports every refusal.
-        const std::string who = "node " + std::to_string(m.from.node.value);
-        if (why == refusal_reason::unknown_node)
-            hub_->problem("refused a connection from " + who +
-                          ": it is not a peer of this node. Check the peer lists of both nodes");
-        if (why == refusal_reason::wrong_cluster) {
-            hub_->problem(
-                "refused a connection from " + who +
-                ": it belongs to another cluster. Check its peer addresses and the state directories of both nodes");
-            hub_->another_cluster(m.from.node);
-        }
-        if (why == refusal_reason::own_id && m.from.disk != hub_->self.disk)
-            hub_->problem("another node uses this node's id " + std::to_string(m.from.node.value) +
-                          ": give each node its own id");
+        part_with(frame_type::refusal, encode(why));
     }
 
-    void answer() {
+    void part_with(frame_type type, const shared_bytes& payload) {
+        state_ = state::parting;
+        batch b;
+        b.add(type, payload);
+        connection_->write(std::move(b));
+    }
+
+    void send_pong() {
         if (!pong_owed_ || connection_->writing()) return;
         pong_owed_ = false;
         batch b;
@@ -212,8 +151,12 @@ private:
 
     void written(std::size_t bytes) {
         hub_->count_sent(channel_, bytes);
-        if (state_ == state::refusing) end();
-        else answer();
+        if (state_ != state::parting) send_pong();
+        else if (!connection_->writing()) end();
+    }
+
+    void end_after(duration time) {
+        timer_.set(hub_->runtime.now() + time, guarded([](accepted_link& l) { l.end(); }));
     }
 
     /// Closes the connection if the peer has sent nothing, not even pings, for too long.
@@ -227,8 +170,9 @@ private:
         end();
         if (!is_malformed(error)) return;
         ++hub_->counters.malformed;
-        if (peer_ != no_node)
-            hub_->problem("node " + std::to_string(peer_.value) + " sent an invalid frame: " + error.message());
+        if (peer_.node != no_node)
+            hub_->problem("node " + std::to_string(peer_.node.value) + " sent an invalid frame: " + error.message());
+        else if (connection_->met_tls()) hub_->problem("refused an encrypted connection: this node has no key");
     }
 
     void end() {
@@ -241,7 +185,8 @@ private:
     timer<Runtime> timer_;
     std::shared_ptr<framed_stream<Stream>> connection_;
     state state_ = state::greeting;
-    node_id peer_;                        ///< no_node before the handshake
+    hello peer_;                          ///< its node is no_node before the handshake
+    public_key key_;                      ///< the key that the dialler has proven; empty on a clear connection
     channel channel_ = channel::control;  ///< traffic before the handshake is counted as control traffic
     time_point heard_at_{};
     bool pong_owed_ = false;

@@ -2,7 +2,8 @@
 // handshake answers and pongs. The peer's frames arrive on the connection that the peer dialled.
 #pragma once
 
-#include <lockstep/concepts/byte_streams.hpp>
+#include <lockstep/concepts/secure_streams.hpp>
+#include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/hub.hpp>
@@ -24,8 +25,8 @@ public:
     /// `control` is the control link to the same peer if this is the bulk link, else nullptr.
     dialled_link(std::shared_ptr<hub<Runtime>> h, ByteStreams& streams, peer_address peer,
                  std::shared_ptr<dialled_link> control = nullptr)
-        : hub_(std::move(h)), streams_(streams), peer_(std::move(peer)), control_(std::move(control)),
-          channel_(control_ ? channel::bulk : channel::control), timer_(hub_->runtime),
+        : hub_(std::move(h)), streams_(streams), peer_(std::move(peer)), keyed_(hub_->peers.keyed),
+          control_(std::move(control)), channel_(control_ ? channel::bulk : channel::control), timer_(hub_->runtime),
           back_off_(hub_->options.back_off_min),
           queue_(control_ ? hub_->options.bulk_queue_bytes_max : hub_->options.queue_bytes_max,
                  hub_->options.queue_frames_max) {}
@@ -44,6 +45,18 @@ public:
         if (state_ != state::waiting || !wanted_) return;
         back_off_ = hub_->options.back_off_min;
         start();
+    }
+
+    /// Takes the peer's entry in the hub's new list. If the connection does not fit it, dials again at once.
+    void peer_changed(const peer_address& peer) {
+        const bool same_end =
+            peer.address == peer_.address && keyed_ == hub_->peers.keyed && (!keyed_ || peer.key == peer_.key);
+        peer_ = peer;
+        keyed_ = hub_->peers.keyed;
+        if (same_end && (!is_up() || log_format_ >= hub_->peers.log_format_min)) return;
+        stop();
+        state_ = state::waiting;
+        dial_now();
     }
 
     /// Queues a frame. Returns false if there is no connection or no room. The bulk channel connects on demand: its
@@ -94,22 +107,40 @@ private:
         // The bulk link connects only after the control link, which identifies this node and shows that the peer is
         // reachable. Until then the bulk link waits, without a timer, for a call to dial_now().
         if (control_ && !control_->is_up()) return;
+        if (peer_.address.empty()) return;
         state_ = state::connecting;
         ++attempt_;
         // The timeout includes the handshake. If connect() succeeds after the timeout, guarded() drops the stream,
         // which closes it.
         set_timer(hub_->runtime.now() + hub_->options.handshake_timeout, [](dialled_link& l) { l.retry(); });
-        streams_.connect(peer_.address, guarded([](dialled_link& l, result<std::shared_ptr<stream>> connected) {
-                             if (connected) return l.send_hello(std::move(*connected));
-                             const error_code error = connected.error();
-                             // If the peer is down or unreachable, just retry. Report errors that
-                             // the operator must fix.
-                             if (error == errc::address_invalid || error == errc::address_unavailable ||
-                                 error == errc::host_not_found || error == errc::too_many_open_files)
-                                 l.hub_->problem("cannot reach node " + std::to_string(l.peer_.node.value) + " at " +
-                                                 l.peer_.address + ": " + error.message());
-                             l.retry();
-                         }));
+        auto done = guarded([](dialled_link& l, result<std::shared_ptr<stream>> connected) {
+            if (connected) l.check_key(std::move(*connected));
+            else l.connect_failed(connected.error());
+        });
+        if (!keyed_) streams_.connect(peer_.address, std::move(done));
+        else if constexpr (secure_streams<ByteStreams>) streams_.connect_secure(peer_.address, std::move(done));
+        else give_up("this cluster has keys, and this program was built without encryption");
+    }
+
+    /// If the peer is down or unreachable, just retries. Reports errors that the operator must fix.
+    void connect_failed(error_code error) {
+        retry();
+        const bool no_tls = keyed_ && (error == errc::end_of_stream || error == errc::corrupt);
+        handshakes_failed_ = no_tls ? handshakes_failed_ + 1 : 0;
+        if (handshakes_failed_ >= handshakes_failed_max) hub_->problem(describe_no_tls(peer_));
+        else if (error == errc::address_invalid || error == errc::address_unavailable ||
+                 error == errc::host_not_found || error == errc::too_many_open_files)
+            hub_->problem("cannot reach node " + std::to_string(peer_.node.value) + " at " + peer_.address + ": " +
+                          error.message());
+    }
+
+    /// The hello reveals this node's ids, so only the listed key may read it.
+    void check_key(std::shared_ptr<stream> connected) {
+        handshakes_failed_ = 0;
+        if constexpr (secure_streams<ByteStreams>) {
+            if (!is_listed(hub_->peers, peer_.node, connected->peer_key())) return give_up(describe_other_key(peer_));
+        }
+        send_hello(std::move(connected));
     }
 
     void send_hello(std::shared_ptr<stream> connected) {
@@ -146,6 +177,8 @@ private:
         if (m->version == protocol_version) {
             if (m->from.node != peer_.node) why.reason = refusal_reason::wrong_node;
             else if (!same_cluster(m->from.cluster, hub_->self.cluster)) why.reason = refusal_reason::wrong_cluster;
+            else if (m->from.log_format < hub_->peers.log_format_min)
+                return give_up(describe_old_format(m->from, hub_->peers));
             else return up(m->from);
         }
         refuse(why);
@@ -158,14 +191,25 @@ private:
     }
 
     void refuse(const refusal_message& why) {
+        if (hub_->callbacks.removed && proves_removal(why, hub_->self, peer_.node, keyed_)) {
+            ++hub_->counters.rejected;
+            retry();
+            return hub_->callbacks.removed(peer_.node);
+        }
+        give_up(describe(why, hub_->self, peer_));
+        if (why.reason == refusal_reason::wrong_cluster) hub_->another_cluster(peer_.node);
+    }
+
+    /// Ends this attempt because one end does not admit the other.
+    void give_up(std::string problem) {
         ++hub_->counters.rejected;
         retry();
-        hub_->problem(describe(why, hub_->self, peer_));
-        if (why.reason == refusal_reason::wrong_cluster) hub_->another_cluster(peer_.node);
+        hub_->problem(std::move(problem));
     }
 
     void up(const hello& from) {
         state_ = state::up;
+        log_format_ = from.log_format;
         back_off_ = hub_->options.back_off_min;
         ping_unanswered_ = ping_owed_ = false;
         set_timer(hub_->runtime.now() + hub_->options.ping_interval, [](dialled_link& l) { l.check_alive(); });
@@ -253,16 +297,21 @@ private:
     }
 
     static constexpr std::size_t progress_bytes = 64 * 1024;
+    /// A peer that stops can end one TLS handshake. This many failures in a row are reported.
+    static constexpr std::size_t handshakes_failed_max = 3;
 
     std::shared_ptr<hub<Runtime>> hub_;
     ByteStreams& streams_;
     peer_address peer_;
+    bool keyed_;
     std::shared_ptr<dialled_link> control_;  ///< nullptr if this is the control link
     const channel channel_;
     timer<Runtime> timer_;
     duration back_off_;
     state state_ = state::waiting;
     bool wanted_ = false;
+    std::uint8_t log_format_ = first_log_format;  ///< from the peer's welcome
+    std::size_t handshakes_failed_ = 0;
     std::uint64_t attempt_ = 0;  ///< callbacks of earlier attempts are ignored
     std::shared_ptr<framed_stream<stream>> connection_;
 

@@ -5,6 +5,7 @@
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/result.hpp>
+#include <lockstep/concepts/secure_streams.hpp>
 
 #include <array>
 #include <cstdint>
@@ -17,7 +18,16 @@ namespace lockstep::framing {
 inline constexpr std::uint8_t format_version = 1;
 inline constexpr std::size_t header_bytes = 16;
 
-enum class frame_type : std::uint8_t { hello = 1, welcome = 2, refusal = 3, data = 4, ping = 5, pong = 6 };
+enum class frame_type : std::uint8_t {
+    hello = 1,
+    welcome = 2,
+    refusal = 3,
+    data = 4,
+    ping = 5,
+    pong = 6,
+    join_request = 7,
+    join_answer = 8,
+};
 
 struct frame {
     frame_type type = frame_type::data;
@@ -61,6 +71,8 @@ public:
     LOCKSTEP_DECL void filled(std::size_t count);
     /// Returns the next frame if it is complete. Errors: corrupt, too_large, newer_format.
     LOCKSTEP_DECL result<std::optional<frame>> next();
+    /// After an error: whether the invalid header is the start of a TLS handshake.
+    bool met_tls() const noexcept { return starts_like_tls(header_); }
 
 private:
     /// Payloads up to this size are copied out of the read buffer, so that a small frame does not keep all 64 KiB

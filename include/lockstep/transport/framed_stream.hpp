@@ -1,6 +1,7 @@
 // Sends and receives frames over one byte stream. It knows nothing about peers or time limits.
 #pragma once
 
+#include <lockstep/base/keys.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/transport/frame.hpp>
 
@@ -45,6 +46,19 @@ public:
     void set_payload_max(std::size_t bytes) noexcept { reader_.set_payload_max(bytes); }
     bool writing() const noexcept { return writing_; }
     bool closed() const noexcept { return stream_ == nullptr; }
+    /// After `broken`: whether the other end began a TLS handshake, which this stream does not speak.
+    bool met_tls() const noexcept { return reader_.met_tls(); }
+    /// The key that the other end has proven; empty on a clear stream. Precondition: not closed(), and a frame arrived.
+    public_key peer_key() const {
+        if constexpr (requires(const Stream& s) { public_key(s.peer_key()); }) return stream_->peer_key();
+        else return {};
+    }
+    /// Whether any byte has arrived, also one of the stream's own handshake if the stream can tell.
+    bool has_received() const {
+        if constexpr (requires(const Stream& s) { bool(s.has_received()); })
+            return received_ || (!closed() && stream_->has_received());
+        else return received_;
+    }
 
     /// Precondition: not writing(), and the batch is not empty.
     void write(batch b) {
@@ -94,6 +108,7 @@ private:
     }
 
     void take(std::size_t count) {
+        received_ = true;
         reader_.filled(count);
         callbacks_.received(count);
         while (!closed()) {
@@ -114,6 +129,7 @@ private:
     callbacks callbacks_;
     std::deque<shared_bytes> outgoing_;  ///< the rest of the batch, after the piece that is being written
     bool writing_ = false;
+    bool received_ = false;
 };
 
 }  // namespace lockstep::framing

@@ -1,4 +1,4 @@
-// The handshake messages (docs/formats/frames.md). accepted_link.hpp decides which peers may connect. No I/O.
+// The handshake messages (docs/formats/frames.md). admission.hpp decides which peers may connect. No I/O.
 #pragma once
 
 #include <lockstep/base/config.hpp>
@@ -14,6 +14,8 @@ inline constexpr std::uint64_t handshake_magic = 0x504554534b434f4cu;  ///< "LOC
 inline constexpr std::uint16_t protocol_version = 2;
 /// Upper limit for all handshake messages. Later versions may append fields up to this size.
 inline constexpr std::size_t handshake_bytes_max = 1024;
+inline constexpr std::size_t join_request_bytes_max = handshake_bytes_max;
+inline constexpr std::size_t join_answer_bytes_max = 64 * 1024;
 
 /// Sent first, by the dialling node.
 struct hello_message {
@@ -36,13 +38,16 @@ enum class refusal_reason : std::uint8_t {
     protocol = 4,      ///< the acceptor does not support the protocol version
     unknown_node = 5,  ///< the dialler is not in the acceptor's peer list
     unknown_channel = 6,
+    unknown_key = 7,    ///< the acceptor does not list the dialler's key together with its id
+    removed = 8,        ///< the dialler was a member of the acceptor's cluster
+    keys_required = 9,  ///< the connection is not encrypted
 };
 
 /// Sent by the accepting node if it refuses the connection, which it then closes.
 struct refusal_message {
     std::uint16_t version = protocol_version;
     refusal_reason reason = refusal_reason::wrong_node;
-    hello from;
+    hello from;  ///< zeros for a stranger to a cluster with keys
 };
 
 LOCKSTEP_DECL shared_bytes encode(const hello_message& m);

@@ -1,4 +1,4 @@
-// State shared by all connections of a stream_transport: the node's identity, callbacks and counters.
+// State shared by all connections of a stream_transport: the node's identity, peers, callbacks and counters.
 #pragma once
 
 #include <lockstep/concepts/runtime.hpp>
@@ -20,6 +20,7 @@ struct hub {
     Runtime& runtime;
     const stream_transport_options options;
     hello self;
+    peer_list peers;
     transport_callbacks callbacks;
     transport_counters counters;
     /// Called when a peer has connected to this node, so the peer can be dialled now.

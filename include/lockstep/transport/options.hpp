@@ -14,6 +14,8 @@ struct stream_transport_options {
     duration back_off_max = std::chrono::seconds(1);
     /// Time limit for an outgoing connection including its handshake, and for the handshake of an incoming one.
     duration handshake_timeout = std::chrono::seconds(4);
+    /// How long a newcomer's connection waits for the answer to its join request.
+    duration join_timeout = std::chrono::seconds(15);
     /// Interval between pings on connections that this node dialled.
     duration ping_interval = std::chrono::seconds(1);
     /// An outgoing connection is closed if a ping stays unanswered for this long. An incoming connection is closed if
@@ -26,7 +28,8 @@ struct stream_transport_options {
     std::size_t bulk_queue_bytes_max = 8u << 20;
     std::size_t queue_frames_max = 8192;  ///< per peer and channel
     std::size_t write_bytes = 1u << 20;   ///< frames are collected into one write up to this size
-    std::size_t strangers_max = 32;       ///< accepted connections whose handshake is not complete
+    /// Accepted connections that are in their handshake, or wait to join. One more closes an old one.
+    std::size_t strangers_max = 32;
     /// Each problem is reported at most once per interval, and at most `problems_max` different problems per interval.
     duration problem_interval = std::chrono::minutes(1);
     std::size_t problems_max = 64;

@@ -93,7 +93,8 @@ LOCKSTEP_DECL result<> frame_reader::parse_header() {
     if (load_le<std::uint16_t>(header_.data() + 6) != detail::header_check(header_)) return error_code(errc::corrupt);
     if (std::to_integer<std::uint8_t>(header_[4]) != format_version) return error_code(errc::newer_format);
     const auto type = std::to_integer<std::uint8_t>(header_[5]);
-    if (type < static_cast<std::uint8_t>(frame_type::hello) || type > static_cast<std::uint8_t>(frame_type::pong))
+    if (type < static_cast<std::uint8_t>(frame_type::hello) ||
+        type > static_cast<std::uint8_t>(frame_type::join_answer))
         return error_code(errc::corrupt);
     length_ = load_le<std::uint32_t>(header_.data());
     if (length_ > payload_max_) return error_code(errc::too_large);

@@ -138,6 +138,14 @@ LOCKSTEP_DECL std::string describe(const refusal_message& m, const hello& self, 
         case refusal_reason::unknown_channel:
             return who + " does not support a type of connection that " + me + " opened: upgrade node " +
                    std::to_string(peer.node.value);
+        case refusal_reason::unknown_key:
+            return who + " does not know this node's key: it has not heard of this member yet, or has left the cluster";
+        case refusal_reason::keys_required:
+            return who + " accepts only encrypted connections, and this node knows of no keys in its cluster: "
+                         "check that address, or join with an invitation";
+        case refusal_reason::removed:
+            if (m.from.node != no_node && m.from.node != peer.node) break;
+            return who + " says that " + me + " was removed from the cluster";
         case refusal_reason::wrong_node: break;
     }
     if (m.from.node == peer.node) return who + " refused a connection from " + me;

@@ -1,0 +1,168 @@
+// One end of a TLS connection, between plain bytes and buffers of ciphertext. No I/O.
+//
+// Asio's ssl::stream makes a system call for each record of 16 KiB. With buffers of its own, a connection reads and
+// writes many records at once.
+#pragma once
+
+#include <lockstep/base/bytes.hpp>
+#include <lockstep/base/result.hpp>
+#include <lockstep/os/impl/tls_identity.hpp>
+
+#include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <utility>
+
+namespace lockstep::detail {
+
+enum class tls_role { dialler, acceptor };
+
+/// Every error is `corrupt`, and ends the session.
+class tls_session {
+public:
+    tls_session(const tls_identity& identity, tls_role role, std::uint64_t records_per_key)
+        : ssl_(SSL_new(identity.context())), records_per_key_(records_per_key) {
+        BIO* buffers = BIO_new(buffer_method());
+        LOCKSTEP_ASSERT(ssl_ && buffers != nullptr);
+        BIO_set_data(buffers, this);
+        BIO_set_init(buffers, 1);
+        SSL_set_bio(ssl_.get(), buffers, buffers);
+        if (role == tls_role::dialler) SSL_set_connect_state(ssl_.get());
+        else SSL_set_accept_state(ssl_.get());
+    }
+    tls_session(const tls_session&) = delete;
+    tls_session& operator=(const tls_session&) = delete;
+
+    /// Takes received bytes. They must stay valid while has_input(). Precondition: not has_input().
+    void feed(byte_view ciphertext) noexcept { input_ = ciphertext; }
+    bool has_input() const { return !input_.empty() || SSL_pending(ssl_.get()) > 0; }
+    /// Returns the bytes to send.
+    byte_buffer take_output() { return std::exchange(output_, {}); }
+
+    /// Returns the key that the peer has proven, or an empty key if the handshake needs more input.
+    result<public_key> shake_hands() {
+        ERR_clear_error();
+        const int status = SSL_do_handshake(ssl_.get());
+        if (status == 1) return key_of(SSL_get0_peer_certificate(ssl_.get()));
+        if (SSL_get_error(ssl_.get(), status) == SSL_ERROR_WANT_READ) return public_key{};
+        return failure();
+    }
+
+    /// Decrypts as much as fits. Returns 0 if it needs more input.
+    result<std::size_t> decrypt(std::span<std::byte> into) {
+        ERR_clear_error();
+        std::size_t total = 0;
+        while (total < into.size() && has_input()) {
+            std::size_t count = 0;
+            if (SSL_read_ex(ssl_.get(), into.data() + total, into.size() - total, &count) != 1) {
+                if (SSL_get_error(ssl_.get(), 0) != SSL_ERROR_WANT_READ) return failure();
+                break;
+            }
+            total += count;
+        }
+        return total;
+    }
+
+    /// Removes up to `bytes_max` bytes from the front of `plain`, and encrypts them. Small buffers share a record.
+    result<> encrypt(std::deque<shared_bytes>& plain, std::size_t bytes_max) {
+        std::size_t left = 0;
+        for (auto b = plain.begin(); b != plain.end() && left < bytes_max; ++b) left += b->size();
+        left = std::min(left, bytes_max);
+        output_.reserve(output_.size() + left + (left / record_bytes + 1) * record_overhead);
+        while (left > 0) {
+            const std::size_t size = std::min(left, record_bytes);
+            if (plain.front().size() >= size) {
+                LOCKSTEP_TRY(write_record(plain.front().view().first(size)));
+                consume(plain, size);
+            } else {
+                LOCKSTEP_TRY(write_record(join(plain, size)));
+            }
+            left -= size;
+        }
+        return {};
+    }
+
+private:
+    static constexpr std::size_t record_bytes = SSL3_RT_MAX_PLAIN_LENGTH;
+    static constexpr std::size_t record_overhead = 5 + 1 + 16;  ///< header, type and authentication tag
+
+    /// The error queue belongs to the thread, so it must not keep this session's errors.
+    static error_code failure() {
+        ERR_clear_error();
+        return errc::corrupt;
+    }
+
+    static void consume(std::deque<shared_bytes>& plain, std::size_t count) {
+        shared_bytes& first = plain.front();
+        if (count == first.size()) plain.pop_front();
+        else first = first.slice(count, first.size() - count);
+    }
+
+    byte_view join(std::deque<shared_bytes>& plain, std::size_t size) {
+        joined_.clear();
+        while (joined_.size() < size) {
+            const byte_view part = plain.front().view().first(std::min(plain.front().size(), size - joined_.size()));
+            joined_.insert(joined_.end(), part.begin(), part.end());
+            consume(plain, part.size());
+        }
+        return joined_;
+    }
+
+    result<> write_record(byte_view bytes) {
+        if (++records_ > records_per_key_) {
+            records_ = 1;
+            if (SSL_key_update(ssl_.get(), SSL_KEY_UPDATE_NOT_REQUESTED) != 1) return failure();
+        }
+        std::size_t written = 0;
+        if (SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &written) != 1) return failure();
+        return {};
+    }
+
+    // --- OpenSSL's view of input_ and output_ ---
+
+    static const BIO_METHOD* buffer_method() {
+        static const BIO_METHOD* const method = [] {
+            BIO_METHOD* m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "lockstep buffers");
+            LOCKSTEP_ASSERT(m != nullptr);
+            BIO_meth_set_read_ex(m, &read_input);
+            BIO_meth_set_write_ex(m, &write_output);
+            BIO_meth_set_ctrl(m, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
+            return m;
+        }();
+        return method;
+    }
+
+    static int read_input(BIO* bio, char* into, std::size_t size, std::size_t* count) noexcept {
+        byte_view& input = static_cast<tls_session*>(BIO_get_data(bio))->input_;
+        BIO_clear_retry_flags(bio);
+        *count = std::min(size, input.size());
+        if (*count == 0) {
+            BIO_set_retry_read(bio);
+            return 0;
+        }
+        std::memcpy(into, input.data(), *count);
+        input = input.subspan(*count);
+        return 1;
+    }
+
+    static int write_output(BIO* bio, const char* from, std::size_t size, std::size_t* count) noexcept {
+        byte_buffer& output = static_cast<tls_session*>(BIO_get_data(bio))->output_;
+        const byte_view bytes = as_bytes({from, size});
+        output.insert(output.end(), bytes.begin(), bytes.end());
+        *count = size;
+        return 1;
+    }
+
+    byte_view input_;
+    byte_buffer output_;
+    byte_buffer joined_;  ///< the plain bytes of a record that spans several buffers
+    openssl_ptr<SSL> ssl_;
+    std::uint64_t records_per_key_;
+    std::uint64_t records_ = 0;  ///< written with the current traffic key
+};
+
+}  // namespace lockstep::detail

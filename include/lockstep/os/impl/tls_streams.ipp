@@ -1,0 +1,105 @@
+#pragma once
+
+#include <lockstep/os/tls_streams.hpp>
+
+#include <lockstep/os/impl/tls_connection.hpp>
+
+#include <openssl/rand.h>
+
+#include <utility>
+
+namespace lockstep {
+namespace detail {
+
+template <class Secret>
+Secret new_random() {
+    Secret secret;
+    LOCKSTEP_ASSERT(RAND_priv_bytes(secret.bytes.data(), static_cast<int>(secret.bytes.size())) == 1);
+    return secret;
+}
+
+}  // namespace detail
+
+LOCKSTEP_DECL tls_stream::tls_stream(std::shared_ptr<detail::tls_connection> connection)
+    : connection_(std::move(connection)) {}
+
+LOCKSTEP_DECL tls_stream::~tls_stream() { close(); }
+
+LOCKSTEP_DECL void tls_stream::read(std::span<std::byte> into, unique_function<void(result<std::size_t>)> done) {
+    connection_->read(into, std::move(done));
+}
+
+LOCKSTEP_DECL void tls_stream::write(std::vector<shared_bytes> buffers, unique_function<void(error_code)> done) {
+    connection_->write(std::move(buffers), std::move(done));
+}
+
+LOCKSTEP_DECL void tls_stream::close() {
+    // A dropped callback may own this stream.
+    const auto kept = connection_;
+    kept->close();
+}
+
+LOCKSTEP_DECL public_key tls_stream::peer_key() const { return connection_->peer_key(); }
+
+LOCKSTEP_DECL bool tls_stream::has_received() const { return connection_->has_received(); }
+
+LOCKSTEP_DECL tls_streams::tls_streams(asio_runtime& rt, tls_streams_options options)
+    : runtime_(rt), options_(options), tcp_(rt, options.tcp) {}
+
+LOCKSTEP_DECL tls_streams::~tls_streams() {
+    for (const auto& [number, h] : handshakes_) runtime_.cancel(h.deadline);
+}
+
+LOCKSTEP_DECL private_key tls_streams::new_key() { return detail::new_random<private_key>(); }
+
+LOCKSTEP_DECL invitation_secret tls_streams::new_secret() { return detail::new_random<invitation_secret>(); }
+
+LOCKSTEP_DECL public_key tls_streams::set_key(const private_key& key) {
+    identity_ = std::make_shared<const detail::tls_identity>(key);
+    return identity_->key();
+}
+
+LOCKSTEP_DECL result<> tls_streams::listen(const std::string& address,
+                                           unique_function<void(std::shared_ptr<stream>)> accepted) {
+    return tcp_.listen(address, [this, accepted = std::move(accepted)](std::shared_ptr<asio_stream> tcp) {
+        auto connection = std::make_shared<detail::tls_connection>(runtime_, std::move(tcp), options_.records_per_key);
+        if (identity_) connection->accept(identity_);
+        accepted(std::make_shared<stream>(std::move(connection)));
+    });
+}
+
+LOCKSTEP_DECL void tls_streams::connect(const std::string& address, connected_handler connected) {
+    tcp_.connect(address, [this, connected = std::move(connected)](result<std::shared_ptr<asio_stream>> tcp) {
+        if (!tcp) return connected(tcp.error());
+        connected(std::make_shared<stream>(
+            std::make_shared<detail::tls_connection>(runtime_, std::move(*tcp), options_.records_per_key)));
+    });
+}
+
+LOCKSTEP_DECL void tls_streams::connect_secure(const std::string& address, connected_handler connected) {
+    LOCKSTEP_ASSERT(identity_ != nullptr);
+    tcp_.connect(address, [this, connected = std::move(connected)](result<std::shared_ptr<asio_stream>> tcp) mutable {
+        if (tcp) begin_handshake(std::move(*tcp), std::move(connected));
+        else connected(tcp.error());
+    });
+}
+
+LOCKSTEP_DECL void tls_streams::begin_handshake(std::shared_ptr<asio_stream> tcp, connected_handler connected) {
+    const std::uint64_t number = ++last_handshake_;
+    const auto connection =
+        std::make_shared<detail::tls_connection>(runtime_, std::move(tcp), options_.records_per_key);
+    const timer_id deadline = runtime_.schedule(runtime_.now() + options_.handshake_timeout,
+                                                [this, number] { end_handshake(number, errc::timed_out); });
+    handshakes_.emplace(number, handshake{std::make_shared<stream>(connection), deadline, std::move(connected)});
+    connection->dial(*identity_, [this, number](error_code error) { end_handshake(number, error); });
+}
+
+LOCKSTEP_DECL void tls_streams::end_handshake(std::uint64_t number, error_code error) {
+    handshake ended = std::move(handshakes_.at(number));
+    handshakes_.erase(number);
+    runtime_.cancel(ended.deadline);
+    if (error) ended.connected(error);
+    else ended.connected(std::move(ended.dialled));
+}
+
+}  // namespace lockstep

@@ -1,0 +1,61 @@
+// A transport in a test, and everything that it has reported.
+#pragma once
+
+#include <lockstep/concepts/transport.hpp>
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::testing {
+
+/// Must not move after callbacks() was called.
+template <class Transport>
+struct watched_transport {
+    struct join_request {
+        public_key key;
+        shared_bytes bytes;
+        unique_function<void(shared_bytes)> answer;
+    };
+
+    transport_callbacks callbacks() {
+        transport_callbacks c;
+        c.frame = [this](node_id, channel, shared_bytes frame) { note(frames, std::move(frame)); };
+        c.connected = [this](const hello& h) { note(hellos, h); };
+        c.disconnected = [this](node_id n) { note(lost, n); };
+        c.problem = [this](std::string text) { note(problems, std::move(text)); };
+        c.removed = [this](node_id by) { note(removed_by, by); };
+        c.join = [this](const public_key& key, shared_bytes bytes, unique_function<void(shared_bytes)> answer) {
+            note(joins, join_request{key, std::move(bytes), std::move(answer)});
+        };
+        return c;
+    }
+
+    bool reaches(std::uint64_t node, channel on = channel::control) const {
+        return link->is_connected(node_id(node), on);
+    }
+    /// Whether there is exactly one problem, and it contains `text`.
+    bool reported_only(const char* text) const {
+        return problems.size() == 1 && problems[0].find(text) != std::string::npos;
+    }
+
+    std::unique_ptr<Transport> link;
+    std::vector<shared_bytes> frames;
+    std::vector<hello> hellos;
+    std::vector<node_id> lost;
+    std::vector<std::string> problems;
+    std::vector<node_id> removed_by;
+    std::vector<join_request> joins;
+    std::function<void()> in_callback;  ///< if set, runs at the end of each callback
+
+private:
+    template <class T>
+    void note(std::vector<T>& all, T one) {
+        all.push_back(std::move(one));
+        if (in_callback) in_callback();
+    }
+};
+
+}  // namespace lockstep::testing

@@ -1,0 +1,99 @@
+// Owns the connections that a transport has accepted: a bounded number of strangers, and those of admitted peers.
+#pragma once
+
+#include <lockstep/transport/accepted_link.hpp>
+#include <lockstep/transport/admission.hpp>
+#include <lockstep/transport/hub.hpp>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace lockstep::framing {
+
+/// Of the connections that passed the handshake, it keeps one per peer and channel. Must be owned by a shared_ptr.
+template <class Runtime, class Stream>
+class acceptor : public std::enable_shared_from_this<acceptor<Runtime, Stream>> {
+public:
+    using link = accepted_link<Runtime, Stream>;
+
+    explicit acceptor(std::shared_ptr<hub<Runtime>> h) : hub_(std::move(h)) {}
+
+    void accept(std::shared_ptr<Stream> stream) {
+        strangers_.push_back(std::make_shared<link>(hub_, this->weak_from_this(), std::move(stream)));
+        const auto added = strangers_.back();
+        added->start();
+        if (strangers_.size() > hub_->options.strangers_max) close_a_stranger();
+    }
+
+    /// Whether `who` has the disk id that the peer sent on its latest control connection. If not, a bulk connection is
+    /// refused: the peer may have restarted with a new disk, and its data must not be attributed to the old disk.
+    bool has_control_from(const hello& who) const {
+        const auto known = control_disks_.find(who.node);
+        return known != control_disks_.end() && known->second == who.disk;
+    }
+
+    /// Registers a connection that passed its handshake. It replaces any older connection of the same peer and channel,
+    /// which must have broken unnoticed. If the peer has a new disk id, its old bulk connection is closed too.
+    void identified(std::shared_ptr<link> l, const hello& who, channel on) {
+        std::erase(strangers_, l);
+        replace({who.node, on}, std::move(l));
+        if (on == channel::bulk) return;
+        if (!has_control_from(who)) replace({who.node, channel::bulk}, nullptr);
+        control_disks_[who.node] = who.disk;
+    }
+
+    void gone(const link& l) {
+        std::erase_if(strangers_, [&](const auto& s) { return s.get() == &l; });
+        std::erase_if(members_, [&](const auto& m) { return m.second.get() == &l; });
+    }
+
+    /// Closes the connections that the hub's list no longer admits.
+    void peers_changed() {
+        std::vector<way> barred;
+        for (const auto& [from, l] : members_)
+            if (!l->is_admitted()) barred.push_back(from);
+        for (const way& from : barred) replace(from, nullptr);
+        std::erase_if(control_disks_, [&](const auto& d) { return find_peer(hub_->peers, d.first) == nullptr; });
+    }
+
+    void stop() {
+        for (const auto& s : std::exchange(strangers_, {})) s->close();
+        for (const auto& m : std::exchange(members_, {})) m.second->close();
+    }
+
+private:
+    using way = std::pair<node_id, channel>;
+
+    /// Closes the oldest stranger of the larger group: those that have sent nothing, or the others. So idle
+    /// connections, however fast they come, do not displace a member that is in the middle of its handshake.
+    void close_a_stranger() {
+        const auto idle =
+            std::count_if(strangers_.begin(), strangers_.end(), [](const auto& s) { return s->is_idle(); });
+        const bool of_idle = 2 * static_cast<std::size_t>(idle) > strangers_.size();
+        const auto oldest = std::find_if(strangers_.begin(), strangers_.end(),
+                                         [of_idle](const auto& s) { return s->is_idle() == of_idle; });
+        ++hub_->counters.rejected;
+        (*oldest)->close();
+        strangers_.erase(oldest);
+    }
+
+    void replace(way w, std::shared_ptr<link> l) {
+        std::shared_ptr<link> old;
+        if (const auto found = members_.find(w); found != members_.end()) {
+            old = std::move(found->second);
+            members_.erase(found);
+        }
+        if (l) members_.emplace(w, std::move(l));
+        if (old) old->close();
+    }
+
+    std::shared_ptr<hub<Runtime>> hub_;
+    std::vector<std::shared_ptr<link>> strangers_;  ///< oldest first; includes newcomers that wait for an answer
+    std::map<way, std::shared_ptr<link>> members_;
+    std::map<node_id, disk_id> control_disks_;  ///< the disk id that each peer sent on its latest control connection
+};
+
+}  // namespace lockstep::framing
