@@ -2,11 +2,13 @@
 #include <lockstep/http/admin_server.hpp>
 
 #include <tests/catch.hpp>
+#include <tests/os/temporary_directory.hpp>
 
 #include <boost/asio/write.hpp>
 #include <boost/json/parse.hpp>
 
 #include <chrono>
+#include <filesystem>
 #include <list>
 #include <set>
 #include <string>
@@ -35,6 +37,14 @@ struct served {
             else waiting.push_back(std::move(done));
         };
         hooks.removals = [this](const std::string& path, removal_choice) { return held.erase(path); };
+        hooks.invite = [](node_id replaces) {
+            if (replaces == node_id(7)) return invite_result{"", "node 7 is no member"};
+            return invite_result{"for-" + std::to_string(replaces.value), ""};
+        };
+        hooks.change_members = [this](member_change asked, duration, unique_function<void(change_result)> done) {
+            changes.push_back(asked);
+            done(changed);
+        };
         server.emplace(context, std::move(hooks));
         REQUIRE(server->listen("127.0.0.1", "0"));
     }
@@ -57,13 +67,21 @@ struct served {
     std::vector<std::int64_t> timeouts;
     std::optional<barrier_result> verdict = barrier_result{true, {}};
     std::list<unique_function<void(barrier_result)>> waiting;
+    std::vector<member_change> changes;
+    change_result changed{change_result::what::done, {}};
     std::optional<admin_server> server;
 };
 
 /// A connection that sends the given bytes unchanged.
 struct client {
     explicit client(served& s) : host(s), socket(io) {
-        socket.connect({asio::ip::make_address("127.0.0.1"), host.server->port()});
+        socket.connect(asio::ip::tcp::endpoint(asio::ip::make_address("127.0.0.1"), host.server->port()));
+        socket.non_blocking(true);
+    }
+    /// Connects to the Unix socket in `directory`.
+    client(served& s, const std::string& directory) : host(s), socket(io) {
+        const auto place = admin_socket::in(directory);
+        socket.connect(place.value().endpoint());
         socket.non_blocking(true);
     }
 
@@ -123,7 +141,7 @@ struct client {
 
     served& host;
     asio::io_context io;
-    asio::ip::tcp::socket socket;
+    asio::generic::stream_protocol::socket socket;
     std::string received;
     bool ended = false;
 };
@@ -508,4 +526,49 @@ TEST_CASE("a stopped server accepts no connections and answers open ones with an
     boost::system::error_code error;
     late.connect({asio::ip::make_address("127.0.0.1"), port}, error);
     CHECK(error == asio::error::connection_refused);
+}
+
+TEST_CASE("the Unix socket works in a directory of any depth, has mode 0600, and is gone after a stop") {
+    const testing::temporary_directory base;
+    const std::string directory = base.path() + "/" + std::string(GENERATE(1u, 200u), 'd');
+    const std::string file = directory + "/admin.sock";
+    std::filesystem::create_directory(directory);
+    REQUIRE(::mknod(file.c_str(), S_IFSOCK | 0666, 0) == 0);  // as a killed node or a restored backup leaves it
+    served s;
+    REQUIRE(s.server->listen_in(directory));
+    CHECK(std::filesystem::status(file).permissions() == std::filesystem::perms(0600));
+    CHECK(client(s, directory).ask("GET", "/status").result_int() == 200);
+    CHECK(client(s, directory).ask("POST", "/barrier").result_int() == 200);
+    s.server->stop();
+    CHECK(std::filesystem::is_empty(directory));
+}
+
+TEST_CASE("invitations and changes of members are refused on the port") {
+    served s;
+    for (const char* target : {"/invite", "/remove-member?node=2", "/transfer"})
+        CHECK(client(s).ask("POST", target).result_int() == 403);
+    CHECK(s.changes.empty());
+}
+
+TEST_CASE("the Unix socket passes on invitations and changes of members") {
+    const testing::temporary_directory base;
+    served s;
+    REQUIRE(s.server->listen_in(base.path()));
+    client owner(s, base.path());
+    CHECK(owner.ask("POST", "/invite").body() == R"({"invitation":"for-0"})");
+    CHECK(owner.ask("POST", "/invite?replace=2").body() == R"({"invitation":"for-2"})");
+    CHECK(owner.ask("POST", "/invite?replace=7").result_int() == 409);
+    for (const char* target : {"/invite?replace=x", "/invite?node=2", "/remove-member", "/transfer?all=true"})
+        CHECK(owner.ask("POST", target).result_int() == 400);
+    CHECK(s.changes.empty());
+
+    CHECK(owner.ask("POST", "/remove-member?node=3&force=true").result_int() == 200);
+    s.changed = {change_result::what::waiting, "node 2"};
+    CHECK(owner.ask("POST", "/transfer").body() == R"({"ok":false,"waiting_for":"node 2"})");
+    s.changed = {change_result::what::refused, "no"};
+    CHECK(owner.ask("POST", "/remove-member", R"({"node": 4})").result_int() == 409);
+    REQUIRE(s.changes.size() == 3);
+    CHECK((s.changes[0].kind == member_change::what::remove && s.changes[0].node == node_id(3) && s.changes[0].force));
+    CHECK((s.changes[1].kind == member_change::what::transfer && s.changes[1].node == no_node));
+    CHECK((s.changes[2].node == node_id(4) && !s.changes[2].force));
 }

@@ -10,6 +10,8 @@ namespace lockstep {
 
 LOCKSTEP_DECL std::string to_json(const node_status& status);
 LOCKSTEP_DECL std::string to_json(const barrier_result& result);
+LOCKSTEP_DECL std::string to_json(const invite_result& result);
+LOCKSTEP_DECL std::string to_json(const change_result& result);
 /// The answer to a request that failed.
 LOCKSTEP_DECL std::string error_json(const std::string& why);
 /// The bytes of a path that the status shows as `text`, with \xNN for bytes that are not UTF-8. Returns `text` itself if

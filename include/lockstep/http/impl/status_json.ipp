@@ -72,6 +72,20 @@ inline boost::json::array to_json_array(const std::vector<conflict_copy>& copies
     return out;
 }
 
+inline boost::json::array to_json_array(const std::vector<member_status>& members) {
+    boost::json::array out;
+    for (const auto& one : members)
+        out.push_back(boost::json::object{{"id", one.id.value},
+                                          {"address", json_text(one.address)},
+                                          {"key", one.key.empty() ? std::string() : one.key.to_string()},
+                                          {"voter", one.voter},
+                                          {"counts", one.counts},
+                                          {"joining", one.joining},
+                                          {"leaving", one.leaving},
+                                          {"replaces", one.replaces.value}});
+    return out;
+}
+
 inline boost::json::value to_json_value(const std::optional<waiting_barrier>& barrier) {
     if (!barrier) return nullptr;
     return boost::json::object{{"age_ms", milliseconds(barrier->age)}, {"missing", json_text(barrier->missing)}};
@@ -150,6 +164,9 @@ LOCKSTEP_DECL std::string to_json(const node_status& s) {
         {"unwritable", detail::to_json_array(s.unwritable)},
         {"conflict_copies", detail::to_json_array(s.conflict_copies)},
         {"barrier", detail::to_json_value(s.barrier)},
+        {"members", detail::to_json_array(s.members.list)},
+        {"encrypted", s.members.encrypted},
+        {"may_fail", s.members.may_fail},
     };
     return boost::json::serialize(out);
 }
@@ -163,6 +180,16 @@ LOCKSTEP_DECL std::string to_json(const barrier_result& result) {
                                                       {"reason", reason},
                                                       {"missing", detail::json_text(result.missing)},
                                                       {"not_waited_for", std::move(not_waited_for)}});
+}
+
+LOCKSTEP_DECL std::string to_json(const invite_result& result) {
+    return boost::json::serialize(boost::json::object{{"invitation", detail::json_text(result.invitation)}});
+}
+
+LOCKSTEP_DECL std::string to_json(const change_result& result) {
+    const bool is_done = result.outcome == change_result::what::done;
+    return boost::json::serialize(boost::json::object{
+        {"ok", is_done}, {"waiting_for", is_done ? std::string() : detail::json_text(result.text)}});
 }
 
 LOCKSTEP_DECL std::string error_json(const std::string& why) {

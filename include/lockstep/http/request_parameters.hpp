@@ -1,25 +1,30 @@
-// Reads the parameters of POST /barrier from a query or a JSON body. API: docs/formats/admin.md.
+// Reads the parameters of an admin request from a query or a JSON body. API: docs/formats/admin.md.
 #pragma once
 
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <initializer_list>
 #include <string_view>
 
 namespace lockstep::detail {
 
-struct barrier_parameters {
+struct request_parameters {
     std::uint64_t timeout_ms = 30000;
+    std::uint64_t node = 0;
     bool all = false;
+    bool force = false;
 
     /// Accepts "timeout_ms=N&all=true" and {"timeout_ms": N, "all": true}. Each parameter may be left out. Returns false
-    /// for any other text.
-    bool read(std::string_view text) {
+    /// for any other text, and for a parameter that is not `allowed`.
+    bool read(std::string_view text, std::initializer_list<std::string_view> allowed) {
         while (!trimmed(text).empty()) {
             const std::string_view parameter = text.substr(0, text.find_first_of("&,"));
             const auto equals = parameter.find_first_of("=:");
             if (equals == std::string_view::npos) return false;
-            if (!set(trimmed(parameter.substr(0, equals)), trimmed(parameter.substr(equals + 1)))) return false;
+            const std::string_view name = trimmed(parameter.substr(0, equals));
+            if (std::ranges::find(allowed, name) == allowed.end()) return false;
+            if (!set(name, trimmed(parameter.substr(equals + 1)))) return false;
             text.remove_prefix(std::min(parameter.size() + 1, text.size()));
         }
         return true;
@@ -34,13 +39,19 @@ private:
     }
 
     bool set(std::string_view name, std::string_view value) {
-        if (name == "all") {
-            all = value == "true" || value == "1";
-            return all || value == "false" || value == "0";
-        }
-        if (name != "timeout_ms") return false;
-        const char* const end = value.data() + value.size();
-        const auto parsed = std::from_chars(value.data(), end, timeout_ms);
+        if (name == "all") return parse(value, all);
+        if (name == "force") return parse(value, force);
+        return parse(value, name == "timeout_ms" ? timeout_ms : node);
+    }
+
+    static bool parse(std::string_view text, bool& flag) {
+        flag = text == "true" || text == "1";
+        return flag || text == "false" || text == "0";
+    }
+
+    static bool parse(std::string_view text, std::uint64_t& number) {
+        const char* const end = text.data() + text.size();
+        const auto parsed = std::from_chars(text.data(), end, number);
         return parsed.ec == std::errc{} && parsed.ptr == end;
     }
 };

@@ -1,0 +1,179 @@
+// Decides what the admin server answers to each request. Does no I/O. API: docs/formats/admin.md.
+#pragma once
+
+#include <lockstep/http/admin_hooks.hpp>
+#include <lockstep/http/foreign_requests.hpp>
+#include <lockstep/http/request_parameters.hpp>
+#include <lockstep/http/status_json.hpp>
+
+#include <boost/beast/http/message.hpp>
+#include <boost/beast/http/string_body.hpp>
+
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace lockstep::detail {
+
+using http_status = boost::beast::http::status;
+using http_request = boost::beast::http::request<boost::beast::http::string_body>;
+
+/// How a connection has reached the server.
+enum class admin_caller : std::uint8_t {
+    network,     ///< a port on an address other than loopback
+    loopback,    ///< a port on a loopback address
+    owner,       ///< the Unix socket, as the node's user or as root
+    other_user,  ///< the Unix socket, as anybody else
+};
+
+struct admin_answer {
+    http_status status = http_status::ok;
+    std::string body;
+    const char* allow = nullptr;  ///< the header Allow, if any
+
+    static admin_answer failure(http_status code, const std::string& why) { return {code, error_json(why)}; }
+};
+
+/// Begins a request that waits for the node; its argument receives the answer. Returns a function that ends the wait
+/// early, which may be empty.
+using admin_wait = unique_function<unique_function<void()>(unique_function<void(admin_answer)>)>;
+
+class admin_routes {
+public:
+    using reaction = std::variant<admin_answer, admin_wait>;
+    static constexpr std::uint64_t timeout_ms_max = 24 * 3600 * 1000ull;
+
+    explicit admin_routes(admin_hooks hooks) : hooks_(std::move(hooks)) {}
+
+    void allow_host(std::string name) { host_names_.push_back(std::move(name)); }
+
+    /// An `admin_wait` refers to this object.
+    reaction react(const http_request& asked, admin_caller caller) {
+        using verb = boost::beast::http::verb;
+        const std::string target(asked.target());
+        const std::string path = target.substr(0, target.find('?'));
+        const std::string query = target == path ? std::string() : target.substr(path.size() + 1);
+        if (const std::string why = refusal(asked, path, caller); !why.empty())
+            return admin_answer::failure(http_status::forbidden, why);
+        if (path == "/status" || path == "/healthz") {
+            if (asked.method() != verb::get && asked.method() != verb::head)
+                return admin_answer{http_status::method_not_allowed, error_json("use GET"), "GET, HEAD"};
+            return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
+        }
+        const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
+        if (path != "/barrier" && !accepts && !restores && !changes_members(path))
+            return admin_answer::failure(
+                http_status::not_found,
+                "no such page; use /status, /healthz, /barrier, /accept-removals or /restore-removals");
+        if (asked.method() != verb::post)
+            return admin_answer{http_status::method_not_allowed, error_json("use POST"), "POST"};
+        if (path == "/barrier") return barrier(query, asked.body());
+        if (path == "/invite") return invite(query, asked.body());
+        if (path == "/remove-member") return change(member_change::what::remove, query, asked.body());
+        if (path == "/transfer") return change(member_change::what::transfer, query, asked.body());
+        // Ignoring "?path=x" would decide all paths.
+        if (target != path) return bad_request(path + " takes no query: send the path as the body");
+        return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
+    }
+
+private:
+    static admin_answer bad_request(const std::string& why) {
+        return admin_answer::failure(http_status::bad_request, why);
+    }
+
+    static bool changes_members(const std::string& path) {
+        return path == "/invite" || path == "/remove-member" || path == "/transfer";
+    }
+
+    /// Why this caller may not send this request. Empty if it may.
+    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller) const {
+        namespace http = boost::beast::http;
+        if (caller == admin_caller::owner) return {};
+        if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
+        if (changes_members(path)) return path + " is answered only on the node's Unix socket";
+        const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
+        if (caller == admin_caller::loopback && path != "/healthz" && is_foreign_host(host, host_names_))
+            return "the Host " + host +
+                   " is not a name of this node: use its IP address, or allow the name (--admin-host)";
+        const bool has_origin = asked.count(http::field::origin) != 0;
+        if (asked.method() == http::verb::post && has_origin && is_foreign_origin(origin, host))
+            return "a page of another site may not send this request";
+        return {};
+    }
+
+    admin_answer health() {
+        const node_status s = hooks_.status();
+        if (s.leader != no_node && s.works()) return {http_status::ok, R"({"ok":true})"};
+        return admin_answer::failure(http_status::service_unavailable,
+                                     s.waiting_for.empty() ? "no leader" : "waiting for " + s.waiting_for);
+    }
+
+    admin_answer decide_removals(const std::string& path, removal_choice choice) {
+        auto& decide = hooks_.removals;
+        std::size_t paths = decide ? decide(path, choice) : 0;
+        const std::string unescaped = path_shown_as(path);
+        if (decide && paths == 0 && unescaped != path) paths = decide(unescaped, choice);
+        return {http_status::ok, "{\"paths\":" + std::to_string(paths) + "}"};
+    }
+
+    reaction barrier(const std::string& query, const std::string& body) {
+        request_parameters given;
+        const auto read = [&](const std::string& text) { return given.read(text, {"timeout_ms", "all"}); };
+        // Beside a query the body is ignored, unless that would lose `all`.
+        const bool reads_body = query.empty() || body.find("all") != std::string::npos;
+        if ((reads_body && !read(body)) || !read(query) || given.timeout_ms > timeout_ms_max)
+            return bad_request("timeout_ms must be a number of milliseconds, and all must be true or false");
+        if (given.all && !hooks_.open_scoped_barrier) return bad_request("this node has no barrier for all members");
+        return admin_wait([this, given](unique_function<void(admin_answer)> answer) -> unique_function<void()> {
+            auto done = [send = std::move(answer)](const barrier_result& ended) mutable {
+                send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended)});
+            };
+            const duration timeout = std::chrono::milliseconds(given.timeout_ms);
+            const auto scope = given.all ? barrier_scope::all_members : barrier_scope::reachable_nodes;
+            if (hooks_.open_scoped_barrier) return hooks_.open_scoped_barrier(timeout, scope, std::move(done));
+            if (hooks_.open_barrier) return hooks_.open_barrier(timeout, std::move(done));
+            hooks_.barrier(timeout, std::move(done));
+            return {};
+        });
+    }
+
+    admin_answer invite(const std::string& query, const std::string& body) {
+        request_parameters given;
+        if (!given.read(body, {"replace"}) || !given.read(query, {"replace"}))
+            return bad_request("replace must be the id of a member");
+        if (!hooks_.invite) return bad_request("this node cannot invite");
+        const invite_result made = hooks_.invite(node_id(given.node));
+        if (made.invitation.empty()) return admin_answer::failure(http_status::conflict, made.refusal);
+        return {http_status::ok, to_json(made)};
+    }
+
+    reaction change(member_change::what kind, const std::string& query, const std::string& body) {
+        request_parameters given;
+        const auto read = [&](const std::string& text) { return given.read(text, {"node", "force", "timeout_ms"}); };
+        if (!read(body) || !read(query) || given.timeout_ms > timeout_ms_max ||
+            (kind == member_change::what::remove && given.node == 0))
+            return bad_request(
+                "node must be the id of a member, timeout_ms a number of milliseconds, and force true or false");
+        if (!hooks_.change_members) return bad_request("this node cannot change members");
+        return admin_wait([this, kind, given](unique_function<void(admin_answer)> answer) {
+            hooks_.change_members(
+                member_change{kind, node_id(given.node), given.force},
+                duration(std::chrono::milliseconds(given.timeout_ms)),
+                [send = std::move(answer)](const change_result& ended) mutable { send(answer_to(ended)); });
+            return unique_function<void()>();
+        });
+    }
+
+    static admin_answer answer_to(const change_result& ended) {
+        if (ended.outcome == change_result::what::refused)
+            return admin_answer::failure(http_status::conflict, ended.text);
+        const bool is_done = ended.outcome == change_result::what::done;
+        return {is_done ? http_status::ok : http_status::gateway_timeout, to_json(ended)};
+    }
+
+    admin_hooks hooks_;
+    std::vector<std::string> host_names_;
+};
+
+}  // namespace lockstep::detail
