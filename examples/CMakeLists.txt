@@ -23,17 +23,18 @@ add_library(lockstep_real_node STATIC ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
 
+set(main_sources lockstep/main.cpp lockstep/command_line.cpp)
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
-list(REMOVE_ITEM sources lockstep/main.cpp ${node_sources})
+list(REMOVE_ITEM sources ${main_sources} ${node_sources})
 add_library(lockstep_program STATIC ${sources})
 target_link_libraries(lockstep_program
     PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog range-v3::range-v3 PRIVATE lockstep_warnings lockstep_quick_build)
 # The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
-set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON)
+set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 set_source_files_properties(lockstep/printable.cpp lockstep/run_log.cpp lockstep/status_text.cpp
-    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    lockstep/members_text.cpp lockstep/first_copy.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-add_executable(lockstep_main lockstep/main.cpp)
+add_executable(lockstep_main ${main_sources})
 set_target_properties(lockstep_main PROPERTIES OUTPUT_NAME lockstep RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 target_link_libraries(lockstep_main PRIVATE lockstep_program lockstep_warnings lockstep_quickest_build)
 install(TARGETS lockstep_main)

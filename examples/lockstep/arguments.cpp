@@ -30,6 +30,12 @@ double milliseconds_in(std::string_view unit) {
 
 }  // namespace
 
+bool parse_id(const std::string& text, lockstep::node_id& out) {
+    if (text.empty() || text.size() > 18 || text.find_first_not_of("0123456789") != std::string::npos) return false;
+    out = lockstep::node_id(std::stoull(text));
+    return out != lockstep::no_node;
+}
+
 bool parse_address(std::string text, address& out) {
     constexpr std::string_view scheme = "http://";
     if (text.starts_with(scheme)) {

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,9 @@ struct address {
     std::string port;
     std::string text() const { return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + port; }
 };
+
+/// Parses a node id: a positive number of at most 18 digits, so that it fits into a signed 64-bit integer.
+bool parse_id(const std::string& text, lockstep::node_id& out);
 
 /// Parses "host:port", "[v6]:port" or ":port" (of 127.0.0.1), also after "http://". Returns false for anything else.
 bool parse_address(std::string text, address& out);
@@ -28,19 +32,30 @@ bool parse_size(const std::string& text, std::uint64_t& out);
 
 struct run_settings {
     lockstep::node_options node;
-    address admin;
+    std::optional<address> admin;
     std::vector<std::string> admin_hosts;
     std::string log_level = "info";
 };
 
 int run(run_settings settings);  ///< runs a node until SIGTERM or SIGINT
+int leave(const std::string& directory);
+
+/// The running node that a command asks: the one at `admin`, or else the one that replicates `directory`.
+struct node_target {
+    std::optional<address> admin;
+    std::optional<std::string> directory;  ///< a replicated directory or one below it; if not set, the current one
+};
+
 enum class status_form : std::uint8_t { summary, verbose, json };
-int print_status(const address& admin, status_form form);
-int wait_for_barrier(const address& admin, std::chrono::milliseconds timeout, lockstep::barrier_scope scope);
+int print_status(const node_target& node, status_form form);
+int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout, lockstep::barrier_scope scope);
 /// Exit status of `barrier` if some paths need a user to act first, and everything else has arrived.
 constexpr int needs_person = 3;
 /// `path` is written as in the output of `status`. An empty path means all held removals.
-int decide_removals(const address& admin, const std::string& path, lockstep::removal_choice choice);
+int decide_removals(const node_target& node, const std::string& path, lockstep::removal_choice choice);
+int print_members(const node_target& node, bool json);
+int invite(const node_target& node, lockstep::node_id replaces);
+int change_members(const node_target& node, lockstep::member_change change, std::chrono::milliseconds timeout);
 
 /// Prints one line to standard error, and returns `code`.
 int complain(const std::string& line, int code = 1);

@@ -18,22 +18,6 @@ struct observer {
 using policies = lockstep::tls_policies<observer>;
 static_assert(lockstep::policies<policies>, "see docs/concepts");
 
-/// The message for a failed start, prefixed with the command-line option that caused the error.
-std::string explain(const lockstep::start_result& result) {
-    using option = lockstep::start_option;
-    switch (result.option) {
-        case option::directory: return "--dir " + result.text;
-        case option::state_directory: return "--state " + result.text;
-        case option::listen: return "--listen: " + result.text;
-        case option::peers: return "--peer: " + result.text;
-        case option::watcher: return "--watcher inotify: " + result.text;
-        case option::join: return "--join: " + result.text;
-        case option::advertise: return "--advertise: " + result.text;
-        case option::none: break;
-    }
-    return result.text;
-}
-
 }  // namespace
 
 struct real_node::parts {
@@ -63,9 +47,8 @@ void real_node::report_entries() {
     };
 }
 
-void real_node::start(lockstep::unique_function<void(std::string)> started) {
-    parts_->node.start(
-        [started = std::move(started)](lockstep::start_result result) mutable { started(explain(result)); });
+void real_node::start(lockstep::unique_function<void(lockstep::start_result)> started) {
+    parts_->node.start(std::move(started));
 }
 
 void real_node::stop() { parts_->node.stop(); }

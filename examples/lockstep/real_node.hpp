@@ -3,6 +3,7 @@
 
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/member/start_result.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/os/asio_runtime.hpp>
@@ -26,8 +27,7 @@ public:
 
     /// Reports each applied entry of the log, at level debug. Call it before start().
     void report_entries();
-    /// `started` is called once, with a one-line error message, or with an empty string on success.
-    void start(lockstep::unique_function<void(std::string)> started);
+    void start(lockstep::unique_function<void(lockstep::start_result)> started);
     void stop();
     std::uint64_t barrier(lockstep::duration timeout, lockstep::unique_function<void(lockstep::barrier_result)> done,
                           lockstep::barrier_scope scope = lockstep::barrier_scope::reachable_nodes);

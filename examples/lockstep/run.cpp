@@ -1,9 +1,12 @@
+// The command `run`: one node with its log and its admin server, until a signal or a fatal error.
 #include "commands.hpp"
+#include "first_copy.hpp"
 #include "option_names.hpp"
 #include "printable.hpp"
 #include "process_limits.hpp"
 #include "real_node.hpp"
 #include "run_log.hpp"
+#include "state_place.hpp"
 
 #include <lockstep/http/admin_server.hpp>
 #include <lockstep/node/status_changes.hpp>
@@ -30,89 +33,173 @@ spdlog::level::level_enum level_of(lockstep::report::level severity) {
     return spdlog::level::critical;
 }
 
-void write(run_log& log, const lockstep::report& r) {
-    log.lines().log(level_of(r.severity), "{}", printable(with_option_names(r.text)));
+/// The option that a failed start is about, as the beginning of its message. `given` has what the user wrote.
+std::string option_prefix(lockstep::start_option about, const lockstep::node_options& given) {
+    using option = lockstep::start_option;
+    switch (about) {
+        case option::directory: return given.id == lockstep::no_node ? "" : "--dir ";
+        case option::state_directory: return given.state_directory.empty() ? "" : "--state ";
+        case option::listen: return "--listen: ";
+        case option::peers: return "--peer: ";
+        case option::watcher: return "--watcher inotify: ";
+        case option::join: return "--join: ";
+        case option::advertise: return "--advertise: ";
+        case option::none: break;
+    }
+    return {};
 }
 
-/// Asks the other nodes for their progress each second, and logs problems that began or ended.
-class watch {
-public:
-    watch(lockstep::asio_runtime& rt, real_node& node, run_log& log)
-        : rt_(rt), node_(node), log_(log), timer_(rt.context()) {}
+/// Replaces the library's advice for a directory that must leave its cluster with the command for that.
+std::string with_leave_advice(std::string text, const std::string& directory) {
+    constexpr std::string_view advice = "give it a new state directory";
+    const auto at = text.rfind(advice);
+    return at == std::string::npos ? text : text.replace(at, advice.size(), "run " + leave_command(directory));
+}
 
-    void start() {
-        node_.ask_peers();
-        for (const lockstep::report& change : changes_.update(node_.status(), rt_.now())) write(log_, change);
-        timer_.expires_after(std::chrono::seconds(1));
-        timer_.async_wait([this](boost::system::error_code cancelled) {
-            if (!cancelled) start();
-        });
-    }
-
-private:
-    lockstep::asio_runtime& rt_;
-    real_node& node_;
-    run_log& log_;
-    boost::asio::steady_timer timer_;
-    lockstep::status_changes changes_;
-};
-
-int run_node(const run_settings& settings, run_log& log) {
-    lockstep::asio_runtime rt;
-    int code = 0;
-    real_node node(rt, settings.node, [&](const lockstep::report& r) {
-        if (r.severity != lockstep::report::level::fatal) return write(log, r);
-        code = log.complain(r.text);
-        rt.post([&] { rt.stop(); });
-    });
-
-    boost::asio::signal_set signals(rt.context(), SIGTERM, SIGINT);
-    signals.async_wait([&](boost::system::error_code error, int) {
-        if (error) return;
-        log.lines().info("stopping");
-        rt.stop();
-    });
-
+lockstep::admin_hooks hooks_of(real_node& node) {
     lockstep::admin_hooks hooks;
-    hooks.status = [&] {
+    hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status
         return node.status();
     };
-    hooks.open_scoped_barrier = [&](lockstep::duration timeout, lockstep::barrier_scope scope,
-                                    lockstep::unique_function<void(lockstep::barrier_result)> done) {
+    hooks.open_scoped_barrier = [&node](lockstep::duration timeout, lockstep::barrier_scope scope,
+                                        lockstep::unique_function<void(lockstep::barrier_result)> done) {
         const std::uint64_t number = node.barrier(timeout, std::move(done), scope);
         return [&node, number] { node.give_up_barrier(number); };
     };
-    hooks.removals = [&](const std::string& path, lockstep::removal_choice choice) {
+    hooks.removals = [&node](const std::string& path, lockstep::removal_choice choice) {
         return node.decide_removals(path, choice);
     };
-    // Check the ports before the node creates any files.
-    lockstep::admin_server admin(rt.context(), std::move(hooks));
-    for (const std::string& name : settings.admin_hosts) admin.allow_host(name);
-    if (auto listening = admin.listen(settings.admin.host, settings.admin.port); !listening)
-        return log.complain("--admin " + settings.admin.text() + ": " + listening.error().message());
-    {
-        lockstep::asio_streams probe(rt);
-        if (auto free = probe.listen(settings.node.listen, [](const auto&) {}); !free)
-            return log.complain("--listen " + settings.node.listen + ": " + free.error().message());
-    }
-    if (settings.log_level == "debug") node.report_entries();
-    watch watching(rt, node, log);
-    node.start([&](const std::string& problem) {
-        if (problem.empty()) {
-            watching.start();
-            log.lines().info("serving {}: listening for other nodes on {}, for admin requests on {}",
-                             settings.node.directory, settings.node.listen, settings.admin.text());
-            return;
-        }
-        code = log.complain(problem);
-        rt.stop();
-    });
-    rt.run();
-    admin.stop();
-    node.stop();
-    return code;
+    return hooks;
 }
+
+class running_node {
+public:
+    /// `options` are those of `settings`, with the state's place. `directory` is the real path of the directory.
+    running_node(const run_settings& settings, const lockstep::node_options& options, std::string directory,
+                 run_log& log)
+        : settings_(settings), directory_(std::move(directory)), is_apart_(!options.state_directory.empty()),
+          state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log),
+          node_(rt_, options, [this](const lockstep::report& r) { observe(r); }),
+          admin_(rt_.context(), hooks_of(node_)), signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()),
+          first_copy_(state_) {}
+
+    /// Returns the exit status.
+    int run() {
+        if (const std::string problem = open_ports(); !problem.empty()) return log_.complain(problem);
+        if (settings_.log_level == "debug") node_.report_entries();
+        const bool is_first_start =
+            settings_.node.id == lockstep::no_node && is_apart_ && recorded_directory(state_).empty();
+        if (is_first_start) first_size_ = disk_use_of(directory_);
+        await_signal();
+        node_.start([this](const lockstep::start_result& result) { result.code ? refused(result) : started(); });
+        rt_.run();
+        admin_.stop();
+        node_.stop();
+        return code_;
+    }
+
+private:
+    using level = lockstep::report::level;
+
+    /// Checks the ports before the node creates any files. Returns an error message, or nothing.
+    std::string open_ports() {
+        for (const std::string& name : settings_.admin_hosts) admin_.allow_host(name);
+        if (const auto& port = settings_.admin)
+            if (auto listening = admin_.listen(port->host, port->port); !listening)
+                return "--admin " + port->text() + ": " + listening.error().message();
+        if (settings_.node.listen.empty()) return {};
+        lockstep::asio_streams probe(rt_);
+        const auto free = probe.listen(settings_.node.listen, [](const auto&) {});
+        return free ? "" : "--listen " + settings_.node.listen + ": " + free.error().message();
+    }
+
+    void refused(const lockstep::start_result& result) {
+        std::string text = option_prefix(result.option, settings_.node) + result.text;
+        const bool lacks_marker =
+            result.option == lockstep::start_option::directory && result.code == lockstep::errc::not_found;
+        if (lacks_marker && settings_.node.id == lockstep::no_node)
+            text += " To start afresh there, run " + leave_command(directory_);
+        fail(text);
+    }
+
+    void started() {
+        log_.set_prefix("node " + std::to_string(node_.status().id.value));
+        if (auto recorded = is_apart_ ? record_directory(state_, directory_) : lockstep::result<>(); !recorded)
+            write(level::warning, "cannot write " + state_ + "/" + std::string(directory_record_name) + ": " +
+                                      recorded.error().message());
+        if (auto listening = admin_.listen_in(state_); !listening) {
+            const std::string why = "cannot create a socket in " + state_ + ": " + listening.error().message();
+            if (!settings_.admin)
+                return fail(why + ". Give the node an --admin address, or move its state to another disk");
+            write(level::warning, why + ". Commands reach this node only with --admin, and cannot change members");
+        }
+        if (first_size_) tell_state_place();
+        watch();
+        write(level::info, serving_text());
+    }
+
+    void tell_state_place() {
+        write(level::info, "this node keeps its key, its log and a second copy of the files in " + state_);
+        if (auto warning = room_warning(state_, *first_size_); !warning.empty()) write(level::warning, warning);
+    }
+
+    std::string serving_text() const {
+        const std::string& listen = settings_.node.listen;
+        const std::string start = "serving " + settings_.node.directory + ": ";
+        if (listen.empty())
+            return start + "without --listen, no other node can connect" +
+                   (settings_.admin ? "; listening for admin requests on " + settings_.admin->text() : "");
+        return start + "listening for other nodes on " + listen +
+               (settings_.admin ? ", for admin requests on " + settings_.admin->text() : "");
+    }
+
+    /// Asks the other nodes for their progress each second, and logs problems that began or ended.
+    void watch() {
+        node_.ask_peers();
+        const lockstep::node_status status = node_.status();
+        for (const lockstep::report& change : changes_.update(status, rt_.now())) observe(change);
+        for (const lockstep::report& progress : first_copy_.update(status, rt_.now())) observe(progress);
+        timer_.expires_after(std::chrono::seconds(1));
+        timer_.async_wait([this](lockstep::error_code cancelled) {
+            if (!cancelled) watch();
+        });
+    }
+
+    void await_signal() {
+        signals_.async_wait([this](lockstep::error_code cancelled, int) {
+            if (cancelled) return;
+            write(level::info, "stopping");
+            rt_.stop();
+        });
+    }
+
+    void observe(const lockstep::report& r) { r.severity == level::fatal ? fail(r.text) : write(r.severity, r.text); }
+
+    void write(level severity, const std::string& text) {
+        log_.lines().log(level_of(severity), "{}", printable(with_option_names(text)));
+    }
+
+    void fail(const std::string& why) {
+        code_ = log_.complain(with_leave_advice(why, directory_));
+        rt_.post([this] { rt_.stop(); });
+    }
+
+    const run_settings& settings_;
+    std::string directory_;
+    bool is_apart_;
+    std::string state_;
+    run_log& log_;
+    lockstep::asio_runtime rt_;
+    real_node node_;
+    lockstep::admin_server admin_;
+    boost::asio::signal_set signals_;
+    boost::asio::steady_timer timer_;
+    lockstep::status_changes changes_;
+    first_copy first_copy_;
+    std::optional<std::uint64_t> first_size_;  ///< at the first start: the disk use of the directory
+    int code_ = 0;
+};
 
 }  // namespace
 
@@ -121,8 +208,16 @@ int run(run_settings settings) {
     // can then name the peer or file.
     for (const int ignored : {SIGPIPE, SIGXFSZ}) std::signal(ignored, SIG_IGN);
     use_process_limits(settings.node);
-    run_log log("node " + std::to_string(settings.node.id.value), settings.log_level);
-    return log.end(run_node(settings, log));
+    lockstep::node_options options = settings.node;
+    const auto directory = real_directory(options.directory);
+    if (!directory)
+        return complain(option_prefix(lockstep::start_option::directory, options) + options.directory + ": " +
+                        directory.error().message());
+    if (const std::string problem = place_state(*directory, options); !problem.empty()) return complain(problem);
+    run_log log(options.id == lockstep::no_node ? "node" : "node " + std::to_string(options.id.value),
+                settings.log_level);
+    const int code = running_node(settings, options, *directory, log).run();
+    return log.end(code);
 }
 
 }  // namespace program

@@ -35,8 +35,9 @@ private:
 };
 
 std::shared_ptr<spdlog::async_logger> logger_of(const std::shared_ptr<spdlog::details::thread_pool>& writer,
-                                                spdlog::sink_ptr sink, const std::string& pattern) {
-    auto made = std::make_shared<spdlog::async_logger>("lockstep", std::move(sink), writer,
+                                                spdlog::sink_ptr sink, const std::string& name,
+                                                const std::string& pattern) {
+    auto made = std::make_shared<spdlog::async_logger>(name, std::move(sink), writer,
                                                        spdlog::async_overflow_policy::overrun_oldest);
     made->set_pattern(pattern);
     return made;
@@ -46,8 +47,8 @@ std::shared_ptr<spdlog::async_logger> logger_of(const std::shared_ptr<spdlog::de
 
 run_log::run_log(const std::string& prefix, const std::string& level)
     : writer_(std::make_shared<spdlog::details::thread_pool>(lines_max, 1)),
-      out_(logger_of(writer_, std::make_shared<counting_sink>(*writer_), "%Y-%m-%d %H:%M:%S.%e " + prefix + " %l: %v")),
-      errors_(logger_of(writer_, std::make_shared<spdlog::sinks::stderr_sink_st>(), "lockstep: %v")) {
+      out_(logger_of(writer_, std::make_shared<counting_sink>(*writer_), prefix, "%Y-%m-%d %H:%M:%S.%e %n %l: %v")),
+      errors_(logger_of(writer_, std::make_shared<spdlog::sinks::stderr_sink_st>(), "lockstep", "%n: %v")) {
     out_->set_level(spdlog::level::from_str(level));
 }
 

@@ -23,6 +23,7 @@ public:
     run_log(const std::string& prefix, const std::string& level);
 
     spdlog::logger& lines() { return *out_; }
+    void set_prefix(const std::string& prefix) { out_ = out_->clone(prefix); }
     /// Writes "lockstep: <line>" to standard error. Returns 1, the exit status of a failure.
     int complain(const std::string& line);
 
@@ -32,7 +33,7 @@ public:
 
 private:
     std::shared_ptr<spdlog::details::thread_pool> writer_;
-    std::shared_ptr<spdlog::async_logger> out_;
+    std::shared_ptr<spdlog::logger> out_;
     std::shared_ptr<spdlog::async_logger> errors_;
 };
 

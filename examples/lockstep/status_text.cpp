@@ -1,13 +1,11 @@
 #include "status_text.hpp"
 
+#include "cluster_view.hpp"
+#include "figures.hpp"
 #include "json_fields.hpp"
-
-#include <range/v3/range/conversion.hpp>
-#include <range/v3/view/filter.hpp>
 
 #include <algorithm>
 #include <cstdint>
-#include <ctime>
 #include <map>
 #include <string_view>
 #include <vector>
@@ -15,42 +13,10 @@
 namespace program {
 namespace {
 
-using boost::json::object;
-using std::chrono::milliseconds;
-using wall_time = std::chrono::system_clock::time_point;
+using namespace view;
 
 constexpr std::size_t paths_shown_max = 10;
 constexpr std::size_t title_columns = 12;
-/// A node that has sent nothing for this time counts as unreachable.
-constexpr milliseconds silence_max = std::chrono::seconds(5);
-constexpr milliseconds brief = std::chrono::seconds(2);  ///< edits normally arrive within this time
-
-milliseconds time_of(const object& from, std::string_view key) {
-    return milliseconds(static_cast<std::int64_t>(number_of(from, key)));
-}
-
-/// Formats a number with thousands separators: "12,408".
-std::string grouped(std::uint64_t number) {
-    std::string text = std::to_string(number);
-    for (std::size_t at = text.size(); at > 3; at -= 3) text.insert(at - 3, ",");
-    return text;
-}
-
-std::string counted(std::uint64_t count, std::string_view one, std::string_view many) {
-    return grouped(count) + " " + std::string(count == 1 ? one : many);
-}
-
-/// Returns a text such as " since 10:32", with the date if `age` is 20 hours or more. Returns an empty string if `age`
-/// is 0, which means very recent or unknown.
-std::string since(milliseconds age, wall_time now) {
-    if (age <= milliseconds(0)) return {};
-    const std::time_t at = std::chrono::system_clock::to_time_t(now - age);
-    std::tm local{};
-    ::localtime_r(&at, &local);
-    char text[32];
-    const char* const format = age < std::chrono::hours(20) ? " since %H:%M" : " since %b %e, %H:%M";
-    return {text, std::strftime(text, sizeof text, format, &local)};
-}
 
 /// How long a node has lacked a change or has been blocked; 0 if the delay is normal for an edit in transit.
 milliseconds delay_of(const object& node) {
@@ -60,72 +26,10 @@ milliseconds delay_of(const object& node) {
 
 std::string name_of(const object& node) { return "node " + text_of(node, "id"); }
 
-// --- one node --------------------------------------------------------------------------------------------------------
-
-/// The text under `key`. Empty if the key is missing, as in the status of a node of an earlier release.
-std::string reason_of(const object& peer, std::string_view key) {
-    return peer.contains(key) ? text_of(peer, key) : std::string();
-}
-
 /// Returns a text such as "waits for a leader since 10:32".
 std::string waits_text(const object& node, wall_time now) {
     return "waits for " + reason_of(node, "waiting_for") + since(delay_of(node), now);
 }
-
-enum class standing : std::uint8_t {
-    in_step,
-    catching_up,  ///< the peer lacks only recent edits, or has not reported its progress yet
-    behind,
-    waiting,  ///< the peer cannot replicate, for example because its directory is gone
-    unreachable,
-    unknown,  ///< the queried node runs an earlier release, which does not report the progress of peers
-};
-
-standing standing_of(const object& peer) {
-    if (!is_true(peer, "connected")) return standing::unreachable;
-    if (!peer.contains("synced")) return standing::unknown;
-    if (time_of(peer, "silent_ms") > silence_max) return standing::unreachable;
-    if (!reason_of(peer, "waiting_for").empty()) return standing::waiting;
-    // A node that lacks a file since its start has reached no log index yet.
-    if (number_of(peer, "synced") == 0)
-        return reason_of(peer, "unwritable").empty() ? standing::catching_up : standing::behind;
-    const milliseconds behind = time_of(peer, "behind_ms");
-    return behind > brief ? standing::behind : behind > milliseconds(0) ? standing::catching_up : standing::in_step;
-}
-
-struct cluster {
-    explicit cluster(const object& s) : status(s), peers(list_of(s, "peers")) {}
-
-    std::size_t size() const { return peers.size() + 1; }
-    std::size_t count(standing wanted) const {
-        std::size_t count = 0;
-        for (const auto* peer : peers) count += standing_of(*peer) == wanted ? 1 : 0;
-        return count;
-    }
-    std::vector<const object*> unreachable() const {
-        const auto is_unreachable = [](const object* peer) { return standing_of(*peer) == standing::unreachable; };
-        return peers | ranges::views::filter(is_unreachable) | ranges::to_vector;
-    }
-    /// The time since the last of the unreachable nodes fell silent. Requires at least one such node.
-    milliseconds shortest_silence() const {
-        milliseconds shortest = milliseconds::max();
-        for (const auto* peer : unreachable()) shortest = std::min(shortest, time_of(*peer, "silent_ms"));
-        return shortest;
-    }
-    std::size_t reachable() const { return size() - count(standing::unreachable); }
-    bool works() const {
-        const std::string state = text_of(status, "state");
-        return state == "ready" || state == "following";
-    }
-    bool has_leader() const { return number_of(status, "leader") != 0; }
-    std::uint64_t lacks(const object& node) const {
-        const std::uint64_t commit = number_of(status, "commit"), synced = number_of(node, "synced");
-        return commit > synced ? commit - synced : 0;
-    }
-
-    const object& status;
-    std::vector<const object*> peers;
-};
 
 // --- the summary line ------------------------------------------------------------------------------------------------
 
@@ -146,7 +50,8 @@ void add_own_problems(const cluster& all, wall_time now, std::vector<std::string
     add(number_of(counters, "unwritable_files"), "file cannot be written on", "files cannot be written on");
     add(number_of(counters, "held_files"), "file is missing on", "files are missing on");
     if (!problems.empty()) return;
-    if (all.lacks(all.status) != 0) problems.push_back(here + " " + lacks_text(all, all.status, now));
+    if (all.is_joining(all.status)) problems.push_back(here + " receives its first copy");
+    else if (all.lacks(all.status) != 0) problems.push_back(here + " " + lacks_text(all, all.status, now));
     const object& queues = group_of(all.status, "queue_depths");
     const std::uint64_t undecided = number_of(queues, "proposals") + number_of(queues, "large_edits");
     if (undecided != 0)
@@ -165,7 +70,9 @@ void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::s
     for (const auto* peer : all.peers) {
         const standing how = standing_of(*peer);
         if (how == standing::waiting) problems.push_back(name_of(*peer) + " " + waits_text(*peer, now));
-        if (how != standing::behind && how != standing::catching_up) continue;
+        if (how == standing::waiting || how == standing::unreachable) continue;
+        if (all.is_joining(*peer)) problems.push_back(name_of(*peer) + " receives its first copy");
+        if (all.is_joining(*peer) || (how != standing::behind && how != standing::catching_up)) continue;
         const bool starts = how == standing::catching_up && number_of(*peer, "synced") == 0;
         problems.push_back(name_of(*peer) + " " + (starts ? "is starting" : lacks_text(all, *peer, now)));
     }
@@ -186,12 +93,11 @@ std::string sentence(const cluster& all, wall_time now) {
     const std::string waiting_for = text_of(all.status, "waiting_for");
     if (!all.works()) return "Not in sync: " + name_of(all.status) + " " + waits_text(all.status, now);
     if (!all.has_leader()) {
-        if (all.reachable() <= all.size() / 2) {
-            const milliseconds lost = all.shortest_silence();
-            return "Not in sync: only " + std::to_string(all.reachable()) + " of " + std::to_string(all.size()) +
-                   " nodes " + (all.reachable() == 1 ? "is" : "are") + " reachable" + since(lost, now) +
-                   ", so edits wait";
-        }
+        const std::size_t voters = all.voters(), reachable = all.reachable_voters();
+        if (reachable < voters && reachable <= voters / 2)
+            return "Not in sync: only " + std::to_string(reachable) + " of " + std::to_string(voters) +
+                   (voters == all.size() ? " nodes " : " voters ") + (reachable == 1 ? "is" : "are") + " reachable" +
+                   since(all.shortest_silence(), now) + ", so edits wait";
         return "Not in sync: " + (waiting_for.empty() ? std::string("the nodes are electing a leader")
                                                       : name_of(all.status) + " " + waits_text(all.status, now));
     }
@@ -281,14 +187,22 @@ std::string own_line(const cluster& all, wall_time now) {
     return problems.empty() ? "in sync" : "not in sync";
 }
 
+/// Returns a text such as " (learner, joining)". Empty for an ordinary voter.
+std::string role_notes(const cluster& all, std::uint64_t id) {
+    const object& member = all.member(id);
+    std::string notes;
+    if (id == number_of(all.status, "leader")) notes += ", leader";
+    else if (!member.empty() && !is_true(member, "voter")) notes += ", learner";
+    for (const char* key : {"joining", "leaving"})
+        if (is_true(member, key)) notes += std::string(", ") + key;
+    return notes.empty() ? notes : " (" + notes.substr(2) + ")";
+}
+
 std::string node_lines(const cluster& all, wall_time now) {
-    const std::uint64_t leader = number_of(all.status, "leader"), self = number_of(all.status, "id");
-    std::map<std::uint64_t, std::string> lines{{self, own_line(all, now)}};
-    for (const auto* peer : all.peers) lines[number_of(*peer, "id")] = line_of(all, *peer, now);
     std::string text;
-    for (const auto& [id, line] : lines)
-        text += "node " + std::to_string(id) + (id == leader ? " (leader): " : ": ") + line + "\n";
-    return text;
+    for (const auto& [id, line] : progress_of_nodes(all.status, now))
+        text += "node " + std::to_string(id) + role_notes(all, id) + ": " + line + "\n";
+    return all.members.empty() ? text : text + "\n" + links_text(all.status) + "\n";
 }
 
 void add_transfers(std::string& text, const object& status) {
@@ -321,6 +235,17 @@ std::string details_of(const object& status) {
 }
 
 }  // namespace
+
+std::map<std::uint64_t, std::string> progress_of_nodes(const object& status, wall_time now) {
+    const cluster all(status);
+    std::map<std::uint64_t, std::string> lines{{number_of(status, "id"), own_line(all, now)}};
+    for (const auto* peer : all.peers) lines[number_of(*peer, "id")] = line_of(all, *peer, now);
+    return lines;
+}
+
+std::string links_text(const object& status) {
+    return is_true(status, "encrypted") ? "Links are encrypted." : "Links are open: not encrypted, not authenticated.";
+}
 
 std::string status_text(const object& status, wall_time now, bool with_details) {
     const cluster all(status);

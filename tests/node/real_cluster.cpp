@@ -30,7 +30,7 @@ struct real_cluster::running {
             });
             runtime = &rt;
             node = &here;
-            here.start([&](std::string problem) { started.set_value(std::move(problem)); });
+            here.start([&](const lockstep::start_result& result) { started.set_value(result.text); });
             rt.run();
         });
         if (const std::string problem = outcome.get(); !problem.empty()) {

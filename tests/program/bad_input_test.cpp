@@ -44,10 +44,14 @@ TEST_CASE("a missing required argument is named in the error") {
     scratch s;
     const auto dir = s.make("d");
     check_refused(run(s, {}), {"run", "status", "barrier"});
-    check_refused(run(s, {"run"}), {"--id"});
+    check_refused(run(s, {"run"}), {"DIR"});
     check_refused(run(s, {"run", "--id", "1"}), {"--dir"});
     check_refused(run(s, {"run", "--id", "1", "--dir", dir}), {"--listen"});
-    check_refused(run(s, {"run", "--id", "1", "--dir", dir, "--listen", "127.0.0.1:1"}), {"--admin"});
+    check_refused(run(s, {"run", dir, "--peer", "2=127.0.0.1:1"}), {"--id"});
+    check_refused(run(s, {"run", dir, "--join", "127.0.0.1:1/x"}), {"--listen"});
+    check_refused(run(s, {"leave"}), {"DIR"});
+    check_refused(run(s, {"member"}), {"remove"});
+    check_refused(run(s, {"member", "remove"}), {"ID"});
     check_refused(run(s, {"run", "--id"}), {"--id"});
     check_refused(run(s, {"status"}), {"--admin"});
     check_refused(run(s, {"barrier"}), {"--admin"});

@@ -161,6 +161,8 @@ public:
         return ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
     }
 
+    pid_t pid() const { return pid_; }
+
     /// Returns the standard output so far.
     std::string said() const { return text_of(out_); }
 

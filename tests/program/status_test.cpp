@@ -1,6 +1,8 @@
 // Tests the output of `lockstep status` and a node's log messages.
 #include <tests/program/cluster.hpp>
 
+#include <examples/lockstep/first_copy.hpp>
+#include <examples/lockstep/members_text.hpp>
 #include <examples/lockstep/printable.hpp>
 #include <examples/lockstep/status_text.hpp>
 
@@ -23,6 +25,18 @@ object good_status() {
 }
 
 object& node3(object& status) { return status["peers"].as_array()[1].get_object(); }
+
+/// The same nodes with keys: node 1 is the only voter, and node 3 is joining.
+object status_with_learners() {
+    object status = good_status();
+    status["members"] = boost::json::parse(R"([{"id":1, "address":"a:1", "voter":true, "counts":true},
+        {"id":2, "address":"b:2"}, {"id":3, "address":"host:3", "joining":true, "replaces":2}])");
+    status["encrypted"] = true;
+    status["may_fail"] = 0;
+    node3(status)["synced"] = 26;
+    node3(status)["behind_ms"] = 100;
+    return status;
+}
 
 std::string text(const object& status) { return program::status_text(status, std::chrono::system_clock::now()); }
 
@@ -216,4 +230,63 @@ TEST_CASE("the status names a large file that is still being read") {
     status["transfers"] = boost::json::parse(R"([{"path":"image", "what":"reading", "done":1, "bytes":9}])");
     CHECK(sentence(status).starts_with("Not in sync: 1 edit made on node 1 is not replicated yet"));
     CHECK(count(text(status), "image: reading, 1 of 9 bytes") == 1);
+}
+
+TEST_CASE("the status names learners and joining nodes, and says whether links are open") {
+    object status = status_with_learners();
+    CHECK(sentence(status) == "Not in sync: node 3 receives its first copy; 2 of 3 nodes hold 12,408 files");
+    CHECK(text(status).ends_with(
+        "node 2 (learner): in sync\nnode 3 (learner, joining): receiving 14 changes\n\nLinks are encrypted.\n"));
+    status["encrypted"] = false;
+    CHECK(text(status).ends_with("Links are open: not encrypted, not authenticated.\n"));
+}
+
+TEST_CASE("the status counts a majority of the voters, not of all nodes") {
+    object status = status_with_learners();
+    status["leader"] = 0;
+    status["members"].as_array()[1].as_object()["voter"] = true;
+    node3(status)["connected"] = false;
+    CHECK(sentence(status) == "Not in sync: the nodes are electing a leader");
+    node3(status)["connected"] = true;
+    status["peers"].as_array()[0].as_object()["connected"] = false;
+    CHECK(sentence(status).starts_with("Not in sync: only 1 of 2 voters is reachable"));
+}
+
+TEST_CASE("the members are shown with role, address and lag") {
+    const object status = status_with_learners();
+    CHECK(program::members_text(status, std::chrono::system_clock::now()) ==
+          "id  role                          address  lag\n"
+          "1   leader                        a:1      in sync (this node)\n"
+          "2   learner                       b:2      in sync\n"
+          "3   learner, joining, replaces 2  host:3   receiving 14 changes\n"
+          "\nNo voter may fail. Links are encrypted.\n");
+    const auto third = boost::json::parse(program::members_json(status)).at("members").at(2);
+    CHECK(third.at("role") == "learner");
+    CHECK(third.at("lag") == 14);
+}
+
+TEST_CASE("a joining node logs the progress of its first copy, warns once about room, and says when it is done") {
+    const scratch host;
+    program::first_copy copy(host.path);
+    lockstep::node_status status;
+    status.id = status.members.list.emplace_back().id = lockstep::node_id(3);
+    std::string log;
+    lockstep::time_point now{};
+    const auto seconds_pass = [&](int seconds_left) {
+        for (; seconds_left > 0; --seconds_left, now += seconds(1))
+            for (const auto& line : copy.update(status, now)) log += line.text + "\n";
+    };
+    seconds_pass(3);
+    CHECK(log.empty());
+    status.members.list[0].joining = true;
+    status.files = 2;
+    status.bytes = status.fetching = 1ull << 60;
+    status.bytes_received = 1536;
+    seconds_pass(6);
+    status.members.list[0].joining = false;
+    seconds_pass(3);
+    INFO(log);
+    CHECK(count(log, "needs room") == 1);
+    CHECK(count(log, "first copy: received 1.5 KiB; knows of 2 files") == 1);
+    CHECK(count(log, "the first copy is complete: 2 files") == 1);
 }

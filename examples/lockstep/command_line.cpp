@@ -1,0 +1,218 @@
+#include "command_line.hpp"
+
+#include <lockstep/version.hpp>
+
+#include <CLI/CLI.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace program {
+namespace {
+
+/// Adds an option that tells an empty value from none.
+void add_text(CLI::App& command, const std::string& name, std::optional<std::string>& value, const std::string& help) {
+    command.add_option_function<std::string>(
+        name, [&value](const std::string& text) { value = text; }, help);
+}
+
+void add_directory(CLI::App& command, const std::string& name, command_line& line, const std::string& help) {
+    command
+        .add_option_function<std::string>(
+            name, [&line](const std::string& text) { line.directories.push_back(text); }, help)
+        ->type_name("DIR");
+}
+
+/// Only describes the operand: divide() reads it.
+void add_operand(CLI::App& command, const std::string& name, const std::string& help) {
+    command.add_option(name)->description(help);
+}
+
+void add_run(CLI::App& app, command_line& line) {
+    run_arguments& given = line.run;
+    CLI::App& command = *app.add_subcommand("run", "run a node until Ctrl-C or SIGTERM");
+    add_operand(command, "DIR", "the directory to keep identical; it must exist");
+    add_text(command, "--listen", given.listen,
+             "HOST:PORT on which to listen for the other nodes; without it, the node runs alone");
+    add_text(command, "--advertise", given.advertise,
+             "HOST:PORT at which the other nodes reach this one, behind NAT or with 0.0.0.0 (default: --listen)");
+    add_text(command, "--join", given.join,
+             "join a cluster with an invitation from `lockstep invite`; @FILE reads it from a file");
+    add_text(command, "--state", given.state,
+             "directory for the node's key, Raft log and other state (default: below ~/.local/state/lockstep; with "
+             "--id: DIR/.lockstep)");
+    add_text(command, "--admin", line.admin, "HOST:PORT on which to answer HTTP requests, as for monitoring");
+    command
+        .add_option("--admin-host", given.admin_hosts,
+                    "a host name under which a loopback --admin address is reached, as through a proxy; give this "
+                    "option once for each name")
+        ->allow_extra_args(false);
+    command.add_flag("--state-moved", given.state_moved,
+                     "let this node vote although its state directory is a copy. Use it for one start only, after "
+                     "moving the node or restoring all nodes");
+    command.add_option("--watcher", given.watcher, "how to find changes: auto, inotify or polling (default: auto)");
+    command.add_option(
+        "--inline-max", given.inline_max,
+        "largest file that is sent inside the Raft log; larger ones are sent in chunks (default: 64K; at most 256K)");
+    command.add_option("--log-size", given.log_size,
+                       "size at which the Raft log is compacted into a snapshot; the newest quarter is kept for "
+                       "slow nodes (default: 64M)");
+    command.add_option("--kept-max", given.kept_max,
+                       "disk space for old versions of files, which are kept while a program may have them open; "
+                       "at this limit, updates of such files from other nodes wait (default: 1G)");
+    command.add_option("--log-level", given.log_level,
+                       "debug (also logs each change), info, warning or error (default: info)");
+    add_text(command, "--id", given.id, "for an open cluster, without keys: this node's id, a positive integer");
+    command.add_option("--peer", given.peers, "with --id: ID=HOST:PORT of another node; once for each other node")
+        ->allow_extra_args(false);
+    command.add_flag("--insecure", given.insecure,
+                     "allow addresses other than loopback for --admin and in an open cluster; these connections are "
+                     "not encrypted and not authenticated");
+    add_directory(command, "--dir", line, "the same as DIR");
+}
+
+constexpr const char* directory_help = "the node's directory, or one below it (default: the current directory)";
+
+/// Adds a command that asks a running node through its socket.
+CLI::App& add_request(CLI::App& parent, const std::string& name, const std::string& help, command_line& line) {
+    CLI::App& command = *parent.add_subcommand(name, help);
+    add_directory(command, "-C", line, directory_help);
+    return command;
+}
+
+/// Adds a command that the admin port answers, too.
+CLI::App& add_port_request(CLI::App& app, const std::string& name, const std::string& help, command_line& line) {
+    CLI::App& command = add_request(app, name, help, line);
+    add_text(command, "--admin", line.admin,
+             "ask the node at this HOST:PORT: the --admin address of its `lockstep run`");
+    return command;
+}
+
+void add_file_commands(CLI::App& app, command_line& line) {
+    CLI::App& status =
+        add_port_request(app, "status", "show whether all nodes hold the same files, and what needs attention", line);
+    add_operand(status, "DIR", directory_help);
+    status.add_flag("--verbose", line.verbose,
+                    "also print the node's role, Raft state, queue lengths and counters, one per line");
+    status.add_flag("--json", line.json, "print everything as JSON");
+
+    CLI::App& barrier = add_port_request(
+        app, "barrier", "wait until all edits made so far on the node are on every reachable node", line);
+    add_operand(barrier, "DIR", directory_help);
+    add_text(barrier, "--timeout", line.timeout, "give up after this time, such as 500ms or 1m30s (default: 30s)");
+    barrier.add_flag("--all", line.all, "wait for every member, also for those that are down or cut off");
+    barrier.footer("Nodes that were not waited for are named on standard error.\n"
+                   "Exit status: 0 all edits are on every reachable node; 1 time-out, or the node does not answer;\n"
+                   "2 wrong usage; 3 the paths in the message could not be replicated, but all other edits were.");
+
+    for (const auto& [name, help] : {std::pair{"accept-removals", "remove from all nodes"},
+                                     std::pair{"restore-removals", "restore from the cluster"}})
+        add_operand(
+            add_port_request(app, name,
+                             std::string(help) + " the files that `status` lists as held (missing on this node)", line),
+            "PATH",
+            "a path as `status` prints it; limits the command to that path and all below it. Write -- or ./ "
+            "before a path that begins with a dash");
+}
+
+void add_member_commands(CLI::App& app, command_line& line) {
+    CLI::App& inviting = add_request(app, "invite", "print the command with which one more machine joins", line);
+    add_operand(inviting, "DIR", directory_help);
+    add_text(inviting, "--replace", line.replace, "the id of a member whose place the new machine takes");
+
+    CLI::App& members = add_port_request(app, "members", "show each member's role, address and lag", line);
+    add_operand(members, "DIR", directory_help);
+    members.add_flag("--json", line.json, "print them as JSON");
+
+    CLI::App& member = *app.add_subcommand("member", "change the members: member remove ID");
+    add_directory(member, "-C", line, directory_help);
+    CLI::App& removing = add_request(member, "remove", "remove a member from the cluster; its files stay", line);
+    add_operand(removing, "ID", "the member's id, as `lockstep members` shows it");
+    removing.add_flag("--force", line.force, "remove it although contents or edits may exist only there");
+    add_text(removing, "--timeout", line.timeout, "stop waiting after this time; the removal goes on (default: 10m)");
+
+    CLI::App& transfer = add_request(app, "transfer", "make another member the leader", line);
+    add_operand(transfer, "ID", "the new leader (default: any other voter)");
+    add_text(transfer, "--timeout", line.timeout, "give up after this time (default: 30s)");
+
+    add_operand(*app.add_subcommand("leave", "take a stopped node's directory out of its cluster, and keep the files"),
+                "DIR", "the replicated directory");
+}
+
+/// The command line, divided before CLI11 sees it. CLI11 gives a meaning to words that can be file names, such as
+/// "barrier" and "++". A PATH that it took for one of those would be missing, and no PATH means all paths.
+struct divided {
+    std::vector<std::string> words;  ///< the command and its options
+    std::string command;
+    std::optional<std::string> operand;
+    bool is_directory = false;  ///< the operand is a DIR
+    /// The first unknown argument. It is reported before other errors, since a misspelt option often causes them.
+    std::optional<std::string> unknown;
+};
+
+divided divide(const CLI::App& app, const std::vector<std::string>& arguments) {
+    const CLI::App* command = &app;
+    divided line;
+    bool options_ended = false;
+    for (std::size_t i = 0; i < arguments.size() && !line.unknown; ++i) {
+        const std::string& text = arguments[i];
+        const bool has_next = i + 1 < arguments.size();
+        const auto operands = command->get_options([](const CLI::Option* one) { return one->get_positional(); });
+        const bool takes_operand = !line.operand && !operands.empty();
+        const auto named = command->get_subcommands([&](const CLI::App* one) { return one->get_name() == text; });
+        if (!named.empty()) {
+            command = named.front();
+            line.command += (line.command.empty() ? "" : " ") + text;
+            line.is_directory = command->get_option_no_throw("DIR") != nullptr;
+            line.words.push_back(text);
+        } else if (options_ended || text.size() < 2 || text.front() != '-') {
+            (takes_operand ? line.operand : line.unknown) = text;
+            options_ended = false;  // options may follow the operand
+        } else if (text == "--" && takes_operand && has_next) {
+            options_ended = true;
+        } else if (const auto* option = command->get_option_no_throw(text.substr(0, text.find('=')))) {
+            line.words.push_back(text);
+            const bool has_value = text.find('=') != std::string::npos;
+            if (!has_value && has_next && option->get_expected_max() > 0) line.words.push_back(arguments[++i]);
+        } else {
+            line.unknown = text.substr(0, text.find('='));
+        }
+    }
+    return line;
+}
+
+}  // namespace
+
+std::variant<command_line, int> read_command_line(std::vector<std::string> arguments) {
+    command_line line;
+    CLI::App app{"Keeps a directory identical on every node of a cluster.", "lockstep"};
+    app.set_version_flag("--version", std::string("lockstep ") + lockstep::library_version,
+                         "print the version and exit");
+    add_directory(app, "-C", line, directory_help);
+    add_run(app, line);
+    add_file_commands(app, line);
+    add_member_commands(app, line);
+
+    if (!arguments.empty() && arguments.front() == "help") {  // "help barrier" means "barrier --help"
+        arguments.erase(arguments.begin());
+        arguments.emplace_back("--help");
+    }
+    const divided parts = divide(app, arguments);
+    if (parts.unknown) return complain("unknown argument " + *parts.unknown + " (see lockstep --help)", wrong_usage);
+    try {
+        std::vector<std::string> reversed(parts.words.rbegin(), parts.words.rend());  // as CLI11 wants them
+        app.parse(reversed);
+    } catch (const CLI::Success& help_or_version) {
+        return app.exit(help_or_version);
+    } catch (const CLI::ParseError& error) {
+        std::string text = error.what();
+        std::ranges::replace(text, '\n', ' ');
+        return complain(text, wrong_usage);
+    }
+    line.command = parts.command;
+    if (!parts.is_directory) line.operand = parts.operand;
+    else if (parts.operand) line.directories.push_back(*parts.operand);
+    return line;
+}
+
+}  // namespace program

@@ -1,0 +1,137 @@
+// The command `leave`: takes the directory of a stopped node out of its cluster. It removes nothing: the node's own
+// files move into a directory `left-<time>` beside them, which also works where the state is a mount point.
+//
+// The identity moves first and the marker last. So `run` refuses a directory whose `leave` was interrupted, and the
+// command can be given again.
+#include "commands.hpp"
+#include "printable.hpp"
+#include "state_place.hpp"
+
+#include <lockstep/mirror/local/root.hpp>
+#include <lockstep/os/file_error.hpp>
+#include <lockstep/os/posix_file_system.hpp>
+
+#include <cstdio>
+#include <ctime>
+#include <optional>
+#include <vector>
+
+namespace program {
+namespace {
+
+/// The files of a node, in the order in which they move. A state directory may also hold files of its user.
+constexpr std::string_view node_files[] = {"identity",
+                                           "key",
+                                           "members",
+                                           "synced",
+                                           "proposed",
+                                           "snapshot",
+                                           "boot",
+                                           "wal",
+                                           "chunks",
+                                           "admin.sock",
+                                           directory_record_name,
+                                           "staging",
+                                           "marks",
+                                           "place",
+                                           "former",
+                                           "state-path",
+                                           "marker"};
+
+std::string aside_name() {
+    const std::time_t now = std::time(nullptr);
+    std::tm local{};
+    ::localtime_r(&now, &local);
+    char text[32];
+    return {text, std::strftime(text, sizeof text, "left-%Y%m%d-%H%M%S", &local)};
+}
+
+/// A state directory or a `.lockstep`.
+class node_place {
+public:
+    node_place(lockstep::os::posix_file_system& files, std::string path) : files_(files), path_(std::move(path)) {}
+
+    const std::string& path() const { return path_; }
+    /// Where the files have gone. Empty if there were none.
+    std::string aside() const { return aside_.empty() ? aside_ : path_ + "/" + aside_; }
+
+    /// Keeps a node from starting. Fails with `busy` if one runs. A missing directory is no error.
+    lockstep::result<> lock() {
+        auto opened = files_.open_directory(path_);
+        if (!opened) return opened.error() == lockstep::errc::not_found ? lockstep::result<>() : opened.error();
+        directory_ = std::move(*opened);
+        if (!files_.status_at(*directory_, lockstep::sync::lock_name)) return {};
+        auto taken = files_.lock_file(*directory_, lockstep::sync::lock_name);
+        if (!taken) return taken.error();
+        lock_ = std::move(*taken);
+        return {};
+    }
+
+    lockstep::result<> move_aside() {
+        if (!directory_) return {};
+        for (const std::string_view name : node_files)
+            if (files_.status_at(*directory_, name)) LOCKSTEP_TRY(move(name));
+        return {};
+    }
+
+private:
+    lockstep::result<> move(std::string_view name) {
+        if (aside_.empty()) {
+            const std::string stem = aside_name();
+            aside_ = stem;
+            for (int number = 2; files_.status_at(*directory_, aside_); ++number)
+                aside_ = stem + "-" + std::to_string(number);
+            LOCKSTEP_TRY(files_.make_directory(*directory_, aside_, 0700));
+        }
+        auto into = files_.open_directory_at(*directory_, aside_);
+        if (!into) return into.error();
+        LOCKSTEP_TRY(files_.rename(*directory_, name, *into, name, lockstep::rename_mode::replace));
+        LOCKSTEP_TRY(files_.sync_directory(*into));
+        return files_.sync_directory(*directory_);
+    }
+
+    lockstep::os::posix_file_system& files_;
+    std::string path_;
+    std::string aside_;
+    std::optional<lockstep::os::posix_file_system::directory> directory_;
+    std::optional<lockstep::os::posix_file_system::lock> lock_;
+};
+
+/// Whether the state outside the directory is this directory's own. A copy only stops naming the original's state.
+bool owns_state(const found_state& found) {
+    if (found.kind == found_state::what::apart) return true;
+    return found.kind == found_state::what::gone && !found.state.empty() &&
+           recorded_directory(found.state) == found.directory;
+}
+
+}  // namespace
+
+int leave(const std::string& directory) {
+    const auto real = real_directory(directory);
+    if (!real) return complain(directory + ": " + real.error().message());
+    const found_state found = find_state(*real);
+    if (found.kind == found_state::what::none) return complain(directory + " is not the directory of a node");
+    if (found.kind == found_state::what::unreadable) return complain(found.problem());
+    lockstep::os::posix_file_system files;
+    std::vector<node_place> places;
+    if (owns_state(found)) places.emplace_back(files, found.state);
+    places.emplace_back(files, *real + "/" + std::string(lockstep::sync::control_directory));
+    for (node_place& place : places) {
+        const auto locked = place.lock();
+        if (locked) continue;
+        if (locked.error() == lockstep::errc::busy)
+            return complain("a node is running on " + directory + ": stop it first");
+        return complain(place.path() + ": " + locked.error().message());
+    }
+    for (node_place& place : places)
+        if (auto moved = place.move_aside(); !moved)
+            return complain("cannot move the node's files in " + place.path() + ": " + moved.error().message());
+    std::printf("%s belongs to no cluster any more. Its files are unchanged.\n", printable(directory).c_str());
+    for (const node_place& place : places)
+        if (!place.aside().empty()) std::printf("Moved aside: %s\n", printable(place.aside()).c_str());
+    if (found.kind != found_state::what::copied)
+        std::printf("If the cluster still lists this node, run `lockstep member remove ID` on another member.\n");
+    return 0;
+}
+
+}  // namespace program

@@ -1,0 +1,94 @@
+// The commands that ask a running node about its cluster's members: members, invite, member remove and transfer.
+#include "admin_client.hpp"
+#include "commands.hpp"
+#include "json_fields.hpp"
+#include "members_text.hpp"
+
+#include <algorithm>
+#include <cstdio>
+
+namespace program {
+namespace {
+
+using std::chrono::steady_clock;
+
+/// `invite` waits this long for a node, since scripts start one just before.
+constexpr std::chrono::seconds node_start_max{3};
+/// A change is asked for again after this time, and the command says what it waits for.
+constexpr std::chrono::milliseconds change_step{2000};
+
+std::string change_request(const lockstep::member_change& change, std::chrono::milliseconds wait) {
+    return std::string(change.kind == lockstep::member_change::what::remove ? "/remove-member" : "/transfer") +
+           "?node=" + std::to_string(change.node.value) + "&timeout_ms=" + std::to_string(wait.count()) +
+           (change.force ? "&force=true" : "");
+}
+
+/// The leader that the node knows. 0: none, or the node does not answer.
+std::uint64_t known_leader(const node_target& node) { return number_of(ask_status(node).body, "leader"); }
+
+int report_change(const node_target& node, const lockstep::member_change& change) {
+    if (change.kind == lockstep::member_change::what::remove) {
+        std::printf("node %s is removed\n", std::to_string(change.node.value).c_str());
+        return 0;
+    }
+    const std::uint64_t leader = change.node == lockstep::no_node ? known_leader(node) : change.node.value;
+    std::printf("%s is the leader\n", leader == 0 ? "another node" : ("node " + std::to_string(leader)).c_str());
+    return 0;
+}
+
+}  // namespace
+
+int print_members(const node_target& node, bool json) {
+    const answer got = ask_settled_status(node);
+    if (!got.problem.empty()) return complain(got.problem);
+    if (!got.body.contains("members")) return complain("the node runs an earlier release: use `lockstep status`");
+    if (list_of(got.body, "members").empty())
+        return complain("the node does not know its cluster yet: it waits for " + text_of(got.body, "waiting_for"));
+    const auto now = std::chrono::system_clock::now();
+    std::printf("%s", (json ? members_json(got.body) + "\n" : members_text(got.body, now)).c_str());
+    return 0;
+}
+
+int invite(const node_target& node, lockstep::node_id replaces) {
+    const std::string id = std::to_string(replaces.value);
+    const auto send = [&] { return post(node, "/invite?replace=" + id, std::chrono::seconds(5)); };
+    const auto give_up_at = steady_clock::now() + node_start_max;
+    answer got = send();
+    while (!got.problem.empty() && !got.is_hopeless && steady_clock::now() < give_up_at) {
+        wait_for(std::chrono::milliseconds(100));
+        got = send();
+    }
+    if (!got.problem.empty()) return complain(got.problem);
+    if (got.status != 200) return complain(unexpected_answer_text(node, got));
+    // Standard output has only the command, so that a file with it serves as --join @FILE.
+    std::fprintf(stderr,
+                 "Run this on the %s, with its own directory and address. It works once, within an hour, while "
+                 "this node runs:\n",
+                 replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str());
+    std::printf("lockstep run DIR --listen HOST:PORT --join %s\n", shell_word(text_of(got.body, "invitation")).c_str());
+    return 0;
+}
+
+int change_members(const node_target& node, lockstep::member_change change, std::chrono::milliseconds timeout) {
+    const bool removes = change.kind == lockstep::member_change::what::remove;
+    const std::string name = removes ? "the removal" : "the transfer";
+    const auto deadline = steady_clock::now() + timeout;
+    // A transfer to any voter must not be repeated once it has happened.
+    const std::uint64_t old_leader = change.node == lockstep::no_node ? known_leader(node) : 0;
+    for (std::string told;;) {
+        const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - steady_clock::now());
+        const auto wait = std::clamp(left, std::chrono::milliseconds(0), change_step);
+        const answer got = post(node, change_request(change, wait), wait + std::chrono::seconds(10));
+        if (!got.problem.empty()) return complain(got.problem);
+        if (got.status == 200) return report_change(node, change);
+        if (got.status != 504) return complain(unexpected_answer_text(node, got));
+        const std::uint64_t leader = old_leader == 0 ? 0 : known_leader(node);
+        if (leader != 0 && leader != old_leader) return report_change(node, change);
+        const std::string waits = name + " waits for " + text_of(got.body, "waiting_for");
+        if (steady_clock::now() >= deadline)
+            return complain("timed out: " + waits + (removes ? ". Give the command again to wait longer" : ""));
+        if (std::exchange(told, waits) != waits) complain(waits);
+    }
+}
+
+}  // namespace program

@@ -1,0 +1,163 @@
+#include "run_arguments.hpp"
+
+#include <lockstep/os/file_error.hpp>
+
+#include <algorithm>
+#include <fstream>
+#include <map>
+#include <set>
+#include <sstream>
+#include <utility>
+
+namespace program {
+namespace {
+
+// Each function that reads or checks options returns an error message, or nothing.
+
+/// The only host name that counts as loopback is localhost, because other names may resolve to any address.
+bool is_loopback(const std::string& host) {
+    const bool numbers = host.find_first_not_of("0123456789.") == std::string::npos;
+    return host == "localhost" || host == "::1" || (numbers && host.rfind("127.", 0) == 0);
+}
+
+constexpr const char* refused_open =
+    ": only loopback addresses are allowed without --insecure, because connections are not encrypted";
+
+/// Reads one "--peer ID=HOST:PORT".
+std::string read_peer(const std::string& text, lockstep::peer_address& peer, address& where) {
+    const auto equals = text.find('=');
+    const std::string wanted = "--peer " + text + ": expected ID=HOST:PORT, such as 2=127.0.0.1:8002";
+    if (equals == std::string::npos || !parse_id(text.substr(0, equals), peer.node)) return wanted;
+    if (!parse_address(text.substr(equals + 1), where)) return wanted;
+    peer.address = where.text();
+    return {};
+}
+
+/// Reads the value of a size option.
+std::string read_size(const std::string& option, const std::string& text, std::uint64_t least, std::uint64_t most,
+                      std::uint64_t& out) {
+    if (!parse_size(text, out)) return option + " " + text + ": expected a size such as 65536, 64K, 16M or 1G";
+    if (out < least) return option + " " + text + ": must be at least " + std::to_string(least) + " bytes";
+    if (out > most) return option + " " + text + ": must be at most " + std::to_string(most) + " bytes";
+    return {};
+}
+
+/// Reads an address that may be left out. `is_private`: only loopback is allowed.
+std::string read_address(const std::string& option, const std::optional<std::string>& text, bool is_private,
+                         std::optional<address>& out) {
+    if (!text) return {};
+    if (!parse_address(*text, out.emplace())) return option + " " + *text + ": expected HOST:PORT";
+    return is_private && !is_loopback(out->host) ? option + " " + out->text() + refused_open : "";
+}
+
+/// Reads the value of --join. A file holds an invitation, or the whole command that `lockstep invite` printed.
+std::string read_invitation(const std::string& text, std::string& out) {
+    constexpr std::size_t file_bytes_max = 4096;
+    if (text.empty()) return "--join is empty: expected the invitation that `lockstep invite` prints";
+    out = text;
+    if (!text.starts_with('@')) return {};
+    std::ifstream file(text.substr(1));
+    std::string content(file_bytes_max + 1, '\0');
+    file.read(content.data(), static_cast<std::streamsize>(content.size()));
+    if (!file.is_open() || file.bad()) return "--join " + text + ": " + lockstep::os::file_error(errno).message();
+    content.resize(static_cast<std::size_t>(file.gcount()));
+    std::vector<std::string> words;
+    std::istringstream split(content);
+    for (std::string word; split >> word;) words.push_back(word);
+    const bool is_command = words.size() > 1 && words[words.size() - 2] == "--join";
+    out = words.size() == 1 || is_command ? words.back() : "";
+    std::erase(out, '\'');
+    if (out.empty() || content.size() > file_bytes_max)
+        return "--join " + text + ": expected a file with the invitation that `lockstep invite` prints";
+    return {};
+}
+
+/// --id and --peer make an open cluster. The other nodes have keys.
+std::string check_kind(const run_arguments& given) {
+    if (!given.id && !given.peers.empty()) return "--id is required with --peer (a positive integer)";
+    if (given.id && (given.join || given.advertise))
+        return std::string(given.join ? "--join" : "--advertise") +
+               " is for a cluster with keys, which chooses the id itself: omit --id";
+    if (!given.directory) return given.id ? "--dir is required" : "a directory is required: lockstep run DIR";
+    if (given.directory->empty()) return given.id ? "--dir is empty" : "DIR is empty: name a directory";
+    if (given.state && given.state->empty()) return "--state is empty: name a directory, or omit the option";
+    if (given.listen) return {};
+    if (given.id) return "--listen is required with --id";
+    if (given.join) return "--listen is required with --join: the other nodes connect to this one";
+    return given.advertise ? "--listen is required with --advertise" : "";
+}
+
+std::string check_addresses(const run_arguments& given, run_settings& out) {
+    std::optional<address> listen, advertise;
+    for (const std::string& wrong : {read_address("--listen", given.listen, given.id && !given.insecure, listen),
+                                     read_address("--advertise", given.advertise, /*is_private=*/false, advertise),
+                                     read_address("--admin", given.admin, !given.insecure, out.admin)})
+        if (!wrong.empty()) return wrong;
+    if (listen) out.node.listen = listen->text();
+    if (advertise) out.node.advertise = advertise->text();
+    if (out.admin && out.admin->text() == out.node.listen)
+        return "--admin " + *given.admin + ": must not be the same address as --listen";
+    for (const std::string& name : given.admin_hosts)
+        if (name.empty() || name.find_first_of(":/*, ") != std::string::npos)
+            return "--admin-host " + name + ": expected one host name without a port, such as node1.example.org";
+    out.admin_hosts = given.admin_hosts;
+    return {};
+}
+
+std::string check_peers(const run_arguments& given, run_settings& out) {
+    std::set<std::uint64_t> ids{out.node.id.value};
+    std::set<std::string> addresses{out.node.listen};
+    for (const auto& text : given.peers) {
+        lockstep::peer_address peer;
+        address where;
+        if (auto wrong = read_peer(text, peer, where); !wrong.empty()) return wrong;
+        if (!given.insecure && !is_loopback(where.host)) return "--peer " + text + refused_open;
+        if (peer.node == out.node.id)
+            return "--peer " + text + ": that is this node's own --id; list only the other nodes";
+        if (!ids.insert(peer.node.value).second)
+            return "--peer " + text + ": node " + std::to_string(peer.node.value) + " is named twice";
+        if (!addresses.insert(peer.address).second)
+            return "--peer " + text + ": that is already the address of " +
+                   (peer.address == out.node.listen ? "this node's own --listen" : "another --peer");
+        out.node.peers.push_back(std::move(peer));
+    }
+    if (ids.size() > 9) return "--peer: a cluster has at most 9 nodes";
+    return {};
+}
+
+std::string check_tuning(const run_arguments& given, run_settings& out) {
+    const std::map<std::string, lockstep::watcher_choice> watchers{{"auto", lockstep::watcher_choice::automatic},
+                                                                   {"inotify", lockstep::watcher_choice::inotify},
+                                                                   {"polling", lockstep::watcher_choice::polling}};
+    const auto watcher = watchers.find(given.watcher);
+    if (watcher == watchers.end()) return "--watcher " + given.watcher + ": expected auto, inotify or polling";
+    if (auto wrong = read_size("--inline-max", given.inline_max, 0, 256 << 10, out.node.inline_max); !wrong.empty())
+        return wrong;
+    if (auto wrong = read_size("--kept-max", given.kept_max, 0, 1ull << 50, out.node.kept_bytes_max); !wrong.empty())
+        return wrong;
+    if (auto wrong = read_size("--log-size", given.log_size, 1 << 20, 16ull << 30, out.node.log_bytes_max);
+        !wrong.empty())
+        return wrong;
+    out.node.log_tail_bytes = out.node.log_bytes_max / 4;
+    if (!std::set<std::string>{"debug", "info", "warning", "error"}.contains(given.log_level))
+        return "--log-level " + given.log_level + ": expected debug, info, warning or error";
+    out.node.watcher = watcher->second;
+    out.log_level = given.log_level;
+    return {};
+}
+
+}  // namespace
+
+std::string check_run(const run_arguments& given, run_settings& out) {
+    if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
+    if (given.id && !parse_id(*given.id, out.node.id))
+        return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
+    for (const auto check : {check_addresses, check_peers, check_tuning})
+        if (auto wrong = check(given, out); !wrong.empty()) return wrong;
+    out.node.directory = *given.directory;
+    out.node.state_directory = given.state.value_or("");
+    out.node.state_moved = given.state_moved;
+    return given.join ? read_invitation(*given.join, out.node.join) : "";
+}
+
+}  // namespace program

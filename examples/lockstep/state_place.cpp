@@ -1,0 +1,199 @@
+#include "state_place.hpp"
+
+#include "printable.hpp"
+
+#include <lockstep/base/sha256.hpp>
+#include <lockstep/mirror/local/root.hpp>
+#include <lockstep/os/file_error.hpp>
+#include <lockstep/os/posix_file_system.hpp>
+
+#include <pwd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <climits>
+#include <cstdlib>
+#include <filesystem>
+
+namespace program {
+namespace {
+
+namespace fs = std::filesystem;
+
+fs::path control_of(const fs::path& directory) { return directory / lockstep::sync::control_directory; }
+
+bool is_there(const fs::path& path) { return ::access(path.c_str(), F_OK) == 0; }
+bool is_forbidden(const fs::path& path) { return ::access(path.c_str(), X_OK) != 0 && errno == EACCES; }
+bool holds_state(const fs::path& place) { return !place.empty() && is_there(place / "identity"); }
+
+bool is_same(const fs::path& a, const fs::path& b) {
+    std::error_code ignored;
+    return fs::equivalent(a, b, ignored);
+}
+
+/// Reads a file that holds an absolute path and a newline. Empty for any other file.
+std::string read_path(const fs::path& place, std::string_view name) {
+    lockstep::os::posix_file_system files;
+    auto opened = files.open_directory(place.string());
+    if (!opened) return {};
+    const auto bytes = lockstep::sync::read_small_file(files, *opened, name, PATH_MAX);
+    const std::string_view text = bytes ? lockstep::as_text(lockstep::byte_view(*bytes)) : "";
+    return text.starts_with('/') && text.ends_with('\n') ? std::string(text.substr(0, text.size() - 1)) : "";
+}
+
+std::string named_state(const fs::path& directory) { return read_path(control_of(directory), "state-path"); }
+
+/// The directory of all default states. Empty if the user has no home.
+fs::path states_home() {
+    const auto is_absolute = [](const char* path) { return path && *path == '/'; };
+    if (const char* const given = std::getenv("XDG_STATE_HOME"); is_absolute(given))
+        return fs::path(given) / "lockstep";
+    const char* home = std::getenv("HOME");
+    if (const auto* const user = is_absolute(home) ? nullptr : ::getpwuid(::geteuid())) home = user->pw_dir;
+    return is_absolute(home) ? fs::path(home) / ".local/state/lockstep" : fs::path();
+}
+
+/// Returns a name such as "shared-3fa9c1d27b04".
+std::string state_name(const std::string& directory) {
+    std::string name = fs::path(directory).filename().string().substr(0, 32);
+    std::ranges::replace_if(
+        name, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+    return name + "-" + lockstep::sha256(lockstep::as_bytes(directory)).to_string().substr(0, 12);
+}
+
+/// The state below states_home() that this directory used last, or else a free place there. A moved directory keeps its
+/// state, so the name of its former path may be taken.
+fs::path default_place(const std::string& directory) {
+    const fs::path home = states_home();
+    if (home.empty()) return {};
+    std::error_code error;
+    for (fs::directory_iterator at(home, error), end; !error && at != end; at.increment(error))
+        if (recorded_directory(at->path()) == directory) return at->path();
+    const std::string name = state_name(directory);
+    fs::path place = home / name;
+    for (int number = 2; !recorded_directory(place).empty(); ++number)
+        place = home / (name + "-" + std::to_string(number));
+    return place;
+}
+
+/// Like `mkdir -p`, with mode 0700 for each new directory.
+lockstep::result<> make_private_directories(const fs::path& path) {
+    if (is_there(path)) return {};
+    if (path.has_relative_path()) LOCKSTEP_TRY(make_private_directories(path.parent_path()));
+    if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) return lockstep::os::file_error(errno);
+    // The state must not vanish with its parent in a power failure.
+    lockstep::os::posix_file_system files;
+    auto parent = files.open_directory(path.parent_path().string());
+    return parent ? files.sync_directory(*parent) : parent.error();
+}
+
+std::string place_new_state(const std::string& directory, lockstep::node_options& node) {
+    const fs::path place = default_place(directory);
+    if (place.empty()) return "--state is required, since neither XDG_STATE_HOME nor HOME is set";
+    std::error_code ignored;
+    const fs::path inner = fs::weakly_canonical(place, ignored).lexically_relative(directory);
+    if (!inner.empty() && *inner.begin() != "..")
+        return "--state is required, since the default place " + place.parent_path().string() + " is inside " +
+               directory;
+    if (auto made = make_private_directories(place.parent_path()); !made)
+        return "cannot create " + place.parent_path().string() + ": " + made.error().message() +
+               ". Name another place for the node's state with --state";
+    node.state_directory = place;
+    return {};
+}
+
+}  // namespace
+
+std::string found_state::problem() const {
+    switch (kind) {
+        case what::gone:
+            return directory + " belongs to a cluster, but its node's state " +
+                   (state.empty() ? "was not found" : "is missing from " + state) +
+                   ". Mount or restore it, or name its place with --state. If it is lost, run " +
+                   leave_command(directory);
+        case what::copied:
+            return directory + " is a copy of " + original + ", which uses the state in " + state +
+                   ". To use the copy by itself, run " + leave_command(directory);
+        case what::unreadable: return state + ": permission denied. Run the command as the node's user or as root";
+        case what::none:
+        case what::inside:
+        case what::apart: break;
+    }
+    return {};
+}
+
+lockstep::result<std::string> real_directory(const std::string& path) {
+    std::error_code error;
+    const fs::path real = fs::canonical(path, error);
+    if (error) return lockstep::os::file_error(error.value());
+    if (!fs::is_directory(real, error)) return make_error_code(lockstep::errc::not_a_directory);
+    return real.string();
+}
+
+found_state find_state(const std::string& directory) {
+    using what = found_state::what;
+    const fs::path control = control_of(directory);
+    if (is_forbidden(control)) return {what::unreadable, directory, control};
+    if (holds_state(control)) return {what::inside, directory, control};
+    const std::string named = named_state(directory);
+    if (!named.empty() && is_forbidden(named)) return {what::unreadable, directory, named};
+    if (holds_state(named)) {
+        const std::string last = recorded_directory(named);
+        const bool is_copy = !last.empty() && !is_same(last, directory) && is_same(named_state(last), named);
+        return {is_copy ? what::copied : what::apart, directory, named, last};
+    }
+    if (const fs::path place = default_place(directory); holds_state(place)) return {what::apart, directory, place};
+    const bool was_used = !named.empty() || is_there(control / lockstep::sync::marker_name);
+    return {was_used ? what::gone : what::none, directory, named};
+}
+
+found_state find_state_upwards(const std::string& directory) {
+    found_state nearest = find_state(directory);
+    // The `.lockstep` of a mounted disk has no state of its own, so the search goes on above one without a state.
+    for (fs::path at = directory; nearest.state.empty() && at.has_relative_path();) {
+        at = at.parent_path();
+        if (found_state above = find_state(at); above.kind != found_state::what::none) nearest = std::move(above);
+    }
+    return nearest;
+}
+
+std::string leave_command(const std::string& directory) { return "`lockstep leave " + shell_word(directory) + "`"; }
+
+std::string place_state(const std::string& directory, lockstep::node_options& node) {
+    using what = found_state::what;
+    found_state found = find_state(directory);
+    const bool is_given = !node.state_directory.empty();
+    if (node.id != lockstep::no_node) {
+        // A new state in `.lockstep` would take the directory away from its cluster.
+        if (is_given || found.kind != what::apart || !is_same(fs::path(found.state).parent_path(), states_home()))
+            return {};
+        return directory + " belongs to a cluster with keys: start it without --id, or first run " +
+               leave_command(directory);
+    }
+    if (!is_given) {
+        if (found.kind == what::apart) node.state_directory = found.state;
+        return found.kind == what::none ? place_new_state(directory, node) : found.problem();
+    }
+    if (found.kind == what::copied && is_same(found.state, node.state_directory)) return found.problem();
+    if (found.kind == what::none || found.kind == what::unreadable || holds_state(node.state_directory)) return {};
+    // An empty --state, as of a container without its volume, must not found a second cluster on this directory.
+    if (found.is_usable())
+        return "--state " + node.state_directory + " holds no state, and " + directory + " has its state in " +
+               found.state + ". Omit --state, or first run " + leave_command(directory);
+    if (found.kind == what::gone) found.state = node.state_directory;
+    return found.problem();
+}
+
+std::string recorded_directory(const std::string& state) { return read_path(state, directory_record_name); }
+
+lockstep::result<> record_directory(const std::string& state, const std::string& directory) {
+    if (recorded_directory(state) == directory) return {};
+    lockstep::os::posix_file_system files;
+    auto opened = files.open_directory(state);
+    if (!opened) return opened.error();
+    return lockstep::sync::write_small_file(files, *opened, directory_record_name, directory + "\n");
+}
+
+}  // namespace program

@@ -1,0 +1,57 @@
+// Finds the state that belongs to a replicated directory, and chooses the place for a new one.
+//
+// The two name each other: `DIR/.lockstep/state-path` names the state, and `<state>/directory` names DIR. The first
+// leads a moved directory to its state. The second finds the state of a directory that has lost its `.lockstep`, and
+// tells a copy of a directory from the original.
+#pragma once
+
+#include <lockstep/base/result.hpp>
+#include <lockstep/node/options.hpp>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace program {
+
+inline constexpr std::string_view directory_record_name = "directory";
+
+struct found_state {
+    enum class what : std::uint8_t {
+        none,        ///< no node has used the directory
+        inside,      ///< the state is in `.lockstep`
+        apart,       ///< the state is elsewhere
+        gone,        ///< a node has used the directory, and its state is missing
+        copied,      ///< the directory is a copy of `original`, which owns the state
+        unreadable,  ///< the user may not look
+    };
+    what kind = what::none;
+    std::string directory;
+    std::string state{};  ///< empty if unknown
+    std::string original{};
+
+    bool is_usable() const { return kind == what::inside || kind == what::apart; }
+    /// Why the state cannot be used, and what to do. Empty if it is usable, or if there is none.
+    std::string problem() const;
+};
+
+/// The absolute path of a directory, without links. The functions below take such a path.
+lockstep::result<std::string> real_directory(const std::string& path);
+
+found_state find_state(const std::string& directory);
+/// Looks at `directory`, and then at each one above it.
+found_state find_state_upwards(const std::string& directory);
+
+/// The command that frees a directory, in quotes for a message.
+std::string leave_command(const std::string& directory);
+
+/// Sets `node.state_directory` if the user has given none, and creates the directories above a default place. Returns
+/// an error message, or nothing.
+std::string place_state(const std::string& directory, lockstep::node_options& node);
+
+/// The directory that last ran with this state. Empty if none did.
+std::string recorded_directory(const std::string& state);
+/// Call it while the node holds the state's lock.
+lockstep::result<> record_directory(const std::string& state, const std::string& directory);
+
+}  // namespace program
