@@ -42,6 +42,13 @@ public:
         };
         return visit([&](auto& t) { return t.start(self, listen, std::move(peers), std::move(callbacks)); });
     }
+    void set_peers(peer_list list) {
+        visit([&](auto& t) { t.set_peers(std::move(list)); });
+    }
+    void ask_to_join(const std::string& address, key_hash inviter, shared_bytes request,
+                     unique_function<void(result<shared_bytes>)> answered) {
+        visit([&](auto& t) { t.ask_to_join(address, inviter, std::move(request), std::move(answered)); });
+    }
     void set_cluster(cluster_id cluster) {
         visit([&](auto& t) { t.set_cluster(cluster); });
     }

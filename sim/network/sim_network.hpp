@@ -1,11 +1,15 @@
-// The connection-level network model, with delays, resets, partitions and half-open connections, and the `byte_streams`
-// of one incarnation on it. As with TCP, a connection never loses, duplicates or reorders data. Programs see loss and
-// reordering only when connections break and are reopened.
+// The connection-level network model, with delays, resets, partitions and half-open connections, and the
+// `secure_streams` of one incarnation on it. As with TCP, a connection never loses, duplicates or reorders data.
+// Programs see loss and reordering only when connections break and are reopened.
+//
+// Keys need no cryptography here: the network tells each end of a secure connection the key that the other end has set.
+// A program calls set_key() itself, so a run needs no setup for keys. New keys and secrets have their own random
+// generator, and do not shift a run's schedule. A checker sees who writes to which key through watch_writes().
 #pragma once
 
 #include <sim/network/links.hpp>
 
-#include <lockstep/concepts/byte_streams.hpp>
+#include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/options.hpp>
 
 #include <array>
@@ -37,9 +41,11 @@ struct pipe {
 /// One end of a connection, of one incarnation.
 struct endpoint {
     life who;
-    bool open = false;  ///< the program has this end open
-    error_code broken;  ///< once set, every call fails with it
-    pipe out;           ///< towards the other end
+    public_key key;        ///< of this end; empty on a clear connection
+    shared_bytes opening;  ///< the first buffer that this end wrote
+    bool open = false;     ///< the program has this end open
+    error_code broken;     ///< once set, every call fails with it
+    pipe out;              ///< towards the other end
     std::span<std::byte> read_into;
     std::shared_ptr<unique_function<void(result<std::size_t>)>> read_done;
     std::shared_ptr<unique_function<void(error_code)>> written;
@@ -66,12 +72,21 @@ struct network_counts {
     std::uint64_t corrupted = 0;
 };
 
+/// Bytes that a running node hands to the network.
+struct link_write {
+    node_id from;
+    public_key to;  ///< the key at the other end; empty on a clear connection
+    /// The first bytes that the node wrote on this connection. Empty for a frame of sim_transport.
+    byte_view opening;
+};
+
 /// Lifetime: outlives all streams and machines.
 class sim_stream;
 class sim_network {
 public:
     sim_network(world& w, links& l, network_options options = {})
-        : world_(w), links_(l), options_(options), random_(w.fork("network")), faults_(w.fork("network faults")) {}
+        : world_(w), links_(l), options_(options), random_(w.fork("network")), faults_(w.fork("network faults")),
+          secrets_(w.fork("secrets")) {}
     sim_network(const sim_network&) = delete;
     sim_network& operator=(const sim_network&) = delete;
 
@@ -84,6 +99,8 @@ public:
     LOCKSTEP_DECL bool cut_one_in_frame(node_id node);
     /// Blocks one direction of a connection for `time`, although both ends are alive and the link is open.
     LOCKSTEP_DECL bool stall_one(node_id node, duration time);
+    /// Calls `f` for each write to a stream, and for each frame that a sim_transport on these streams accepts.
+    void watch_writes(std::function<void(const link_write&)> f) { watch_writes_ = std::move(f); }
     /// Ends fault injection.
     void calm() { options_.corrupted_one_in = 0; }
     network_options& options() noexcept { return options_; }
@@ -97,11 +114,14 @@ private:
     struct listener {
         life who;
         std::shared_ptr<accept_function> accepted;
+        public_key key;
     };
     using connection_ptr = std::shared_ptr<detail::connection>;
 
     LOCKSTEP_DECL void shake_hands(const connection_ptr& c, const std::string& address, time_point give_up,
                                    std::function<void(error_code)> answer);
+    LOCKSTEP_DECL void secure(const connection_ptr& c, const public_key& listening_key, duration back,
+                              std::function<void(error_code)> answer);
     LOCKSTEP_DECL void move(const connection_ptr& c, std::size_t from);
     LOCKSTEP_DECL void deliver(const connection_ptr& c, std::size_t from);
     LOCKSTEP_DECL void deliver_later(const connection_ptr& c, std::size_t from, duration delay);
@@ -125,6 +145,8 @@ private:
     network_options options_;
     random_generator random_;
     random_generator faults_;
+    random_generator secrets_;
+    std::function<void(const link_write&)> watch_writes_;
     network_counts counts_;
     std::uint64_t last_number_ = 0;
     std::map<std::string, listener> listeners_;
@@ -144,6 +166,7 @@ public:
     LOCKSTEP_DECL void read(std::span<std::byte> into, unique_function<void(result<std::size_t>)> done);
     LOCKSTEP_DECL void write(std::vector<shared_bytes> buffers, unique_function<void(error_code)> done);
     LOCKSTEP_DECL void close();
+    public_key peer_key() const { return connection_->ends[1 - end_].key; }
 
 private:
     detail::endpoint& self() { return connection_->ends[end_]; }
@@ -155,6 +178,7 @@ private:
 class sim_streams {
 public:
     using stream = sim_stream;
+    using connected_handler = unique_function<void(result<std::shared_ptr<stream>>)>;
 
     /// `messages` is the message-level network model, for transports that use it. It may be null.
     sim_streams(sim_network& n, life who, message_network* messages = nullptr)
@@ -165,8 +189,21 @@ public:
 
     LOCKSTEP_DECL result<> listen(const std::string& address, unique_function<void(std::shared_ptr<stream>)> accepted);
     LOCKSTEP_DECL void stop_listening();
-    LOCKSTEP_DECL void connect(const std::string& address,
-                               unique_function<void(result<std::shared_ptr<stream>>)> connected);
+    void connect(const std::string& address, connected_handler connected) { dial(address, {}, std::move(connected)); }
+
+    LOCKSTEP_DECL private_key new_key();
+    LOCKSTEP_DECL invitation_secret new_secret();
+    LOCKSTEP_DECL public_key set_key(const private_key& key);
+    void connect_secure(const std::string& address, connected_handler connected) {
+        LOCKSTEP_ASSERT(!key_.empty());
+        dial(address, key_, std::move(connected));
+    }
+    /// Empty until set_key().
+    const public_key& key() const noexcept { return key_; }
+    /// Tells the network's watcher of a write.
+    void report(const link_write& what) const {
+        if (network_.watch_writes_) network_.watch_writes_(what);
+    }
 
     message_network* messages() const noexcept { return messages_; }
     /// Sets the options of the transport that uses these connections.
@@ -185,15 +222,18 @@ public:
     world& in_world() const noexcept { return network_.world_; }
 
 private:
+    LOCKSTEP_DECL void dial(const std::string& address, const public_key& key, connected_handler connected);
+
     sim_network& network_;
     life who_;
     message_network* messages_;
     const frame_taps* taps_ = nullptr;
     stream_transport_options transport_options_;
     std::string address_;
+    public_key key_;
 };
 
-static_assert(byte_streams<sim_streams>);
+static_assert(secure_streams<sim_streams>);
 
 }  // namespace lockstep::sim
 

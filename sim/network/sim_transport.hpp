@@ -1,6 +1,9 @@
 // A message-level model of `transport`. Each frame can be lost, duplicated, reordered or blocked by a partition. The
 // bulk and control channels have separate odds. This model is harsher and cheaper than simulated connections. A run's
 // seed chooses between it and stream_transport.
+//
+// It admits peers by the shipped rules (transport/admission.hpp), with the key of the machine's sim_streams. Join
+// requests travel on those streams, through the shipped transport. A node's id must be that of its machine.
 #pragma once
 
 #include <sim/machine/sim_runtime.hpp>
@@ -8,6 +11,7 @@
 #include <sim/trace/messages.hpp>
 
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/transport/admission.hpp>
 
 #include <algorithm>
 #include <map>
@@ -71,14 +75,19 @@ private:
 
 class sim_transport {
 public:
+    /// Without streams it has no key, and carries no joins.
     sim_transport(message_network& n, life who) : network_(n), who_(std::move(who)) {}
-    sim_transport(sim_runtime&, sim_streams& streams) : sim_transport(*streams.messages(), streams.who()) {}
+    sim_transport(sim_runtime& rt, sim_streams& streams)
+        : network_(*streams.messages()), who_(streams.who()), runtime_(&rt), streams_(&streams) {}
     ~sim_transport() { stop(); }
     sim_transport(const sim_transport&) = delete;
     sim_transport& operator=(const sim_transport&) = delete;
 
     LOCKSTEP_DECL result<> start(const hello& self, const std::string& listen, std::vector<peer_address> peers,
                                  transport_callbacks callbacks);
+    LOCKSTEP_DECL void set_peers(peer_list list);
+    LOCKSTEP_DECL void ask_to_join(const std::string& address, key_hash inviter, shared_bytes request,
+                                   unique_function<void(result<shared_bytes>)> answered);
     void set_cluster(cluster_id cluster) { self_.cluster = cluster; }
     LOCKSTEP_DECL bool send(node_id to, channel on, shared_bytes frame);
     std::size_t queued_bytes(node_id to, channel on) const {
@@ -98,8 +107,10 @@ private:
     friend class message_network;
     struct way {
         life there;                  ///< the incarnation at the other end; null if not connected
-        std::weak_ptr<int> session;  ///< the session of the peer's transport
-        time_point introduced{};     ///< when both ends have received each other's hello
+        std::weak_ptr<int> session;  ///< expires when the peer stops, or no longer admits this node
+        public_key key;              ///< that the other end has proven; empty in clear
+        std::uint8_t log_format = first_log_format;
+        time_point introduced{};  ///< when both ends have received each other's hello
         std::size_t under_way = 0;
         bool wanted = false;   ///< bulk only: send() has been called
         bool refused = false;  ///< bulk only: a send was refused, so a `drained` callback is due
@@ -108,12 +119,19 @@ private:
         bool is_gone() const { return !there->alive || session.expired(); }
     };
     struct peer {
-        std::string address;
+        std::string address;  ///< empty if the peer is not dialled, or no longer listed
         way control;
         way bulk;
         way& way_of(channel on) { return on == channel::bulk ? bulk : control; }
         const way& way_of(channel on) const { return on == channel::bulk ? bulk : control; }
     };
+    /// A peer that has dialled this node, and was admitted.
+    struct guest {
+        hello said;
+        public_key key;
+        std::shared_ptr<int> session;
+    };
+    struct join_line;
     struct odds {
         std::uint64_t lost_one_in, repeated_one_in, broken_one_in;
         std::size_t queue_bytes_max;
@@ -122,6 +140,15 @@ private:
     LOCKSTEP_DECL void dial();
     LOCKSTEP_DECL void dial_bulk(node_id to, peer& p, bool open);
     LOCKSTEP_DECL void connect(node_id to, peer& p);
+    LOCKSTEP_DECL bool is_welcome(node_id to, sim_transport& other);
+    LOCKSTEP_DECL std::weak_ptr<int> admit(const hello& said, const public_key& key);
+    LOCKSTEP_DECL join_line& joins();
+    public_key key() const { return streams_ ? streams_->key() : public_key{}; }
+    /// The key that this node proves on the connections that it dials.
+    public_key shown_key() const { return list_.keyed ? key() : public_key{}; }
+    bool is_open(node_id to) const {
+        return network_.links_.open(who_->node, to) && network_.links_.open(to, who_->node);
+    }
     LOCKSTEP_DECL void disconnect(node_id to, peer& p);
     LOCKSTEP_DECL void tell_problem(const std::string& text);
     LOCKSTEP_DECL odds odds_of(channel on) const;
@@ -149,9 +176,15 @@ private:
 
     message_network& network_;
     life who_;
+    sim_runtime* runtime_ = nullptr;
+    sim_streams* streams_ = nullptr;
     hello self_;
     std::string address_;
-    std::map<node_id, peer> peers_;
+    peer_list list_;
+    bool list_set_ = false;          ///< set_peers() was called, so start() ignores its peers
+    std::map<node_id, peer> peers_;  ///< keeps former peers, whose frames may still be on their way
+    std::map<node_id, guest> guests_;
+    std::shared_ptr<join_line> joins_;       ///< made on first use
     std::map<node_id, disk_id> introduced_;  ///< the disk id in each peer's last reported hello
     std::shared_ptr<transport_callbacks> callbacks_;
     std::shared_ptr<int> session_;  ///< exists from start() to stop()
@@ -160,7 +193,7 @@ private:
     time_point told_at_{};            ///< due time of the last scheduled callback
 };
 
-static_assert(transport<sim_transport>);
+static_assert(carries_joins<sim_transport>);
 
 }  // namespace lockstep::sim
 

@@ -3,7 +3,7 @@
 
 #include <sim/machine/machine.hpp>
 
-#include <lockstep/testing/byte_streams_conformance.hpp>
+#include <lockstep/testing/secure_streams_conformance.hpp>
 #include <lockstep/transport/stream_transport.hpp>
 
 using namespace lockstep;
@@ -63,6 +63,10 @@ struct connected : two_nodes {
 TEST_CASE("simulated streams conform to byte_streams") {
     for (const std::uint64_t seed : {1u, 2u, 3u})
         CHECK(testing::check_byte_streams<two_nodes>(seed) == std::vector<std::string>{});
+}
+
+TEST_CASE("simulated streams conform to secure_streams") {
+    CHECK(testing::check_secure_streams<two_nodes>(std::uint64_t{1}) == std::vector<std::string>{});
 }
 
 TEST_CASE("a cut link stalls a stream, and mending it lets the bytes through") {

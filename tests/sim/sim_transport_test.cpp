@@ -1,6 +1,7 @@
 // Runs the transport conformance suite on sim_transport, without random loss or reordering.
 #include <tests/sim/three_machines.hpp>
 
+#include <lockstep/testing/membership_conformance.hpp>
 #include <lockstep/testing/transport_conformance.hpp>
 
 using namespace lockstep;
@@ -17,9 +18,7 @@ struct machines : test::three_machines {
         o.in_order = true;
         return o;
     }
-    std::unique_ptr<transport> make(node_id id) {
-        return std::make_unique<transport>(messages, boxes.at(id)->system()->who);
-    }
+    std::unique_ptr<transport> make(node_id id) { return make_with_key<transport>(id); }
 };
 
 }  // namespace
@@ -27,4 +26,9 @@ struct machines : test::three_machines {
 TEST_CASE("sim_transport conforms to transport") {
     for (const std::uint64_t seed : {1u, 2u, 3u})
         CHECK(testing::check_transport<machines>(seed) == std::vector<std::string>{});
+}
+
+TEST_CASE("sim_transport changes peers, checks keys and carries joins") {
+    for (const std::uint64_t seed : {1u, 2u, 3u})
+        CHECK(testing::check_membership<machines>(seed) == std::vector<std::string>{});
 }

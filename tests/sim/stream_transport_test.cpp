@@ -2,6 +2,7 @@
 #include <tests/sim/three_machines.hpp>
 
 #include <lockstep/base/endian.hpp>
+#include <lockstep/testing/membership_conformance.hpp>
 #include <lockstep/testing/transport_conformance.hpp>
 #include <lockstep/transport/stream_transport.hpp>
 
@@ -16,10 +17,7 @@ struct machines : test::three_machines {
 
     explicit machines(std::uint64_t seed, link_options delays = {}, network_options width = {})
         : three_machines(seed, delays, width) {}
-    std::unique_ptr<transport> make(node_id id) {
-        node_system& s = *boxes.at(id)->system();
-        return std::make_unique<transport>(s.runtime, s.streams);
-    }
+    std::unique_ptr<transport> make(node_id id) { return make_with_key<transport>(id); }
 };
 
 /// Node 1 sends node 2 numbered bulk frames of 32 KiB as fast as the transport accepts them.
@@ -60,6 +58,11 @@ struct busy_pair : machines {
 TEST_CASE("stream_transport over simulated connections conforms to transport") {
     for (const std::uint64_t seed : {1u, 2u, 3u})
         CHECK(testing::check_transport<machines>(seed) == std::vector<std::string>{});
+}
+
+TEST_CASE("stream_transport over simulated connections changes peers, checks keys and carries joins") {
+    for (const std::uint64_t seed : {1u, 2u, 3u})
+        CHECK(testing::check_membership<machines>(seed) == std::vector<std::string>{});
 }
 
 TEST_CASE("control takes a few milliseconds over slow connections while megabytes of bulk wait") {

@@ -25,6 +25,14 @@ struct three_machines {
         }
     }
     std::string address(node_id id) { return "node" + std::to_string(id.value) + ":1"; }
+    public_key key(node_id id) { return boxes.at(id)->system()->streams.key(); }
+    /// A transport on the machine's streams, which get a new key.
+    template <class Transport>
+    std::unique_ptr<Transport> make_with_key(node_id id) {
+        node_system& s = *boxes.at(id)->system();
+        s.streams.set_key(s.streams.new_key());
+        return std::make_unique<Transport>(s.runtime, s.streams);
+    }
     template <class Predicate>
     bool drive(Predicate p, duration most) {
         return w.run_until(p, w.now() + most);

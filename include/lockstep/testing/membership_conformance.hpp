@@ -201,7 +201,7 @@ private:
         if (!carries(1, 2) || !carries(2, 1)) return;
         a.link->set_peers(listing({1, 2}));
         expect(!a.reaches(2), "a clear connection stayed");
-        if (!wait([&] { return !b.problems.empty(); }, "the refusal was not reported")) return;
+        if (!wait([&] { return !a.problems.empty() && !b.problems.empty(); }, "the refusal was not reported")) return;
         expect(!b.reaches(1) && b.reported_only("accepts only encrypted"), "a clear connection was not refused");
         expect(a.reported_only("without encryption"), "the clear connection was not reported");
         if (!carries(1, 2)) return;  // the node that knows of no keys can learn of them

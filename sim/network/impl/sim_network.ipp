@@ -2,6 +2,8 @@
 
 #include <sim/network/sim_network.hpp>
 
+#include <lockstep/testing/pretend_keys.hpp>
+
 namespace lockstep::sim {
 
 // --- making a connection --------------------------------------------------------------------------------------------
@@ -14,7 +16,7 @@ LOCKSTEP_DECL result<> sim_streams::listen(const std::string& address,
     stop_listening();
     address_ = address;
     network_.addresses_[address] = who_->node;
-    network_.listeners_[address] = {who_, std::make_shared<sim_network::accept_function>(std::move(accepted))};
+    network_.listeners_[address] = {who_, std::make_shared<sim_network::accept_function>(std::move(accepted)), key_};
     return {};
 }
 
@@ -24,8 +26,22 @@ LOCKSTEP_DECL void sim_streams::stop_listening() {
     address_.clear();
 }
 
-LOCKSTEP_DECL void sim_streams::connect(const std::string& address,
-                                        unique_function<void(result<std::shared_ptr<stream>>)> connected) {
+LOCKSTEP_DECL private_key sim_streams::new_key() { return testing::pretend_private_key(new_secret()); }
+
+LOCKSTEP_DECL invitation_secret sim_streams::new_secret() {
+    const std::uint64_t high = network_.secrets_();
+    return invitation_secret::from(high, network_.secrets_());
+}
+
+LOCKSTEP_DECL public_key sim_streams::set_key(const private_key& key) {
+    key_ = testing::pretend_public_key(key);
+    const auto found = network_.listeners_.find(address_);
+    if (found != network_.listeners_.end() && found->second.who == who_) found->second.key = key_;
+    return key_;
+}
+
+/// `key` is empty for a clear connection.
+LOCKSTEP_DECL void sim_streams::dial(const std::string& address, const public_key& key, connected_handler connected) {
     if (!who_->alive) return;
     auto done = std::make_shared<unique_function<void(result<std::shared_ptr<stream>>)>>(std::move(connected));
     if (address.rfind(':') == address.npos)
@@ -33,6 +49,7 @@ LOCKSTEP_DECL void sim_streams::connect(const std::string& address,
     auto c = std::make_shared<detail::connection>();
     c->number = ++network_.last_number_;
     c->ends[0].who = who_;
+    c->ends[0].key = key;
     sim_network& network = network_;
     const auto answer = [&network, c, done](error_code failed) {
         if (failed) return (*done)(failed);
@@ -75,7 +92,26 @@ LOCKSTEP_DECL void sim_network::shake_hands(const connection_ptr& c, const std::
         auto mine = std::make_shared<sim_stream>(*this, c, 1);
         if (const auto f = accepted.lock()) (*f)(std::move(mine));
     });
+    if (!c->ends[0].key.empty()) return secure(c, found->second.key, back, std::move(answer));
     world_.after(back, trace_kind::network, caller, c->number, [answer] { answer({}); });
+}
+
+/// A TLS handshake takes one more round trip. A listener without a key reads its first bytes as those of a clear stream.
+LOCKSTEP_DECL void sim_network::secure(const connection_ptr& c, const public_key& listening_key, duration back,
+                                       std::function<void(error_code)> answer) {
+    c->ends[1].key = listening_key;
+    if (listening_key.empty()) {
+        detail::pipe& out = c->ends[0].out;
+        c->ends[0].key = {};
+        out.received.emplace_back(testing::pretend_tls_hello());
+        out.received_bytes = out.received.back().size();
+    }
+    world_.after(back + 2 * links_.delay(), trace_kind::network, c->ends[0].who, c->number,
+                 [this, c, answer = std::move(answer)] {
+                     if (!c->ends[1].key.empty() && !c->ends[0].broken) return answer({});
+                     close_end(c, 0);
+                     answer(make_error_code(errc::end_of_stream));
+                 });
 }
 
 // --- a stream --------------------------------------------------------------------------------------------------------
@@ -92,6 +128,8 @@ LOCKSTEP_DECL void sim_stream::write(std::vector<shared_bytes> buffers, unique_f
     if (!self().who->alive || !self().open) return;
     LOCKSTEP_ASSERT(!self().written);
     self().written = std::make_shared<unique_function<void(error_code)>>(std::move(done));
+    if (self().opening.empty() && !buffers.empty()) self().opening = buffers.front();
+    if (network_.watch_writes_) network_.watch_writes_({self().who->node, peer_key(), self().opening.view()});
     if (!self().broken) {
         for (auto& b : buffers) {
             if (b.empty()) continue;

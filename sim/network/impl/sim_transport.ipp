@@ -2,21 +2,65 @@
 
 #include <sim/network/sim_transport.hpp>
 
+#include <lockstep/transport/stream_transport.hpp>
+
 namespace lockstep::sim {
+
+/// A transport without peers, which only carries join requests.
+struct sim_transport::join_line : stream_transport<sim_runtime, sim_streams> {
+    using stream_transport::stream_transport;
+};
+
+LOCKSTEP_DECL sim_transport::join_line& sim_transport::joins() {
+    LOCKSTEP_ASSERT(streams_ != nullptr);
+    if (!joins_) joins_ = std::make_shared<join_line>(*runtime_, *streams_, streams_->transport_options());
+    return *joins_;
+}
+
+LOCKSTEP_DECL void sim_transport::ask_to_join(const std::string& address, key_hash inviter, shared_bytes request,
+                                              unique_function<void(result<shared_bytes>)> answered) {
+    joins().ask_to_join(address, inviter, std::move(request), std::move(answered));
+}
 
 LOCKSTEP_DECL result<> sim_transport::start(const hello& self, const std::string& listen,
                                             std::vector<peer_address> peers, transport_callbacks callbacks) {
     if (!who_->alive) return make_error_code(errc::halted);
     if (network_.listening_.contains(listen)) return make_error_code(errc::address_in_use);
-    network_.listening_[listen] = this;
+    if (!key().empty()) {
+        transport_callbacks for_joins;
+        for_joins.join = std::move(callbacks.join);
+        LOCKSTEP_TRY(joins().start(self, listen, {}, std::move(for_joins)));
+    }
+    if (!listen.empty()) network_.listening_[listen] = this;
     self_ = self;
     address_ = listen;
     callbacks_ = std::make_shared<transport_callbacks>(std::move(callbacks));
     session_ = std::make_shared<int>(0);
-    for (auto& p : peers)
+    if (!list_set_) list_.peers = std::move(peers);
+    for (const peer_address& p : list_.peers)
         if (p.node != self.node) peers_[p.node].address = p.address;
     dial();
     return {};
+}
+
+LOCKSTEP_DECL void sim_transport::set_peers(peer_list list) {
+    list_ = std::move(list);
+    list_set_ = true;
+    if (!session_ || !who_->alive) return;
+    std::erase_if(guests_, [&](const auto& g) { return !framing::still_admitted(list_, g.second.said, g.second.key); });
+    for (const peer_address& p : list_.peers)
+        if (p.node != self_.node) peers_.try_emplace(p.node);
+    for (auto& [to, p] : peers_) {
+        const peer_address* listed = framing::find_peer(list_, to);
+        const std::string address = listed ? listed->address : std::string();
+        const bool moved = std::exchange(p.address, address) != address;
+        const auto must_close = [&, node = to](const way& w) {
+            return w.there && (moved || !framing::still_admitted(list_, {node, {}, {}, w.log_format}, w.key));
+        };
+        if (must_close(p.bulk)) p.bulk.there.reset();
+        if (must_close(p.control)) disconnect(to, p);
+        if (moved && is_open(to)) connect(to, p);
+    }
 }
 
 LOCKSTEP_DECL void sim_transport::stop() {
@@ -24,6 +68,8 @@ LOCKSTEP_DECL void sim_transport::stop() {
     if (mine != network_.listening_.end() && mine->second == this) network_.listening_.erase(mine);
     session_.reset();
     peers_.clear();
+    guests_.clear();
+    if (joins_) joins_->stop();
 }
 
 /// Periodically drops connections to dead or unreachable peers, and opens missing ones. Runs less often while all
@@ -31,7 +77,8 @@ LOCKSTEP_DECL void sim_transport::stop() {
 LOCKSTEP_DECL void sim_transport::dial() {
     bool well = true;
     for (auto& [to, p] : peers_) {
-        const bool open = network_.links_.open(who_->node, to) && network_.links_.open(to, who_->node);
+        if (p.address.empty()) continue;
+        const bool open = is_open(to);
         if (p.control.there && (p.control.is_gone() || (!open && network_.random_.one_in(16)))) disconnect(to, p);
         else if (!p.control.there && open) connect(to, p);
         if (p.bulk.wanted) dial_bulk(to, p, open);
@@ -50,6 +97,8 @@ LOCKSTEP_DECL void sim_transport::dial_bulk(node_id to, peer& p, bool open) {
     } else if (open && p.control.there && !p.control.is_gone() && !network_.random_.one_in(4)) {
         p.bulk.there = p.control.there;
         p.bulk.session = p.control.session;
+        p.bulk.key = p.control.key;
+        p.bulk.log_format = p.control.log_format;
         p.bulk.introduced = p.control.introduced;
         ++counters_.connects;
         tell_drained(to, p.bulk);
@@ -72,41 +121,58 @@ LOCKSTEP_DECL void sim_transport::connect(node_id to, peer& p) {
     const auto found = network_.listening_.find(p.address);
     if (found == network_.listening_.end() || !found->second->who_->alive) return;
     sim_transport& other = *found->second;
-    const bool foreign = !self_.cluster.empty() && !other.self_.cluster.empty() && self_.cluster != other.self_.cluster;
-    const bool stranger = !other.peers_.contains(self_.node);
-    if (other.self_.node != to || foreign || stranger) {
+    if (!is_welcome(to, other)) {
         ++counters_.rejected;
         ++other.counters_.rejected;
-        const std::string own = "node " + std::to_string(self_.node.value),
-                          its = "node " + std::to_string(other.self_.node.value);
-        tell_problem("node " + std::to_string(to.value) + " at " + p.address + " " +
-                     (other.self_.node != to ? "identifies itself as " + its + ": check that peer's id and address"
-                      : foreign
-                          ? "belongs to another cluster: check that address and the state directories of both nodes"
-                          : "does not list " + own + " as a peer: check the peer lists of both nodes"));
-        if (stranger)
-            other.tell_problem("refused a connection from " + own +
-                               ": it is not a peer of this node. Check the peer lists of both nodes");
-        else if (foreign)
-            other.tell_problem(
-                "refused a connection from " + own +
-                ": it belongs to another cluster. Check its peer addresses and the state directories of both nodes");
-        if (foreign && callbacks_->another_cluster)
-            call([callbacks = callbacks_, to] { callbacks->another_cluster(to); });
         return;
     }
     p.control.there = other.who_;
-    p.control.session = other.session_;
+    p.control.session = other.admit(self_, shown_key());
+    p.control.key = list_.keyed ? other.key() : public_key{};
+    p.control.log_format = other.self_.log_format;
     ++counters_.connects;
-    const auto tell = [](sim_transport& whom, hello said) {
-        whom.call([&whom, callbacks = whom.callbacks_, said] {
+    const auto tell = [](sim_transport& whom, hello said, public_key proven) {
+        whom.call([&whom, callbacks = whom.callbacks_, said, proven] {
+            if (!framing::still_admitted(whom.list_, said, proven)) return;
             whom.introduced_[said.node] = said.disk;
             if (callbacks->connected) callbacks->connected(said);
         });
     };
-    tell(*this, other.self_);
-    tell(other, self_);
+    tell(*this, other.self_, p.control.key);
+    tell(other, self_, shown_key());
     p.control.introduced = std::max(told_at_, other.told_at_);
+}
+
+/// Takes the steps of the shipped handshake, and reports the first that fails.
+LOCKSTEP_DECL bool sim_transport::is_welcome(node_id to, sim_transport& other) {
+    const peer_address& listed = *framing::find_peer(list_, to);
+    if (list_.keyed && !framing::is_listed(list_, to, other.key())) {
+        tell_problem(other.key().empty() ? framing::describe_no_tls(listed) : framing::describe_other_key(listed));
+        return false;
+    }
+    const auto rejected =
+        framing::judge_hello({framing::protocol_version, self_, to}, shown_key(), other.self_, other.list_);
+    if (!rejected) {
+        if (other.self_.log_format >= list_.log_format_min) return true;
+        tell_problem(framing::describe_old_format(other.self_, list_));
+        return false;
+    }
+    if (callbacks_->removed && framing::proves_removal(rejected->answer, self_, to, list_.keyed))
+        call([callbacks = callbacks_, to] { callbacks->removed(to); });
+    else tell_problem(framing::describe(rejected->answer, self_, listed));
+    if (!rejected->problem.empty()) other.tell_problem(rejected->problem);
+    if (rejected->answer.reason == framing::refusal_reason::wrong_cluster && callbacks_->another_cluster)
+        call([callbacks = callbacks_, to] { callbacks->another_cluster(to); });
+    return false;
+}
+
+/// Returns the session of the peer's connections to this node.
+LOCKSTEP_DECL std::weak_ptr<int> sim_transport::admit(const hello& said, const public_key& key) {
+    guest& g = guests_[said.node];
+    if (!g.session || g.key != key) g.session = std::make_shared<int>(0);
+    g.said = said;
+    g.key = key;
+    return g.session;
 }
 
 /// Reports each distinct problem once.
@@ -144,6 +210,7 @@ LOCKSTEP_DECL bool sim_transport::send(node_id to, channel on, shared_bytes fram
         ++counters_.frames_dropped;
         return false;
     }
+    if (streams_) streams_->report({who_->node, w.key, {}});
     random_generator& random = network_.random_;
     ++counters_.frames_sent;
     counters_.bytes_sent += frame.size();
@@ -211,7 +278,7 @@ LOCKSTEP_DECL void sim_transport::carry(node_id to, channel on, shared_bytes fra
                           [&network = network_, from = who_->node, disk = self_.disk, to, on, session = w.session,
                            address = p.address, sent, frame = std::move(frame)] {
                               const auto found = network.listening_.find(address);
-                              if (found == network.listening_.end() || found->second->session_ != session.lock())
+                              if (found == network.listening_.end() || session.expired())
                                   return trace_lost(network.world_, sent, to, "the receiver is gone");
                               if (!network.links_.open(from, to))
                                   return trace_lost(network.world_, sent, to, "the link is cut");
