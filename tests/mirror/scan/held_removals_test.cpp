@@ -124,3 +124,33 @@ TEST_CASE("a held file is written to the disk again when it is restored") {
     CHECK(w.tracker.local().find(w.at("media/photo")) == nullptr);
     CHECK(w.tracker.take_stale().contains(w.at("media/photo")));
 }
+
+TEST_CASE("a file stays held after a restart while its directory is parked") {
+    held_world w;
+    w.misses("media/photo", hold::unexplained);
+    sync::local_tree recorded = w.tracker.local();
+    sync::local_record media = *recorded.find(w.at("media"));
+    media.parked = true;
+    recorded.put(media);
+    w.tracker = sync::edit_tracker();
+    w.tracker.start({node_id(1), 2}, recorded);
+    REQUIRE(w.tracker.held().size() == 1);
+    CHECK(w.tracker.held().begin()->second.path == "media/photo");
+    media.parked = false;
+    w.tracker.placed(media);
+    for (int scans = 0; scans < 3; ++scans)
+        w.finds(sync::finding::kind::vanished, "media/photo", file_type::regular, 0, hold::unexplained);
+    CHECK(w.tracker.held().size() == 1);
+    CHECK(w.tracker.take_commands().empty());
+}
+
+TEST_CASE("evidence of a removal ends with the local record of its file") {
+    held_world w;
+    const sync::local_record photo = *w.tracker.local().find(w.at("media/photo"));
+    w.finds(sync::finding::kind::vanished, "media/photo", file_type::regular, 0);
+    w.tracker.removed(photo.id);
+    w.tracker.placed(photo);
+    w.misses("media/photo", hold::unexplained);
+    CHECK(w.tracker.take_commands().empty());
+    CHECK(w.tracker.held().size() == 1);
+}

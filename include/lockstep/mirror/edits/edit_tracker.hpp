@@ -87,11 +87,17 @@ public:
     void start(session_id session, local_tree local) {
         session_ = session;
         local_ = std::move(local);
-        local_.for_each_mount_or_held([this](const local_record& record, const std::string& path) {
-            if (record.held != hold::none) held_[record.id] = {record.held, path, files_below(record.id), {}};
+        local_.for_each([this](const local_record& record) {
+            if (record.held == hold::none) return;
+            // A held entry below a parked directory has no path at the moment, but its hold goes on.
+            const std::string path = local_.last_path_of(record.id).value_or(record.where.name);
+            held_[record.id] = {record.held, path, files_below(record.id), {}};
+        });
+        local_.for_each_mount_or_held([this](const local_record& record, const std::string&) {
+            if (record.held != hold::none) return;
             // Have the mounted volume identified if it has no volume number yet, or may be a Btrfs subvolume. Older
             // journal formats lack the subvolume flag.
-            else if (record.volume == 0 || (record.disk.inode == btrfs_top_inode && !record.subvolume))
+            if (record.volume == 0 || (record.disk.inode == btrfs_top_inode && !record.subvolume))
                 unconfirmed_.insert(record.id);
         });
     }

@@ -208,16 +208,9 @@ public:
 
     /// The path of an entry ("" for the root). Returns nothing if the entry or an ancestor is unknown or parked in
     /// staging, or if damaged records form a cycle.
-    std::optional<std::string> path_of(entry_id id) const {
-        std::string path;
-        for (std::size_t steps = 0; id != root_entry; ++steps) {
-            const local_record* record = find(id);
-            if (!record || record->parked || steps > size()) return std::nullopt;
-            path = path.empty() ? record->where.name : record->where.name + "/" + path;
-            id = record->where.parent;
-        }
-        return path;
-    }
+    std::optional<std::string> path_of(entry_id id) const { return build_path(id, /*through_parked=*/false); }
+    /// Like path_of(), but a parked entry counts as being at its recorded place.
+    std::optional<std::string> last_path_of(entry_id id) const { return build_path(id, /*through_parked=*/true); }
 
     std::optional<std::string> path_of(const folder::placement& where) const {
         auto parent = path_of(where.parent);
@@ -303,6 +296,17 @@ public:
     }
 
 private:
+    std::optional<std::string> build_path(entry_id id, bool through_parked) const {
+        std::string path;
+        for (std::size_t steps = 0; id != root_entry; ++steps) {
+            const local_record* record = find(id);
+            if (!record || (record->parked && !through_parked) || steps > size()) return std::nullopt;
+            path = path.empty() ? record->where.name : record->where.name + "/" + path;
+            id = record->where.parent;
+        }
+        return path;
+    }
+
     template <class F>
     const local_record* claimant(const file_status& status, F wanted) const {
         if (status.inode == 0) return nullptr;  // the inode is unknown

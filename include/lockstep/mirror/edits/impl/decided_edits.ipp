@@ -136,7 +136,6 @@ LOCKSTEP_DECL bool edit_tracker::change_id(entry_id id, entry_id other, const fo
     local_record same = *record;
     drop(id);
     if (known) drop(other);
-    missing_.erase(other);
     same.id = other;
     put(same);
     for (entry_id child : local_.children(id)) {

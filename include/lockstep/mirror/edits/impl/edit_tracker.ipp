@@ -487,6 +487,7 @@ LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     unseen_.erase(entry);
     blocked_.erase(entry);
     held_.erase(entry);
+    missing_.erase(entry);
     if (delayed_.erase(entry) && !by_entry_.contains(entry)) release_scans(entry);
 }
 

@@ -55,7 +55,6 @@ LOCKSTEP_DECL bool edit_tracker::propose_removal(entry_id entry, const std::stri
     command.type = old.type;
     command.content_base = version_seen(old);
     command.placement_base = old.placement_version;
-    missing_.erase(old.id);
     move_skipped(path, std::nullopt);
     drop(old.id);
     propose(std::move(command), generation);

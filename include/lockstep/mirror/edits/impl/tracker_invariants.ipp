@@ -15,6 +15,7 @@ LOCKSTEP_DECL void edit_tracker::check_invariants() const {
     for (const auto& [entry, scans] : waiting_) LOCKSTEP_ASSERT(has_edit(entry) && !scans.empty());
     for (const entry_id entry : drifted_) LOCKSTEP_ASSERT(local_.find(entry));
     for (const auto& [entry, version] : unseen_) LOCKSTEP_ASSERT(local_.find(entry));
+    for (const auto& [entry, gone] : missing_) LOCKSTEP_ASSERT(local_.find(entry));
 }
 
 /// by_entry_ names the newest undecided command of exactly those entries that have one.
@@ -44,7 +45,7 @@ LOCKSTEP_DECL void edit_tracker::check_held() const {
         const local_record* const record = local_.find(entry);
         LOCKSTEP_ASSERT(record && record->held == held.why && held.why != hold::none);
     }
-    local_.for_each_mount_or_held([this](const local_record& record, const std::string&) {
+    local_.for_each([this](const local_record& record) {
         LOCKSTEP_ASSERT(record.held == hold::none || held_.contains(record.id));
     });
 }
