@@ -218,6 +218,7 @@ void for_each_tunable(T& t, F f) {
     number("disks-without-exchange", t.disks_without_exchange, 0, 9);
     number("disks-without-case", t.disks_without_case, 0, 9);
     flag("capitals", t.user.capitals);
+    number("kept-max", t.node.kept_bytes_max, 0, 1 << 30);
 }
 
 /// Disables random faults.

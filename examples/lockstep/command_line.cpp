@@ -59,7 +59,7 @@ void add_run(CLI::App& app, command_line& line) {
                        "slow nodes (default: 64M)");
     command.add_option("--kept-max", given.kept_max,
                        "disk space for old versions of files, which are kept while a program may have them open; "
-                       "at this limit, updates of such files from other nodes wait (default: 1G)");
+                       "at this limit, unchanged ones are deleted unless /proc shows them open (default: 1G)");
     command.add_option("--log-level", given.log_level,
                        "debug (also logs each change), info, warning or error (default: info)");
     add_text(command, "--id", given.id, "for an open cluster, without keys: this node's id, a positive integer");

@@ -35,6 +35,7 @@
 #include <lockstep/os/impl/posix_attributes.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
+#include <lockstep/os/impl/posix_open_files.ipp>
 #include <lockstep/raft/impl/configuration.ipp>
 #include <lockstep/raft/impl/core.ipp>
 #include <lockstep/raft/impl/election.ipp>

@@ -86,6 +86,8 @@ public:
     void set_being_synced(fd f) { being_synced_ = inode_of(f); }
     LOCKSTEP_DECL result<> sync_failing(fd f);  ///< returns io_error; a random part of the changes is durable
     LOCKSTEP_DECL result<bool> has_writers(fd f) const;
+    /// The files that are open for writing. No program of a simulated machine is hidden from its node.
+    LOCKSTEP_DECL std::vector<open_inode> open_files() const;
     std::uint64_t available_bytes() const noexcept { return root_->pool->available_bytes(); }
     std::uint64_t available_bytes(fd f) const noexcept {
         return (inode_of(f) ? inode_of(f) : root_)->pool->available_bytes();

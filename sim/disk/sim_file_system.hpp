@@ -216,6 +216,7 @@ public:
     result<bool> has_writers(const file& f) {
         return call(fs_call::status, {}, [&] { return disk_.has_writers(f.fd_); });
     }
+    result<std::vector<open_inode>> open_files() const { return disk_.open_files(); }
 
 private:
     std::uint64_t owner() const noexcept { return who_->number; }

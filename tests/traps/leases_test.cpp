@@ -76,22 +76,20 @@ TEST_CASE("without leases, writes to an open file survive a peer's edit or remov
     CHECK(text_of(nodes.dir(1) / "removed") == "removed, one, two");
 }
 
-TEST_CASE("a newer version is delayed and reported while --kept-max replaced files are kept") {
+TEST_CASE("at --kept-max, newer versions arrive, and only the old version that a program has open stays") {
     if (!can_be_tried()) return;
     three_nodes nodes({{2, without_leases("--kept-max 1")}});
-    make(nodes, "a", "old");
-    make(nodes, "b", "old");
+    make(nodes, "a", "old a");
+    make(nodes, "b", "old b");
     nodes.settle();
-    write(nodes.dir(1) / "a", "new");
-    nodes.settle();
-    write(nodes.dir(1) / "b", "new");
-    CHECK(within(seconds(10), [&] { return nodes.status(2).find("--kept-max") != std::string::npos; }));
-    const auto late = nodes.barrier(1, "2s");
-    CHECK(late.code != 0);
-    CHECK(late.err.find("node 2 cannot write b") != std::string::npos);
-    CHECK(text_of(nodes.dir(2) / "b") == "old");
-    // Once the node's user owns the file, a lease shows that it is not open, and the node replaces it.
-    REQUIRE(::chown((nodes.dir(2) / "b").c_str(), 0, 0) == 0);
-    CHECK(within(seconds(10), [&] { return text_of(nodes.dir(2) / "b") == "new"; }));
-    nodes.settle();
+    const opened held(nodes.dir(2) / "a", O_WRONLY | O_APPEND);
+    for (const char* name : {"a", "b"}) {
+        write(nodes.dir(1) / name, "new");
+        CHECK(nodes.barrier(1).code == 0);
+        CHECK(text_of(nodes.dir(2) / name) == "new");
+    }
+    CHECK(within(seconds(10), [&] { return nodes.number(2, "kept_files") == 1; }));
+    append(held, ", one");
+    CHECK(nodes.barrier(2).code == 0);
+    CHECK(texts(nodes) == texts_type{"new", "new", "old a, one"});
 }

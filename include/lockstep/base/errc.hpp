@@ -40,7 +40,7 @@ enum class errc {
     cross_device,
     unsupported,      ///< not offered by the file system or kernel
     owner_not_kept,   ///< this process may not set the owner or group of the replaced file
-    kept_files_full,  ///< no room to keep more old versions of files that a program may still have open
+    kept_files_full,  ///< not returned by this version; the name stays for programs that use it
     io_error,         ///< the device failed; the state of the written data is unknown
     invalid_argument,
     watch_limit,     ///< the limit of inotify watches is reached

@@ -94,6 +94,8 @@ namespace lockstep {
     X(half_replacement_undone)                                                                                         \
     X(old_version_kept)                                                                                                \
     X(kept_file_written)                                                                                               \
+    X(kept_file_gave_way)                                                                                              \
+    X(kept_file_shown_open)                                                                                            \
     X(kept_file_returned)                                                                                              \
     X(step_held_after_failed_one)                                                                                      \
     X(moved_thing_not_in_its_place)                                                                                    \

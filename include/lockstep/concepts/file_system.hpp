@@ -4,6 +4,7 @@
 #include <lockstep/base/bytes.hpp>
 #include <lockstep/base/result.hpp>
 
+#include <compare>
 #include <concepts>
 #include <cstdint>
 #include <string>
@@ -185,6 +186,21 @@ concept tells_generations = requires(F& fs, const typename F::file& file) {
 template <class F>
 concept finds_data = requires(F& fs, const typename F::file& file, std::uint64_t at) {
     { fs.next_data(file, at) } -> std::same_as<result<std::uint64_t>>;
+};
+
+/// A file that a program has open, by the numbers of its file_status.
+struct open_inode {
+    static constexpr std::uint64_t any_device = ~std::uint64_t{0};  ///< the device is not known
+    std::uint64_t device = any_device;
+    std::uint64_t inode = 0;
+    friend auto operator<=>(const open_inode&, const open_inode&) = default;
+};
+
+/// Optional: a `file_system` may list the files that programs have open, in any order and with repetitions. Files that
+/// are open only for reading may be left out. The list may also miss programs, so it never proves a file closed.
+template <class F>
+concept lists_open_files = requires(F& fs) {
+    { fs.open_files() } -> std::same_as<result<std::vector<open_inode>>>;
 };
 
 /// The result of copying or inheriting attributes.

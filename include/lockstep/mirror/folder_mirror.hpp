@@ -385,7 +385,6 @@ private:
             displaced_.add(std::move(item), step_scans_.oldest_waited_for(), !flushes_.empty());
         };
         callbacks.is_returning = [this](entry_id id) { return displaced_.is_returning(id); };
-        callbacks.room_for_kept = [this] { return displaced_.room(); };
         callbacks.begun = [this] { turns_.begun(); };
         callbacks.written = [this] {
             turns_.ended();

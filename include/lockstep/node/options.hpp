@@ -39,7 +39,8 @@ struct node_options {
     duration open_file_interval = std::chrono::milliseconds(1000);
     std::uint64_t open_file_rate = 4 << 20;  ///< bytes a second; limits how often large open files are read
     /// When the node replaces a file that a program may still have open, it keeps the old file to catch late writes.
-    /// This option limits the total size of the old files. At the limit, further replacements wait.
+    /// This option limits the total size of the old files. At the limit, unchanged ones are deleted unless the
+    /// file system lists them as open. A later write to a deleted file is lost.
     std::uint64_t kept_bytes_max = 1 << 30;
     /// How long the node keeps a replaced, unchanged file to catch late writes by a program that may still have it open.
     duration kept_for = std::chrono::hours(24);

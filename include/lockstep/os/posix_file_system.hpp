@@ -87,7 +87,7 @@ public:
     LOCKSTEP_DECL std::vector<std::string> mounts_below(const directory& dir) const;
     /// Disk space used by a file, without its holes.
     LOCKSTEP_DECL result<std::uint64_t> allocated_bytes_at(const directory& dir, std::string_view name);
-    /// ACLs and extended attributes need /proc. If it is not mounted, only owner and group are copied.
+    /// If /proc is not mounted, the old file must be readable, and a symlink gets only its owner and group.
     LOCKSTEP_DECL result<attributes_given> copy_attributes(const directory& from, std::string_view name,
                                                            const directory& to, std::string_view new_name);
     LOCKSTEP_DECL result<attributes_given> inherit_attributes(const directory& parent, const directory& to,
@@ -115,6 +115,9 @@ public:
     /// it or have CAP_LEASE. Otherwise fails with `unsupported`.
     LOCKSTEP_DECL result<bool> has_writers(const file& f);
     LOCKSTEP_DECL std::uint32_t generation(const file& f) const;
+    /// The regular files that /proc shows open or mapped as shared. It hides the processes of other PID namespaces, and
+    /// without CAP_SYS_PTRACE those of other users. Empty if /proc is not mounted.
+    LOCKSTEP_DECL result<std::vector<open_inode>> open_files() const;
 
 private:
     LOCKSTEP_DECL result<descriptor> open_beneath(int dir, const std::string& path);
@@ -131,4 +134,5 @@ static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_syst
 #include <lockstep/os/impl/posix_attributes.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
+#include <lockstep/os/impl/posix_open_files.ipp>
 #endif

@@ -55,6 +55,8 @@ public:
 
     /// Makes has_writers() fail with `unsupported`, as if file leases were unavailable (as in most containers).
     void refuse_leases(bool on) noexcept { refuses_leases_ = on; }
+    /// Makes open_files() return no files, as if all programs ran in another container.
+    void hide_open_files(bool on) noexcept { hides_open_files_ = on; }
 
     // --- the concept ---
 
@@ -159,6 +161,9 @@ public:
             return refuses_leases_ ? refused : base_.has_writers(f);
         });
     }
+    result<std::vector<open_inode>> open_files() requires lists_open_files<Base> {
+        return call([&] { return hides_open_files_ ? result<std::vector<open_inode>>() : base_.open_files(); });
+    }
 
 private:
     result<> synced() {
@@ -186,6 +191,7 @@ private:
     error_code write_error_;
     error_code sync_error_;
     bool refuses_leases_ = false;
+    bool hides_open_files_ = false;
 };
 
 }  // namespace lockstep::testing

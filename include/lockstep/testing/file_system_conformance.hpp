@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -40,6 +41,7 @@ public:
         run("file status", [this] { statuses(); });
         run("locks", [this] { locks(); });
         run("has_writers()", [this] { writers(); });
+        run("open_files()", [this] { open_files(); });
         run("special files are not opened", [this] { others(); });
         run("syncing and space", [this] { syncing(); });
         return std::move(base::failures_);
@@ -228,6 +230,24 @@ private:
         }
         const auto gone = fs().has_writers(*reader);
         expect(gone && !*gone, "reported a writer that has closed the file");
+    }
+
+    void open_files() {
+        if constexpr (lists_open_files<std::remove_reference_t<decltype(fs())>>) {
+            make(root(), "f", "x");
+            const auto status = fs().status_at(root(), "f");
+            if (!works(status, "status_at")) return;
+            const auto is_listed = [&] {
+                const auto files = fs().open_files();
+                const open_inode wanted{status->device, status->inode};
+                return works(files, "open_files") && std::ranges::find(*files, wanted) != files->end();
+            };
+            expect(!is_listed(), "listed a file that is closed");
+            auto writer = fs().open_file(root(), "f", open_mode::read_write, 0);
+            if (!works(writer, "open to write")) return;
+            works(fs().rename(root(), "f", root(), "g", rename_mode::replace), "rename");
+            expect(is_listed(), "did not list a renamed file that this process has open for writing");
+        }
     }
 
     void others() {

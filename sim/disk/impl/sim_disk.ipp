@@ -165,6 +165,16 @@ LOCKSTEP_DECL result<bool> sim_disk::has_writers(fd f) const {
     return d.inode->writers != 0;
 }
 
+LOCKSTEP_DECL std::vector<open_inode> sim_disk::open_files() const {
+    std::vector<open_inode> files;
+    for (const auto& [number, d] : descriptors_) {
+        if (!d.writable) continue;
+        const file_status open = status_of(*d.inode);
+        files.push_back({open.device, open.inode});
+    }
+    return files;
+}
+
 // --- kernel events --------------------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL void sim_disk::tell(const inode_ptr& directory, event_kind kind, bool is_directory, std::uint32_t cookie,

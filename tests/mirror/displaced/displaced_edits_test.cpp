@@ -66,6 +66,11 @@ void flush(world& w, std::size_t i) {
     REQUIRE(passed);
 }
 
+/// The number of lines in which node 2 has reported that its kept files are at their limit.
+std::ptrdiff_t limit_reports(world& w) {
+    return std::ranges::count_if(w[2].reports, [](const std::string& s) { return s.find("CAP_LEASE") != s.npos; });
+}
+
 using texts_type = std::set<std::string>;
 
 }  // namespace
@@ -175,35 +180,59 @@ TEST_CASE("unchanged kept files leave the node idle, and are deleted after a day
     CHECK(w.same());
 }
 
-TEST_CASE("newer versions wait and are reported as unwritable while kept files are at their size limit") {
+TEST_CASE("at their limit, kept files stop no other file, and those that hidden programs are likely to hold stay") {
     world w(2);
     w.disk().refuse_leases(true);
-    w[2].options.kept_bytes_max = 1;
-    for (const char* name : {"a", "b", "c"}) w.write(1, name, "base");
+    w.disk().hide_open_files(true);
+    w[2].options.kept_bytes_max = 3500;
+    const auto text = [](char c) { return std::string(1000, c); };
+    for (const char* name : {"log", "page", "removed"}) w.write(1, name, text(*name));
     w.settle();
-    program editor(w.path(2, "b"));
-    w.write(1, "a", "newer");
+    program logger(w.path(2, "log")), editor(w.path(2, "page"));
+    w.write(1, "page", "newer");
+    native::remove(w.path(1, "removed"));
+    for (const char version : {'1', '2', '3', '4', '5'}) {
+        w.write(1, "log", text(version));
+        w.settle();
+        CHECK(w.read(2, "log") == text(version));
+        CHECK(status(w, 2).kept_bytes == 3000);
+        if (version == '2') w.restart(2);
+    }
+    texts_type staged;
+    for (const auto& item : native::directory_iterator(w.path(2, ".lockstep/staging")))
+        staged.insert(w.read(2, ".lockstep/staging" / item.path().filename()));
+    CHECK(staged == texts_type{text('l'), text('p'), text('4')});
+    CHECK(limit_reports(w) == 2);  // once in each run
+    logger.append(", one");
+    editor.append(", two");
+    flush(w, 2);
     w.settle();
+    CHECK(texts(w, 1) == texts_type{text('5'), "newer", text('l') + ", one", text('p') + ", two"});
+    CHECK(w.same());
+}
+
+TEST_CASE("a kept file that is listed as open stays beyond the limits of space and time") {
+    world w(2);
+    w.disk().refuse_leases(true);
+    w[2].options.kept_bytes_max = GENERATE(0u, 1000u);
+    for (const char* name : {"a", "b", "c"}) w.write(1, name, name);
+    w.settle();
+    program editor(w.path(2, "a")), viewer(w.path(2, "b"));
+    for (const char* name : {"a", "b", "c"}) native::remove(w.path(1, name));
+    w.settle();
+    if (w[2].options.kept_bytes_max != 0) {
+        w[2].options.kept_for = std::chrono::seconds(5);
+        w.restart(2);
+        w.pass_seconds(10);
+    }
+    CHECK(status(w, 2).kept_files == 2);
+    viewer.close();
+    w.pass_seconds(10);
     CHECK(status(w, 2).kept_files == 1);
-    w.write(1, "b", "newer");
-    native::remove(w.path(1, "c"));
-    bring(w);
-    CHECK(w.read(2, "b") == "base");
-    CHECK(w.read(2, "c") == "base");
-    REQUIRE(status(w, 2).unwritable.count == 2);
-    CHECK(status(w, 2).unwritable.first[0].why == lockstep::make_error_code(lockstep::errc::kept_files_full).message());
-    w.pass_seconds(10);
-    CHECK(status(w, 2).unwritable.count == 2);
-    w[2].options.kept_bytes_max = 1 << 20;
-    w.pass_seconds(10);
-    CHECK(status(w, 2).unwritable.count == 0);
-    CHECK(w.read(2, "b") == "newer");
-    CHECK_FALSE(native::exists(w.path(2, "c")));
     editor.append(", one");
     flush(w, 2);
     w.settle();
-    CHECK(texts(w, 1) == texts_type{"newer", "base, one"});
-    CHECK(w.same());
+    CHECK(texts(w, 1) == texts_type{"a, one"});
 }
 
 TEST_CASE("a write to a replaced file edits its other hard link, and creates no conflict copy") {

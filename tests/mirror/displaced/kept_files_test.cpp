@@ -35,6 +35,16 @@ std::size_t check(kept_files& files, std::uint64_t began, time_point now) {
     return due.size();
 }
 
+/// Calls make_room(), and returns the names of the files that give way.
+std::string giving_way_at(kept_files& files, std::uint64_t bytes_max, time_point now) {
+    const auto none_is_removed = [](const sync::displaced_item&) { return false; };
+    files.make_room(bytes_max, none_is_removed, now);
+    std::string names;
+    for (const auto& request : files.due(now, 1000))
+        if (request.gives_way) names += request.item.staged;
+    return names;
+}
+
 /// A kept file in staging, on a disk that cannot report whether a file is open.
 struct kept_world : disk_world {
     kept_world() {
@@ -165,4 +175,38 @@ TEST_CASE("a write to a kept file is reported, even when the file already counts
     CHECK(touched.what == look_state::unchanged);  // it was just written, so a program may have it open
     w.item = touched.item;
     CHECK(w.check().what == look_state::unchanged);
+}
+
+TEST_CASE("no kept file gives way for the holes of a sparse one") {
+    kept_files files(24h);
+    files.add(kept("a"), std::nullopt, start);
+    files.add(kept("b", 1'000'000), std::nullopt, start);
+    CHECK(giving_way_at(files, 1000, start).empty());
+    CHECK(check(files, 1, start) == 2);
+    CHECK(giving_way_at(files, 1000, start).empty());
+}
+
+TEST_CASE("kept files give way on the volume that is short of space") {
+    kept_files files(24h);
+    files.add(kept("a"), std::nullopt, start);
+    for (const char* name : {"b", "c"}) {
+        auto item = kept(name);
+        item.volume = "media";
+        files.add(item, std::nullopt, start);
+    }
+    REQUIRE(check(files, 1, start + 1s) == 3);
+    files.measured("", 1'000'000);
+    files.measured("media", 400);  // a quarter of 600 bytes is room for one file
+    CHECK(giving_way_at(files, 1000, start + 1s) == "b");
+}
+
+TEST_CASE("a kept file that could not give way is chosen again only after its next check") {
+    kept_files files(24h);
+    files.add(kept("a"), std::nullopt, start);
+    REQUIRE(check(files, 1, start + 1s) == 1);
+    CHECK(giving_way_at(files, 0, start + 1s) == "a");
+    REQUIRE(check(files, 1, start + 1s) == 1);
+    CHECK(giving_way_at(files, 0, start + 1s).empty());
+    REQUIRE(check(files, 1, start + 2s) == 1);
+    CHECK(giving_way_at(files, 0, start + 2s) == "a");
 }

@@ -1,12 +1,14 @@
 // Checks "kept" files for writes: replaced files that stay in staging because a program may have them open. Compares
 // stat results, and reads a file only if its timestamps are not conclusive. Deletes unchanged files that count as
-// closed. Blocking: runs on a lane.
+// closed, unless the file system lists them as open. Blocking: runs on a lane.
 #pragma once
 
+#include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/displaced/kept_files.hpp>
 #include <lockstep/mirror/local/keep.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -18,8 +20,8 @@ namespace lockstep::sync {
 
 struct kept_checks {
     error_code root_error;
-    std::vector<kept_check> checks;                ///< one for each request
-    std::optional<std::uint64_t> available_bytes;  ///< free space on the root's volume
+    std::vector<kept_check> checks;                        ///< one for each request
+    std::map<std::string, std::uint64_t> available_bytes;  ///< free space on the volumes of these files
 };
 
 /// `Journal` has the same requirements as in materialiser.hpp.
@@ -54,7 +56,11 @@ public:
             else out.checks.push_back({kept_check::state::away, std::move(request.item)});
         }
         if (!records_.empty()) (void)journal_.append(records_, /*sync=*/false);
-        if (const auto available = fs_.available_bytes(*main)) out.available_bytes = *available;
+        if (const auto available = fs_.available_bytes(*main)) out.available_bytes[{}] = *available;
+        for (auto& [volume, staging] : volumes) {
+            if (!staging) continue;
+            if (const auto available = fs_.available_bytes(*staging)) out.available_bytes[volume.first] = *available;
+        }
         return out;
     }
 
@@ -77,7 +83,7 @@ private:
         const bool same = same_state(*now, known.disk);
         // The caller assumes that a file is closed once it has not changed for `kept_for`. A new change disproves that,
         // except after a reboot (`doubted`), which has closed all files.
-        out.closed = request.closed && (same || known.doubted);
+        out.closed = request.closed && (same || known.doubted) && !is_listed_as_open(*now);
         if (same && known.stamps_trusted && !out.closed) return out;
         // The timestamps are too recent to reveal a further write, so a read now would have to be repeated. Leave the
         // read to a later check.
@@ -88,23 +94,45 @@ private:
             return out;
         }
         read_ += now->size;
-        read(staging, out, *now);
+        read(staging, out, *now, request.gives_way);
         return out;
     }
 
-    void read(directory& staging, kept_check& out, const file_status& now) {
+    /// Call before the file is read. No program can newly open a file in staging, so the read sees all writes of the
+    /// programs that closed it before the list was made. If the list cannot be made, every file counts as open.
+    bool is_listed_as_open([[maybe_unused]] const file_status& file) {
+        if constexpr (lists_open_files<FileSystem>) {
+            if (!open_files_) {
+                open_files_.emplace(fs_.open_files());
+                if (*open_files_) std::ranges::sort(**open_files_);
+            }
+            if (!*open_files_) return true;
+            const auto has = [&](std::uint64_t device) {
+                return std::ranges::binary_search(**open_files_, open_inode{device, file.inode});
+            };
+            const bool is_open = has(file.device) || has(open_inode::any_device);
+            sometimes(probe::kept_file_shown_open, is_open);
+            return is_open;
+        }
+        return false;
+    }
+
+    void read(directory& staging, kept_check& out, const file_status& now, bool gives_way) {
         local_record untrusted = out.item.expected;
         untrusted.stamps_trusted = false;  // force a read: writes through mmap may not change the timestamps
         const auto state = check_displaced(fs_, staging, out.item.staged, untrusted, out.closed);
         if (state == displaced_state::expected && fs_.remove_file(staging, out.item.staged)) {
             records_.push_back(encode_record(intent_done_record{out.item.staged}));
             out.what = kept_check::state::gone;
+            out.gave_way = gives_way;
         } else if (state == displaced_state::maybe_open) {
             out.item.expected.stamps_trusted = stamps_reveal_writes(now, fs_.clock_ns(), kept_grain_ns);
             out.item.expected.disk = now;  // taken before the read, so the next check sees a write during the read
             records_.push_back(encode_record(displaced_intent(out.item)));
         } else {
             out.what = kept_check::state::changed;
+            // Only unchanged files give way. The program that edited this one may write again.
+            if (gives_way && state == displaced_state::edited) out.closed = false;
         }
     }
 
@@ -112,6 +140,7 @@ private:
     Journal& journal_;
     std::vector<byte_buffer> records_;
     std::uint64_t read_ = 0;
+    std::optional<result<std::vector<open_inode>>> open_files_;  ///< sorted; listed at most once for each job
 };
 
 }  // namespace lockstep::sync

@@ -74,6 +74,7 @@ public:
             else examine(*due);
             return true;
         }
+        make_room();
         auto requests = kept_.due(now, checks_max);
         if (requests.empty()) return false;
         for (auto& request : requests) request.item = located(std::move(request.item));
@@ -147,13 +148,6 @@ public:
     /// Whether a displaced file is about to be moved from staging to the path of `entry`. Meanwhile, the writer must
     /// not create another file for `entry`.
     bool is_returning(entry_id entry) const { return files_.is_returning(entry); }
-    /// Bytes left in staging for replaced files that programs may still have open. At 0, a file that may be open must
-    /// not be replaced.
-    std::uint64_t room() const {
-        std::uint64_t most = options_.kept_bytes_max;
-        if (available_ && kept_.size() != 0) most = std::min(most, (*available_ + kept_.bytes()) / kept_part);
-        return most - std::min(most, kept_.bytes());
-    }
     /// Whether all displaced files are dealt with, apart from those that were unchanged at their last check.
     bool idle() const noexcept { return files_.empty(); }
     std::size_t size() const noexcept { return files_.size(); }
@@ -166,8 +160,6 @@ public:
 
 private:
     static constexpr std::size_t checks_max = 4096;  ///< the most unchanged files that one job checks
-    /// Unchanged files in staging may use at most 1/kept_part of the disk space that would be free without them.
-    static constexpr std::uint64_t kept_part = 4;
 
     sync::displaced_item located(sync::displaced_item item) const {
         item.volume = sync::present_volume(tracker_.local(), item.volume, item.volume_number);
@@ -302,12 +294,35 @@ private:
 
     void checked_kept(sync::kept_checks result, std::uint64_t began) {
         if (result.root_error) return callbacks_.root_trouble(result.root_error);
-        available_ = result.available_bytes;
         for (auto& check : result.checks) {
             if (check.what == sync::kept_check::state::changed) changed(check);
+            if (check.gave_way) gave_way(check.item);
             kept_.checked(std::move(check), began, rt_.now());
         }
+        for (const auto& [volume, available] : result.available_bytes) kept_.measured(volume, available);
+        // Choose now, while the disk space of every file is known. The next batch of writes may add files.
+        make_room();
         callbacks_.checked();
+    }
+
+    void make_room() {
+        const auto is_removed = [this](const sync::displaced_item& item) {
+            return !committed_.find(item.expected.id) && !committed_.resolve(item.path);
+        };
+        kept_.make_room(options_.kept_bytes_max, is_removed, rt_.now());
+    }
+
+    void gave_way(const sync::displaced_item& item) {
+        sometimes(probe::kept_file_gave_way);
+        if (std::exchange(told_of_limit_, true)) return;
+        callbacks_.observe(
+            {report::level::warning,
+             "old versions of files have reached their limit (node_options::kept_bytes_max, or a quarter of the free "
+             "space): this node deletes unchanged ones early, beginning with one of " +
+                 item.path +
+                 ". A program that has one open, and that /proc does not show, loses its later writes. On a local "
+                 "disk, "
+                 "the capability CAP_LEASE avoids this"});
     }
 
     void changed(const sync::kept_check& check) {
@@ -332,7 +347,7 @@ private:
     /// Edited files on their way from staging back into the replicated directory, each with the oldest barrier
     /// generation that must wait for the move.
     std::map<entry_id, std::uint64_t> returned_;
-    std::optional<std::uint64_t> available_;  ///< free bytes on the disk, as of the last checked_kept()
+    bool told_of_limit_ = false;  ///< the log says that kept files give way
     lifetime alive_;
 };
 

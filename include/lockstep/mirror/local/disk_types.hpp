@@ -6,7 +6,6 @@
 #include <lockstep/mirror/local/root.hpp>
 
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -74,8 +73,6 @@ struct disk_request {
     root_location root;
     std::vector<disk_action> actions;
     std::uint64_t nonce = 0;  ///< unique for the lifetime of a staging directory
-    /// Bytes left in staging for replaced files that a program may still have open. With 0, no such file is replaced.
-    std::uint64_t keep_bytes = std::numeric_limits<std::uint64_t>::max();
     /// The volume that all steps are on (volumes.hpp); empty for the root's volume.
     std::string volume{};
     entry_id volume_entry{};          ///< the top directory of `volume`

@@ -46,8 +46,7 @@ struct folder_writer_callbacks {
 
     /// Takes over a replaced file in staging that may be edited or still open.
     unique_function<void(sync::displaced_item)> add_displaced;
-    unique_function<bool(entry_id)> is_returning;    ///< whether a file from staging will become this entry
-    unique_function<std::uint64_t()> room_for_kept;  ///< bytes left in staging for replaced files that may be open
+    unique_function<bool(entry_id)> is_returning;  ///< whether a file from staging will become this entry
 
     unique_function<void()> begun;                   ///< a batch begins: nothing else may work on the disk
     unique_function<void()> written;                 ///< the batch has ended
@@ -175,16 +174,10 @@ private:
         const folder::tree next = names_.next_tree(published, committed_);
         auto plan = folder::make_plan(
             next, tracker_.local(), entries,
-            [this](entry_id id) {
-                return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id) || waits_for_room(id);
-            },
+            [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id); },
             folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
         for (entry_id id : plan.deferred) {
             todo.erase(id);
-            if (waits_for_room(id)) {
-                write_again_later();
-                continue;
-            }
             backlog_.defer(id);
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
@@ -229,15 +222,6 @@ private:
         callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
         callbacks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
         return callbacks;
-    }
-
-    /// Whether building a large file would be in vain, because its old version cannot be replaced yet. A program may
-    /// have the old version open, and staging has no room left for such files.
-    bool waits_for_room(entry_id id) const {
-        const auto at = unwritable_.items().find(id);
-        return at != unwritable_.items().end() && at->second.why == errc::kept_files_full &&
-               callbacks_.room_for_kept() == 0 && committed_.find(id) &&
-               committed_.find(id)->size > options_.inline_max;
     }
 
     /// Call when the local tree has `id` and another entry with the same inode. One of the two local records is
@@ -286,7 +270,7 @@ private:
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
-        sync::disk_request request{root_, std::move(actions), nonce_++, callbacks_.room_for_kept(), volumes_.volume()};
+        sync::disk_request request{root_, std::move(actions), nonce_++, volumes_.volume()};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto* top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
@@ -435,10 +419,6 @@ private:
         if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
             callbacks_.observe(std::move(*said));
         backlog_.suspend(entry);
-        write_again_later();
-    }
-
-    void write_again_later() {
         if (write_again_at_ == never) write_again_at_ = rt_.now() + unwritable_.next_pause() * options_.retry_after;
     }
 

@@ -125,10 +125,6 @@ private:
     /// `number` is the index of the step in its batch.
     void build(disk_step& step, std::size_t number) {
         const disk_action& action = step.action;
-        if (request_.keep_bytes == 0 && !may_begin(batch_, action)) {
-            if (!action.built.empty()) (void)fs_.remove_file(*batch_.staging, action.built);
-            return step.fail(make_error_code(errc::kept_files_full));
-        }
         if (builds(action) || action.what == kind::remove_file)
             step.staged.name =
                 std::string(staged_prefix) + std::to_string(request_.nonce) + "-" + std::to_string(number);

@@ -75,8 +75,6 @@ struct disk_batch {
     std::shared_ptr<directory> staging{};
     std::set<std::string> touched{};  ///< directories to fsync before local records go to the journal
     bool staging_touched = false;     ///< the staging directory needs an fsync too
-    /// Size of the replaced files that this batch leaves in staging because programs may have them open.
-    std::uint64_t kept_bytes = 0;
 
     /// Call when an fsync or a journal write failed. Stops the node, since it is unknown which data is durable. Always
     /// returns false.

@@ -80,8 +80,6 @@ void put_content(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
         if (action.expected) return step.retry();
         return batch.fail_at(step, make_error_code(errc::already_exists), **parent, at.name);
     }
-    if (action.expected && !may_take_away(batch, **parent, at.name, *action.expected))
-        return batch.drop_and_fail(step, make_error_code(errc::kept_files_full));
     auto renamed = batch.rights.writable(at.parent, **parent, [&] {
         if (action.expected) return detail::exchange(batch, step, **parent, at.name);
         return batch.fs.rename(*batch.staging, step.staged.name, **parent, at.name, rename_mode::no_replace);

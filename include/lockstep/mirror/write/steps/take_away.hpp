@@ -5,31 +5,10 @@
 #include <lockstep/mirror/local/keep.hpp>
 #include <lockstep/mirror/write/steps/batch.hpp>
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
 namespace lockstep::sync {
-
-/// Whether the file may be moved to staging. If the kernel cannot tell whether a file is open, the file must stay in
-/// staging for a while. Returns false for such a file once the space for them (`keep_bytes`) is used up.
-template <file_system FileSystem, class Journal>
-bool may_take_away(disk_batch<FileSystem, Journal>& batch, typename FileSystem::directory& parent,
-                   const std::string& name, const local_record& expected) {
-    if (batch.kept_bytes < batch.request.keep_bytes || expected.type != folder::entry_type::file) return true;
-    auto file = batch.fs.open_file(parent, name, open_mode::read, 0);
-    return !file || batch.fs.has_writers(*file).has_value();
-}
-
-/// Checks may_take_away() early, before anything is built for the step.
-template <file_system FileSystem, class Journal>
-bool may_begin(disk_batch<FileSystem, Journal>& batch, const disk_action& action) {
-    const bool takes_away = action.what == disk_action::kind::write || action.what == disk_action::kind::remove_file;
-    if (!takes_away || !action.expected || action.path.empty()) return true;
-    const split_path at(action.path);
-    auto parent = batch.fs.open_directory_at(*batch.root, at.parent);
-    return !parent || may_take_away(batch, *parent, at.name, *action.expected);
-}
 
 /// Deletes the old file, now at `step.staged.name` in staging, if it is unchanged and closed. Otherwise reports it in
 /// `step.outcome.displaced`, to be checked again later.
@@ -49,10 +28,7 @@ void dispose_of_old(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     // For a file in staging, `doubted` means that it was moved there before a reboot, and so cannot be open. This file
     // was moved just now.
     item.expected.doubted = false;
-    if (keeps) {
-        item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
-        batch.kept_bytes += item.expected.disk.size / std::max<std::uint64_t>(1, item.expected.disk.links);
-    }
+    if (keeps) item = keep_unchanged(batch.fs, *batch.staging, std::move(item));
     step.outcome.displaced = std::move(item);
 }
 
@@ -63,8 +39,6 @@ template <file_system FileSystem, class Journal>
 void remove_parked_file(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     const std::string name = parked_name(step.action.entry);
     if (!step.action.expected) return step.retry();
-    if (!may_take_away(batch, *batch.staging, name, *step.action.expected))
-        return step.fail(make_error_code(errc::kept_files_full));
     auto taken = batch.fs.rename(*batch.staging, name, *batch.staging, step.staged.name, to_staged_name);
     if (!taken && taken.error() != errc::not_found) return step.fail(taken.error());
     batch.staging_touched = true;
@@ -82,8 +56,6 @@ void remove_file(disk_batch<FileSystem, Journal>& batch, disk_step& step) {
     auto parent = batch.rights.open(at.parent);
     if (!parent) return step.fail(parent.error());
     if (!action.expected || !is_as_expected(batch.fs, **parent, at.name, action)) return step.retry();
-    if (!may_take_away(batch, **parent, at.name, *action.expected))
-        return step.fail(make_error_code(errc::kept_files_full));
     auto taken = batch.rights.writable(at.parent, **parent, [&] {
         return batch.fs.rename(**parent, at.name, *batch.staging, step.staged.name, to_staged_name);
     });
