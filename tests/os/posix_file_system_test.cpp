@@ -1,6 +1,7 @@
 #include <tests/catch.hpp>
 
 #include <lockstep/os/file_error.hpp>
+#include <lockstep/os/impl/posix_calls.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/faulty_file_system.hpp>
 #include <lockstep/testing/file_system_conformance.hpp>
@@ -113,6 +114,29 @@ TEST_CASE("has_writers() needs a read-only descriptor and leaves no lease") {
     auto reader = w.open("f", open_mode::read);
     (void)w.fs.has_writers(reader);
     CHECK(::fcntl(reader.native_handle(), F_GETLEASE) == F_UNLCK);
+}
+
+TEST_CASE("a lease that NFS or SMB refuses does not prove a writer") {
+    using os::detail::writers_after_refusal;
+    for (const char* sharing : {"NFS", "SMB"})
+        CHECK(writers_after_refusal(EAGAIN, sharing).error() == errc::unsupported);
+    for (const char* sharing : {"", "FUSE"}) CHECK(writers_after_refusal(EAGAIN, sharing).value());
+    CHECK(writers_after_refusal(EACCES, "").error() == errc::unsupported);
+}
+
+TEST_CASE("open_files() lists a shared mapping whose descriptor is closed") {
+    world w;
+    void* mapped = MAP_FAILED;
+    {
+        auto writer = w.open("f", open_mode::create_new);
+        REQUIRE(w.fs.resize(writer, 4096).has_value());
+        mapped = ::mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_SHARED, writer.native_handle(), 0);
+    }
+    REQUIRE(mapped != MAP_FAILED);
+    const open_inode file{open_inode::any_device, w.fs.status_at(w.root, "f").value().inode};
+    const auto before = std::ranges::count(w.fs.open_files().value(), file);
+    ::munmap(mapped, 4096);
+    CHECK(std::ranges::count(w.fs.open_files().value(), file) == before - 1);
 }
 
 TEST_CASE("a call that fails with too_many_open_files has no effect") {

@@ -127,6 +127,15 @@ inline std::string_view sharing_of(int fd) {
     return {};
 }
 
+/// The answer of has_writers() if a read lease was refused with the errno `refusal`. `sharing` is from sharing_of().
+inline result<bool> writers_after_refusal(int refusal, std::string_view sharing) {
+    // NFS 4 and SMB also answer EAGAIN for a file that nobody has open, unless the server has delegated it.
+    const bool needs_server = sharing == "NFS" || sharing == "SMB";
+    if (refusal == EAGAIN && !needs_server) return true;
+    const bool cannot_tell = refusal == EAGAIN || refusal == EACCES || refusal == EINVAL;
+    return {boost::system::in_place_error, cannot_tell ? make_error_code(errc::unsupported) : file_error(refusal)};
+}
+
 /// The status of `name` in `dir`, without following symlinks. If `name` is empty, the status of `dir` itself.
 /// `known` is an earlier status of the file. If the ctime is unchanged, its mode is reused without reading the ACL.
 inline result<file_status> status_of(int dir, const char* name, const file_status* known = nullptr) {

@@ -166,8 +166,8 @@ LOCKSTEP_DECL result<bool> posix_file_system::has_writers(const file& f) {
         if (!detail::sharing_of(fd).empty()) return failed(errc::unsupported);
         return false;
     }
-    if (errno == EAGAIN) return true;
-    return failed(errno == EACCES || errno == EINVAL ? make_error_code(errc::unsupported) : file_error(errno));
+    const int refusal = errno;
+    return detail::writers_after_refusal(refusal, refusal == EAGAIN ? detail::sharing_of(fd) : std::string_view{});
 }
 
 LOCKSTEP_DECL std::uint32_t posix_file_system::generation(const file& f) const {
