@@ -7,6 +7,8 @@
 #include <tests/os/temporary_directory.hpp>
 
 #include <fcntl.h>
+#include <sched.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -15,6 +17,7 @@
 #include <cstdint>
 #include <limits>
 #include <string>
+#include <thread>
 #include <vector>
 
 using namespace lockstep;
@@ -83,6 +86,21 @@ bool is_root() {
     if (::geteuid() == 0) return true;
     report_skip("it needs root");
     return false;
+}
+
+/// Runs `work` in a thread whose own mount namespace has an empty /proc. Returns false if that is not allowed.
+template <class Work>
+bool without_proc(Work work) {
+    bool hidden = false;
+    std::thread([&] {
+        hidden = ::unshare(CLONE_NEWNS) == 0 && ::mount("none", "/", "none", MS_REC | MS_PRIVATE, nullptr) == 0 &&
+                 ::mount("none", "/proc", "tmpfs", 0, nullptr) == 0;
+        if (!hidden) return;
+        work();
+        ::umount("/proc");
+    }).join();
+    if (!hidden) report_skip("it needs a mount namespace");
+    return hidden;
 }
 
 }  // namespace
@@ -213,4 +231,28 @@ TEST_CASE("with an ACL, the mode shows the owning group's permissions, and set_m
     CHECK(w.real_mode("place", "file") == 0600);
     REQUIRE(w.fs.set_mode(*file, 0640));
     CHECK(w.mode("place/file") == 0640);
+}
+
+TEST_CASE("attributes are copied and inherited without /proc") {
+    world w;
+    w.make("place", "file", 0600);
+    w.make("staging", "new", 0750);
+    w.make("staging", "other", 0640);
+    for (const char* name : {"place", "staging"}) REQUIRE(w.fs.make_symlink(w.open(name), "link", "nowhere"));
+    if (!w.set("place/file", "user.note", "mine") || !w.set("place/file", access_acl, acl_for_user_1234()) ||
+        !w.set("place", default_acl, acl_for_user_1234()))
+        return;
+    std::vector<bool> worked;
+    const bool ran = without_proc([&] {
+        worked = {w.copy().has_value(), w.inherit("other").has_value(),
+                  w.fs.copy_attributes(w.open("place"), "link", w.open("staging"), "link").has_value(),
+                  w.fs.set_directory_mode_at(w.root, "staging", 0711).has_value(), w.fs.open_files().has_value()};
+    });
+    if (!ran) return;
+    CHECK(worked == std::vector<bool>(5, true));
+    CHECK(w.get("staging/new", "user.note") == "mine");
+    CHECK(w.get("staging/new", access_acl).size() == acl_for_user_1234().size());
+    CHECK(w.real_mode("staging", "new") == 0750);
+    CHECK(w.get("staging/other", access_acl).size() == acl_for_user_1234().size());
+    CHECK(w.mode("staging") == 0711);
 }

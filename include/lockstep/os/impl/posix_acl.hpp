@@ -7,6 +7,7 @@
 
 #include <lockstep/base/result.hpp>
 #include <lockstep/os/file_error.hpp>
+#include <lockstep/os/impl/attribute_access.hpp>
 
 #include <fcntl.h>
 #include <linux/limits.h>
@@ -25,11 +26,6 @@
 namespace lockstep::os::detail {
 
 inline constexpr const char* access_acl = "system.posix_acl_access";
-
-/// The path for calls that accept no directory descriptor. An empty name means the directory itself.
-inline std::string path_through_proc(int dir, const char* name) {
-    return "/proc/self/fd/" + std::to_string(dir) + "/" + (*name == '\0' ? "." : name);
-}
 
 /// Calls `read(size)`, which reads an extended attribute or a list of them. Tries a small size first, because the
 /// kernel zeroes a buffer of the full requested size.
@@ -52,11 +48,10 @@ public:
         });
         return list;
     }
-    static access_list of(const std::string& path) noexcept {
+    static access_list of(const attribute_access& file) noexcept {
         access_list list;
-        list.size_ = read_attribute(list.bytes_.size(), [&](std::size_t size) {
-            return ::lgetxattr(path.c_str(), access_acl, list.bytes_.data(), size);
-        });
+        list.size_ = read_attribute(list.bytes_.size(),
+                                    [&](std::size_t size) { return file.get(access_acl, list.bytes_.data(), size); });
         return list;
     }
 
@@ -89,7 +84,10 @@ private:
         } to{reinterpret_cast<std::uintptr_t>(out), static_cast<std::uint32_t>(out_size), 0};
         const long size = ::syscall(getxattrat_call, dir, name, AT_SYMLINK_NOFOLLOW, access_acl, &to, sizeof to);
         if (size >= 0 || (errno != ENOSYS && errno != EPERM)) return size;
-        return ::lgetxattr(path_through_proc(dir, name).c_str(), access_acl, out, out_size);
+        // Try /proc without asking whether it is mounted, which saves a call for each file of a scan.
+        const ssize_t by_path = ::lgetxattr(path_through_proc(dir, name).c_str(), access_acl, out, out_size);
+        if (by_path >= 0 || errno != ENOENT) return by_path;
+        return attribute_access(dir, name).get(access_acl, out, out_size);
     }
 
     /// The offset of the first entry with this tag, or 0.
@@ -122,34 +120,23 @@ inline std::uint32_t mask_of_new_file(std::uint32_t mode, std::uint32_t inherite
 }
 
 /// Sets the permissions of owner, group and others, and leaves those of listed users and groups as they are. The mask
-/// grows only if the owning group needs it. `store` sets the ACL, `change` is chmod.
-template <class Store, class Change>
-result<> set_permissions(access_list& list, std::uint32_t mode, bool is_new, Store store, Change change) {
+/// grows only if the owning group needs it.
+inline result<> set_permissions(const attribute_access& file, std::uint32_t mode, bool is_new = false) {
+    access_list list = access_list::of(file);
     mode &= 07777;
     if (list.has_mask()) {
         const std::uint32_t group = mode >> 3 & 7;
         const std::uint32_t mask = (is_new ? mask_of_new_file(mode, list.mask()) : list.mask()) | group;
         if ((list.group() & mask) != group) {
             list.set_group(group);
-            if (store() != 0) return file_error(errno);
+            if (file.set(access_acl, list.data(), list.size()) != 0) return file_error(errno);
         }
         // For a file with an ACL, chmod sets the mask instead of the group's permissions.
         mode = (mode & ~070u) | mask << 3;
     }
-    return change(static_cast<mode_t>(mode)) == 0 ? result<>() : result<>(file_error(errno));
+    return file.change_mode(static_cast<mode_t>(mode)) == 0 ? result<>() : result<>(file_error(errno));
 }
 
-inline result<> set_permissions(int fd, std::uint32_t mode) {
-    access_list list = access_list::of(fd, "");
-    return set_permissions(
-        list, mode, false, [&] { return ::fsetxattr(fd, access_acl, list.data(), list.size(), 0); },
-        [fd](mode_t bits) { return ::fchmod(fd, bits); });
-}
-inline result<> set_permissions(const std::string& path, std::uint32_t mode, bool is_new = false) {
-    access_list list = access_list::of(path);
-    return set_permissions(
-        list, mode, is_new, [&] { return ::setxattr(path.c_str(), access_acl, list.data(), list.size(), 0); },
-        [&](mode_t bits) { return ::chmod(path.c_str(), bits); });
-}
+inline result<> set_permissions(int fd, std::uint32_t mode) { return set_permissions(attribute_access(fd), mode); }
 
 }  // namespace lockstep::os::detail

@@ -19,12 +19,10 @@ namespace detail {
 inline constexpr const char* default_acl = "system.posix_acl_default";
 inline constexpr std::string_view capabilities = "security.capability";
 
-/// Returns the sorted names of all extended attributes. Empty if the file system does not support them or
-/// /proc is not mounted.
-inline std::vector<std::string> attribute_names(const std::string& path) {
+/// Returns the sorted names of all extended attributes. Empty if the file system does not support them.
+inline std::vector<std::string> attribute_names(const attribute_access& file) {
     std::array<char, XATTR_LIST_MAX> list;
-    const ssize_t length =
-        read_attribute(list.size(), [&](std::size_t size) { return ::llistxattr(path.c_str(), list.data(), size); });
+    const ssize_t length = read_attribute(list.size(), [&](std::size_t size) { return file.list(list.data(), size); });
     std::vector<std::string> names;
     for (ssize_t at = 0; at < length; at += static_cast<ssize_t>(names.back().size()) + 1)
         names.emplace_back(list.data() + at);
@@ -45,18 +43,17 @@ inline bool is_required(std::string_view name) noexcept { return name.starts_wit
 
 /// Copies one attribute. Returns false if nothing changed: `to` has the same value, or `from` does not
 /// have the attribute.
-inline result<bool> copy_attribute(const std::string& from, const char* name, const std::string& to,
+inline result<bool> copy_attribute(const attribute_access& from, const char* name, const attribute_access& to,
                                    const char* new_name) {
     const auto failed = [](int error) { return result<bool>(boost::system::in_place_error, file_error(error)); };
     std::array<char, XATTR_SIZE_MAX> value, present;
-    const ssize_t size = read_attribute(
-        value.size(), [&](std::size_t room) { return ::lgetxattr(from.c_str(), name, value.data(), room); });
+    const ssize_t size =
+        read_attribute(value.size(), [&](std::size_t room) { return from.get(name, value.data(), room); });
     if (size < 0) return errno == ENODATA || errno == EOPNOTSUPP ? result<bool>(false) : failed(errno);
     const auto bytes = static_cast<std::size_t>(size);
-    if (::lgetxattr(to.c_str(), new_name, present.data(), bytes) == size &&
-        std::memcmp(value.data(), present.data(), bytes) == 0)
+    if (to.get(new_name, present.data(), bytes) == size && std::memcmp(value.data(), present.data(), bytes) == 0)
         return false;
-    if (::lsetxattr(to.c_str(), new_name, value.data(), bytes, 0) != 0) return failed(errno);
+    if (to.set(new_name, value.data(), bytes) != 0) return failed(errno);
     return true;
 }
 
@@ -64,13 +61,13 @@ inline result<bool> copy_attribute(const std::string& from, const char* name, co
 struct owned_thing {
     int dir;
     const char* name;
-    std::string path;
+    attribute_access attributes;
     struct stat status;
     std::uint32_t mode;  ///< the permissions of owner, group and others, and the special bits
 };
 
 inline result<owned_thing> find_thing(int dir, const char* name) {
-    owned_thing found{dir, name, path_through_proc(dir, name), {}, 0};
+    owned_thing found{dir, name, attribute_access(dir, name), {}, 0};
     const int flags = AT_SYMLINK_NOFOLLOW | (*name == '\0' ? AT_EMPTY_PATH : 0);
     if (::fstatat(dir, name, &found.status, flags) != 0) return file_error(errno);
     const std::uint32_t mode = found.status.st_mode & 07777;
@@ -82,10 +79,10 @@ inline result<owned_thing> find_thing(int dir, const char* name) {
 /// staging directory.
 inline result<bool> remove_other_attributes(const owned_thing& of, const std::vector<std::string>& wanted) {
     bool changed = false;
-    for (const std::string& name : attribute_names(of.path)) {
+    for (const std::string& name : attribute_names(of.attributes)) {
         if (!is_required(name) && name != default_acl) continue;
         if (std::ranges::binary_search(wanted, name)) continue;
-        if (::lremovexattr(of.path.c_str(), name.c_str()) != 0 && errno != ENODATA)
+        if (of.attributes.remove(name.c_str()) != 0 && errno != ENODATA)
             return {boost::system::in_place_error, file_error(errno)};
         changed = true;
     }
@@ -123,7 +120,7 @@ inline result<bool> restore_far_time(const owned_thing& from, const owned_thing&
 /// Restores the permissions, which setting an ACL changes.
 inline result<> restore_mode(const owned_thing& of, std::uint32_t more_bits = 0, bool is_new = false) {
     if (S_ISLNK(of.status.st_mode)) return {};
-    return set_permissions(of.path, of.mode | more_bits, is_new);
+    return set_permissions(of.attributes, of.mode | more_bits, is_new);
 }
 
 }  // namespace detail
@@ -135,11 +132,13 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
     if (!source || !target) return source ? target.error() : source.error();
     const auto old = detail::find_thing(from.native_handle(), source.get());
     if (!old) return old.error();
+    // Without /proc, the attributes of a file that cannot be opened are unknown. Replacing the file would lose them.
+    if (old->attributes.error() != 0 && !S_ISLNK(old->status.st_mode)) return file_error(old->attributes.error());
     const auto fresh = detail::find_thing(to.native_handle(), target.get());
     if (!fresh) return fresh.error();
 
     const bool same_type = (old->status.st_mode & S_IFMT) == (fresh->status.st_mode & S_IFMT);
-    std::vector<std::string> names = same_type ? detail::attribute_names(old->path) : std::vector<std::string>{};
+    std::vector<std::string> names = same_type ? detail::attribute_names(old->attributes) : std::vector<std::string>{};
     attributes_given given;
     given.rights_dropped = std::ranges::binary_search(names, detail::capabilities);
     const auto removed = detail::remove_other_attributes(*fresh, names);
@@ -154,7 +153,7 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
     std::ranges::partition(names, [](const std::string& each) { return each != detail::access_acl; });
     for (const std::string& each : names) {
         if (!detail::is_copied(each)) continue;
-        const auto copied = detail::copy_attribute(old->path, each.c_str(), fresh->path, each.c_str());
+        const auto copied = detail::copy_attribute(old->attributes, each.c_str(), fresh->attributes, each.c_str());
         if (!copied && detail::is_required(each)) return copied.error();
         given.changed = given.changed || (copied && *copied);
     }
@@ -177,7 +176,8 @@ posix_file_system::inherit_attributes(const directory& parent, const directory& 
     if (!fresh) return fresh.error();
 
     const bool is_directory = S_ISDIR(fresh->status.st_mode), is_link = S_ISLNK(fresh->status.st_mode);
-    const std::vector<std::string> names = is_link ? std::vector<std::string>{} : detail::attribute_names(above->path);
+    const std::vector<std::string> names =
+        is_link ? std::vector<std::string>{} : detail::attribute_names(above->attributes);
     const bool hands_on_acl = std::ranges::binary_search(names, detail::default_acl);
     std::vector<std::string> wanted;
     if (hands_on_acl) wanted.push_back(detail::access_acl);
@@ -186,7 +186,7 @@ posix_file_system::inherit_attributes(const directory& parent, const directory& 
     if (!removed) return removed.error();
     attributes_given given{*removed || hands_on_acl, false};
     for (const std::string& each : wanted)
-        LOCKSTEP_TRY(detail::copy_attribute(above->path, detail::default_acl, fresh->path, each.c_str()));
+        LOCKSTEP_TRY(detail::copy_attribute(above->attributes, detail::default_acl, fresh->attributes, each.c_str()));
 
     const bool hands_on_group = (above->status.st_mode & S_ISGID) != 0;
     const bool gets_bit = hands_on_group && is_directory;

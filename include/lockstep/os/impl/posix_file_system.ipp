@@ -216,9 +216,10 @@ LOCKSTEP_DECL result<> posix_file_system::set_directory_mode_at(const directory&
     const descriptor at(detail::retry_interrupted(
         [&] { return ::openat(dir.native_handle(), n.get(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC); }));
     if (!at) return file_error(errno);
-    // The last slash makes calls that do not follow links reach the directory, too.
-    const std::string path = "/proc/self/fd/" + std::to_string(at.get()) + "/";
-    return detail::set_permissions(path, mode);
+    if (!detail::has_proc())
+        return detail::set_permissions(detail::attribute_access(dir.native_handle(), n.get()), mode);
+    // The path ends with a slash, so calls that do not follow links reach the directory, too.
+    return detail::set_permissions(detail::attribute_access(detail::path_through_proc(at.get(), "")), mode);
 }
 
 LOCKSTEP_DECL result<> posix_file_system::set_mtime(const directory& dir, std::int64_t ns) {
