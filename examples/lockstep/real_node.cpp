@@ -65,6 +65,15 @@ std::size_t real_node::decide_removals(const std::string& path, lockstep::remova
     return parts_->node.decide_removals(path, choice);
 }
 
+lockstep::invite_result real_node::invite(lockstep::node_id replaces) { return parts_->node.invite(replaces); }
+
+void real_node::change_members(const lockstep::member_change& change, lockstep::duration timeout,
+                               lockstep::unique_function<void(lockstep::change_result)> done) {
+    parts_->node.change_members(change, timeout, std::move(done));
+}
+
+void real_node::hand_over(lockstep::unique_function<void()> done) { parts_->node.hand_over(std::move(done)); }
+
 void real_node::ask_peers() { parts_->node.ask_peers(); }
 
 lockstep::node_status real_node::status() const { return parts_->node.status(); }

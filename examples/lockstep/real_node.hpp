@@ -33,6 +33,10 @@ public:
                           lockstep::barrier_scope scope = lockstep::barrier_scope::reachable_nodes);
     void give_up_barrier(std::uint64_t number);
     std::size_t decide_removals(const std::string& path, lockstep::removal_choice choice);
+    lockstep::invite_result invite(lockstep::node_id replaces);
+    void change_members(const lockstep::member_change& change, lockstep::duration timeout,
+                        lockstep::unique_function<void(lockstep::change_result)> done);
+    void hand_over(lockstep::unique_function<void()> done);
     void ask_peers();
     lockstep::node_status status() const;
 

@@ -70,6 +70,11 @@ lockstep::admin_hooks hooks_of(real_node& node) {
     hooks.removals = [&node](const std::string& path, lockstep::removal_choice choice) {
         return node.decide_removals(path, choice);
     };
+    hooks.invite = [&node](lockstep::node_id replaces) { return node.invite(replaces); };
+    hooks.change_members = [&node](lockstep::member_change change, lockstep::duration timeout,
+                                   lockstep::unique_function<void(lockstep::change_result)> done) {
+        node.change_members(change, timeout, std::move(done));
+    };
     return hooks;
 }
 
@@ -82,7 +87,7 @@ public:
           state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log),
           node_(rt_, options, [this](const lockstep::report& r) { observe(r); }),
           admin_(rt_.context(), hooks_of(node_)), signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()),
-          first_copy_(state_) {}
+          end_(rt_.context()), first_copy_(state_) {}
 
     /// Returns the exit status.
     int run() {
@@ -101,6 +106,8 @@ public:
 
 private:
     using level = lockstep::report::level;
+    /// A failed node has this long to send its last answers, such as that to its own removal.
+    static constexpr std::chrono::milliseconds last_answers_max{100};
 
     /// Checks the ports before the node creates any files. Returns an error message, or nothing.
     std::string open_ports() {
@@ -145,13 +152,16 @@ private:
     }
 
     std::string serving_text() const {
-        const std::string& listen = settings_.node.listen;
-        const std::string start = "serving " + settings_.node.directory + ": ";
-        if (listen.empty())
-            return start + "without --listen, no other node can connect" +
-                   (settings_.admin ? "; listening for admin requests on " + settings_.admin->text() : "");
-        return start + "listening for other nodes on " + listen +
-               (settings_.admin ? ", for admin requests on " + settings_.admin->text() : "");
+        std::string listen = settings_.node.listen;
+        const lockstep::node_status status = node_.status();
+        // Without --listen, a node that has peers listens at the address that they know.
+        for (const lockstep::member_status& member : status.members.list)
+            if (listen.empty() && member.id == status.id && !status.peers.empty()) listen = member.address;
+        return "serving " + settings_.node.directory + ": " +
+               (listen.empty() ? "not listening for other nodes" : "listening for other nodes on " + listen) +
+               (!settings_.admin
+                    ? ""
+                    : (listen.empty() ? ", only" : ",") + (" for admin requests on " + settings_.admin->text()));
     }
 
     /// Asks the other nodes for their progress each second, and logs problems that began or ended.
@@ -162,15 +172,17 @@ private:
         for (const lockstep::report& progress : first_copy_.update(status, rt_.now())) observe(progress);
         timer_.expires_after(std::chrono::seconds(1));
         timer_.async_wait([this](lockstep::error_code cancelled) {
-            if (!cancelled) watch();
+            if (!cancelled && code_ == 0) watch();
         });
     }
 
+    /// A leader hands over before it stops. A second signal does not wait for that.
     void await_signal() {
         signals_.async_wait([this](lockstep::error_code cancelled, int) {
             if (cancelled) return;
             write(level::info, "stopping");
-            rt_.stop();
+            node_.hand_over([this] { rt_.stop(); });
+            signals_.async_wait([this](lockstep::error_code, int) { rt_.stop(); });
         });
     }
 
@@ -182,7 +194,9 @@ private:
 
     void fail(const std::string& why) {
         code_ = log_.complain(with_leave_advice(why, directory_));
-        rt_.post([this] { rt_.stop(); });
+        admin_.stop();
+        end_.expires_after(last_answers_max);
+        end_.async_wait([this](lockstep::error_code) { rt_.stop(); });
     }
 
     const run_settings& settings_;
@@ -194,7 +208,8 @@ private:
     real_node node_;
     lockstep::admin_server admin_;
     boost::asio::signal_set signals_;
-    boost::asio::steady_timer timer_;
+    boost::asio::steady_timer timer_;  ///< of watch()
+    boost::asio::steady_timer end_;
     lockstep::status_changes changes_;
     first_copy first_copy_;
     std::optional<std::uint64_t> first_size_;  ///< at the first start: the disk use of the directory

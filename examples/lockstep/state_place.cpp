@@ -104,6 +104,26 @@ std::string place_new_state(const std::string& directory, lockstep::node_options
     return {};
 }
 
+/// A new state in `.lockstep` would take a directory away from its cluster with keys.
+std::string check_start_with_id(const found_state& found) {
+    if (found.kind != found_state::what::apart || !is_there(fs::path(found.state) / "key")) return {};
+    return found.directory + " belongs to a cluster with keys: start it without --id, or first run " +
+           leave_command(found.directory);
+}
+
+std::string check_given_state(found_state found, const std::string& given) {
+    using what = found_state::what;
+    if (found.kind == what::copied && is_same(found.state, given)) return found.problem();
+    if (found.kind == what::none || found.kind == what::unreadable || holds_state(given) || is_forbidden(given))
+        return {};
+    // An empty --state, as of a container without its volume, must not found a second cluster on this directory.
+    if (found.is_usable())
+        return "--state " + given + " holds no state, and " + found.directory + " has its state in " + found.state +
+               ". Omit --state, or first run " + leave_command(found.directory);
+    if (found.kind == what::gone) found.state = given;
+    return found.problem();
+}
+
 }  // namespace
 
 std::string found_state::problem() const {
@@ -162,28 +182,20 @@ found_state find_state_upwards(const std::string& directory) {
 std::string leave_command(const std::string& directory) { return "`lockstep leave " + shell_word(directory) + "`"; }
 
 std::string place_state(const std::string& directory, lockstep::node_options& node) {
-    using what = found_state::what;
-    found_state found = find_state(directory);
+    const found_state found = find_state(directory);
     const bool is_given = !node.state_directory.empty();
-    if (node.id != lockstep::no_node) {
-        // A new state in `.lockstep` would take the directory away from its cluster.
-        if (is_given || found.kind != what::apart || !is_same(fs::path(found.state).parent_path(), states_home()))
-            return {};
-        return directory + " belongs to a cluster with keys: start it without --id, or first run " +
-               leave_command(directory);
-    }
-    if (!is_given) {
-        if (found.kind == what::apart) node.state_directory = found.state;
-        return found.kind == what::none ? place_new_state(directory, node) : found.problem();
-    }
-    if (found.kind == what::copied && is_same(found.state, node.state_directory)) return found.problem();
-    if (found.kind == what::none || found.kind == what::unreadable || holds_state(node.state_directory)) return {};
-    // An empty --state, as of a container without its volume, must not found a second cluster on this directory.
-    if (found.is_usable())
-        return "--state " + node.state_directory + " holds no state, and " + directory + " has its state in " +
-               found.state + ". Omit --state, or first run " + leave_command(directory);
-    if (found.kind == what::gone) found.state = node.state_directory;
-    return found.problem();
+    if (node.id != lockstep::no_node) return is_given ? "" : check_start_with_id(found);
+    if (!is_given && found.kind == found_state::what::none) return place_new_state(directory, node);
+    if (auto wrong = is_given ? check_given_state(found, node.state_directory) : found.problem(); !wrong.empty())
+        return wrong;
+    if (!is_given && found.kind == found_state::what::apart) node.state_directory = found.state;
+    // Without --id, any address is allowed. That must not open the links of a cluster without keys.
+    const fs::path state = is_given ? node.state_directory : found.state;
+    if (!holds_state(state) || is_there(state / "key")) return {};
+    return "the state in " + state.string() +
+           " has no key. Start a node of an open cluster with its --id and --peer, or "
+           "first run " +
+           leave_command(directory);
 }
 
 std::string recorded_directory(const std::string& state) { return read_path(state, directory_record_name); }
