@@ -20,6 +20,7 @@ struct tunables {
     tunables() {
         node.collect_first_after = duration::zero();  // runs are too short for the default delay
         node.barrier_files_max = 0;                   // checking every file would hide bugs in event handling
+        node.reserve_bytes = 0;                       // a reserve of the real size would slow every run down
     }
 
     node_options node;  ///< common to all nodes, except for the id and addresses
@@ -219,6 +220,8 @@ void for_each_tunable(T& t, F f) {
     number("disks-without-case", t.disks_without_case, 0, 9);
     flag("capitals", t.user.capitals);
     number("kept-max", t.node.kept_bytes_max, 0, 1 << 30);
+    number("unused-bytes", t.node.unused_bytes_max, 8 << 10, 192 << 20);
+    number("reserve-bytes", t.node.reserve_bytes, 4 << 10, 256 << 10);
 }
 
 /// Disables random faults.

@@ -28,8 +28,8 @@ public:
     void grow(int megabytes) {
         REQUIRE(::mount("tmpfs", at_.c_str(), "tmpfs", MS_REMOUNT, size(megabytes).c_str()) == 0);
     }
-    void fill() const {
-        std::ofstream file(at_ / "in_the_way", std::ios::binary);
+    void fill(const fs::path& name = "in_the_way") const {
+        std::ofstream file(at_ / name, std::ios::binary);
         const std::string piece(4096, 'x');
         while (file.write(piece.data(), 4096).flush()) {
         }
@@ -270,20 +270,43 @@ TEST_CASE("a full chunk store frees the chunks of a removed file that the log st
     nodes.settle();
     fs::remove(nodes.dir[1] / "old");
     nodes.write(2, "new", noise(50'000'000, 2));
-    CHECK(within(seconds(10), [&] { return nodes.is(3, "state", "disk_full"); }));
-    // Requested snapshots and chunk collections run ten seconds apart, and several are needed.
-    const bool healed = within(seconds(180), [&] { return nodes.is(3, "state", "ready"); });
+    const bool healed = within(seconds(180), [&] { return fs::exists(nodes.dir[3] / "new"); });
     INFO(nodes.status(3));
     REQUIRE(healed);
     nodes.settle();
     CHECK(nodes.status(3).find("\"collections\":0") == std::string::npos);
 }
 
-TEST_CASE("a node whose state directory is full waits or stops cleanly, and loses nothing") {
+TEST_CASE("a node that starts on a full disk applies the removals that free it") {
+    cluster nodes;
+    const fs::path state_disk = nodes.host.make("apart");
+    nodes.state[3] = state_disk / "state";
+    const bool is_state_full = GENERATE(true, false);
+    small_disk disk(is_state_full ? state_disk : nodes.dir[3], 48);
+    if (!disk) return;
+    nodes.start();
+    for (std::uint64_t i = 0; i < 40; ++i) nodes.write(1, "f" + std::to_string(i), noise(200'000, i));
+    nodes.settle();
+    nodes.node[3]->end(SIGKILL);
+    // In .lockstep, the file that fills the disk is not replicated.
+    disk.fill(is_state_full ? "in_the_way" : ".lockstep/in_the_way");
+    for (int i = 0; i < 40; ++i) fs::remove(nodes.dir[1] / ("f" + std::to_string(i)));
+    nodes.write(1, "new", noise(4'000'000, 100));
+    REQUIRE(nodes.barrier(1).code == 0);
+    nodes.start(3);
+    const bool healed = within(seconds(30), [&] { return fs::exists(nodes.dir[3] / "new"); });
+    INFO(nodes.status(3));
+    REQUIRE(healed);
+    nodes.settle();
+}
+
+TEST_CASE("a node without a reserve whose state directory is full waits or stops cleanly, and loses nothing") {
     cluster nodes;
     nodes.state[3] = nodes.host.path / "small" / "state";
     small_disk disk(nodes.host.path / "small", 20);
     if (!disk) return;
+    fs::create_directories(nodes.state[3]);
+    std::ofstream(nodes.state[3] / "reserve") << "takes the name of the reserve's directory";
     nodes.start();
     for (int i = 0; i < 200; ++i) nodes.write(1, "old" + std::to_string(i), "old");
     nodes.write(3, "mine", "before");

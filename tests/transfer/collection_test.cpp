@@ -268,3 +268,34 @@ TEST_CASE("nothing is removed while the log has an entry that only a newer progr
     CHECK_FALSE(c.run());
     CHECK(c.has_rubbish());
 }
+
+TEST_CASE("the log is cut for the chunks that only it keeps, and keeps its later entries") {
+    collection_options o = always();
+    o.grown_bytes = 1 << 30;
+    o.unused_bytes_max = 100'000;
+    collecting c(o);
+    const made_content large = GENERATE(make_content(1, 60), make_content(1, 700, 50));
+    REQUIRE(c.w[1].put(large.all()));
+    c.k.write_large("f", large);
+    const log_index written = c.k.history.last;
+    bool is_shared = false;
+    SECTION("a removed file") {}
+    SECTION("a removed file that the snapshot has") { c.k.newest = c.k.snapshot(); }
+    SECTION("but not if another file has the same chunks") {
+        is_shared = true;
+        const made_content longer = make_content(1, large.chunks.size() + 1, large.chunks.front().bytes.size());
+        REQUIRE(c.w[1].put(longer.all()));
+        c.k.write_large("longer", longer);
+    }
+    c.k.commit(c.k.writer.remove(c.k.history.committed, c.k.history.at("f")));
+    c.k.collect.unused().set_needed(1 << 20);
+    CHECK(!c.run());
+    c.k.collect.unused().released(60'000);
+    CHECK(c.run());
+    c.k.compact.turn();
+    REQUIRE(c.w.settle());
+    CHECK(c.k.base == (is_shared ? log_index() : written));
+    CHECK(c.run() == !is_shared);
+    CHECK(c.w[1].store->holds(large.chunks.back().hash) == is_shared);
+    CHECK(!c.run());
+}

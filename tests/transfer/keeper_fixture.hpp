@@ -86,12 +86,14 @@ public:
         told.add_roots = [this](content_roots& roots) { add_roots(roots); };
         told.collected = [this](const storage::collection_report&) { ++collections; };
         told.failed = [this](const storage_error&) { store_failed = true; };
+        told.cut_log = [this](log_index index) { compact.release(index, [this] { collect.log_was_cut(); }); };
         return told;
     }
     void add_roots(content_roots& roots) {
+        roots.applied = history.last;
         if (tree_is_root) roots.add(history.committed);
         roots.add_saved(newest);
-        compact.under_way() ? roots.add(compact.saving()) : void();
+        compact.under_way() ? roots.add_past(compact.saving()) : void();
         roots.add(catching.fetching());
         roots.manifests.insert(roots.manifests.end(), more_roots.begin(), more_roots.end());
     }

@@ -123,6 +123,8 @@ namespace lockstep {
     X(journal_tail_torn)                                                                                               \
     X(journal_begun_anew)                                                                                              \
     X(edits_decided_unrecorded)                                                                                        \
+    X(chunks_drew_on_reserve)                                                                                          \
+    X(journal_drew_on_reserve)                                                                                         \
     X(chunk_store_full)                                                                                                \
     X(chunk_store_has_room_again)                                                                                      \
     /* transport */                                                                                                    \
@@ -149,6 +151,8 @@ namespace lockstep {
     X(snapshot_installed_while_append_waits)                                                                           \
     X(newer_snapshot_wanted_meanwhile)                                                                                 \
     X(snapshot_gone_at_source)                                                                                         \
+    X(snapshot_installed_for_want_of_room)                                                                             \
+    X(log_cut_for_its_chunks)                                                                                          \
     X(compaction_overtaken)                                                                                            \
     X(own_edits_decided_in_snapshot)                                                                                   \
     X(file_system_refused)                                                                                             \

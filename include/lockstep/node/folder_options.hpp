@@ -37,12 +37,14 @@ inline replicated_tree_options tree_options_of(const node_options& o) {
     t.log_format = o.log_format;
     t.store.pack_bytes = o.pack_bytes;
     t.store.group_bytes_max = o.store_group_bytes_max;
+    t.store.reserve_bytes = o.reserve_bytes;
     t.cuts = o.cuts;
     t.piece_bytes = o.piece_bytes;
     t.cache_bytes = o.content_cache_bytes;
     t.pulls = o.pulls;
     t.compaction = {o.log_bytes_max, o.log_tail_bytes, o.retry_after, o.hurry_pause};
     t.collection = {o.collect_after_bytes, o.piece_bytes, o.collect_again_after, o.hurry_pause, o.collect_first_after};
+    t.collection.unused_bytes_max = o.unused_bytes_max;
     return t;
 }
 

@@ -77,6 +77,11 @@ struct node_options {
     duration collect_again_after = std::chrono::seconds(30);  ///< retry delay after a failed garbage collection
     /// Time from startup to the first garbage collection of chunks (transfer/collection.hpp).
     duration collect_first_after = std::chrono::seconds(60);
+    /// Bytes of chunks that may remain of removed and replaced files; more in a large store, less on a small disk.
+    std::uint64_t unused_bytes_max = 192 << 20;
+    /// Disk space that the node holds back to free a full disk (storage/reserve.hpp); less on a small disk. With 0, the
+    /// node has no reserve, and does not adapt to a small disk.
+    std::uint64_t reserve_bytes = 40 << 20;
 
     // For a cluster with keys. There, an empty `listen` runs a cluster of one node without a port.
     std::string advertise{};  ///< the address at which the other nodes reach this one; if empty: `listen`

@@ -99,11 +99,13 @@ public:
     const node_identity& identity() const noexcept { return identity_; }
 
     /// Replaces the identity file and fsyncs it. Blocking.
-    result<> write(const node_identity& identity) const { return write_identity(fs_, home(), identity); }
+    result<> write(const node_identity& identity) const {
+        return drawing([&] { return write_identity(fs_, home(), identity); });
+    }
     /// Replaces the identity file and, with a separate state directory, `.lockstep/place`. The new birth times let the
     /// node detect a restore of any earlier backup (see identity_renewal.hpp). Blocking.
     result<> renew(const node_identity& identity) const {
-        if (auto written = write(identity); !written || !locks_.is_apart()) return written;
+        if (auto written = write_identity(fs_, home(), identity); !written || !locks_.is_apart()) return written;
         return write_place(fs_, control());
     }
 
@@ -113,7 +115,8 @@ public:
 
     /// Durably replaces the file that names the snapshot to load at the next start. Blocking.
     result<> write(const snapshot_record& snapshot) const {
-        return storage::replace_file_durably(fs_, home(), snapshot_name, encode_snapshot_record(snapshot).view());
+        const shared_bytes record = encode_snapshot_record(snapshot);
+        return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_name, record.view()); });
     }
 
     /// Rewrites the journal with the result of recovery. `synced` is the local tree from the old journal. `known` is
@@ -121,12 +124,15 @@ public:
     result<> record(sync::recovered_disk& recovered, const sync::local_tree& synced, sync::known_disk known) const {
         sync::journal_state durable = recovered.state;
         durable.synced = sync::durable_part(recovered.state.synced, synced, known);
-        LOCKSTEP_TRY(journal_->rewrite(sync::compact_journal(durable)));
+        const auto records = sync::compact_journal(durable);
+        LOCKSTEP_TRY(journal_->drawing([&] { return journal_->rewrite(records); }));
         // An error can be ignored: the next start derives the same state from the old proposal journal.
         if (proposals_)
             (void)proposals_->rewrite(sync::encode_unsynced(recovered.state.synced, synced, known.unsynced));
         recovered.unsynced = std::move(known.unsynced);
-        if (locks_.is_apart()) LOCKSTEP_TRY(write_place(fs_, control()));
+        // A full disk must not prevent the start, since only a running node applies removals. renew() tries again.
+        if (locks_.is_apart())
+            if (auto placed = write_place(fs_, control()); !placed && placed.error() != errc::no_space) return placed;
         return remember_boot();
     }
 
@@ -147,6 +153,12 @@ private:
 
     directory& home() const noexcept { return *locks_.home(); }
     directory& control() const noexcept { return *locks_.control(); }
+
+    /// For writes without which the node can neither start nor cut its log: on a full disk, they draw on the reserve.
+    template <class Write>
+    result<> drawing(Write write_file) const {
+        return storage::write_drawing(write_file, [this] { return storage::draw_on_reserve(fs_, home()); });
+    }
 
     /// Keeps `find -empty -delete` away from the files and directories that the node holds open while it runs. Errors
     /// are ignored, since the node works without this.
@@ -373,7 +385,7 @@ private:
     /// crash in between would make the next start skip the rehashing.
     result<> remember_boot() const {
         if (boot_.empty()) return {};
-        return storage::replace_file_durably(fs_, home(), boot_name, as_bytes(boot_));
+        return drawing([this] { return storage::replace_file_durably(fs_, home(), boot_name, as_bytes(boot_)); });
     }
 
     /// Opens the optional journal of proposed edits, discarding it unless `trusted`. Edits are listed there without an

@@ -52,10 +52,11 @@ public:
     }
 
     /// Durably selects `snapshot` as the one to load after a restart. Calls `done(false)` if it is not newer than the
-    /// current snapshot, or if the disk is full. A restart will also ignore log entries up to `drop_to`, because
+    /// current snapshot and drops no more of the log, or if the disk is full. A restart will also ignore log entries up to `drop_to`, because
     /// garbage collection may remove their chunks while the entries are still in the log files.
     void keep_snapshot(tree_snapshot snapshot, log_index drop_to, unique_function<void(bool)> done) {
-        if (snapshot.at.index <= kept_) return rt_.post(alive_.guard([done = std::move(done)] { done(false); }));
+        if (snapshot.at.index < kept_ || (snapshot.at.index == kept_ && drop_to <= member_.log_base()))
+            return rt_.post(alive_.guard([done = std::move(done)] { done(false); }));
         kept_ = snapshot.at.index;
         const raft::core& core = *member_.core();
         if (snapshot.at.index <= applied_.index) {  // this node's own snapshot; an offered one brings its configuration

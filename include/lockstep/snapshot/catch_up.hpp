@@ -2,6 +2,9 @@
 // and all file contents that it references, and then replaces the applied state in one step. Contents found in this
 // node's chunk store, log or directory are not fetched. A newer request replaces an earlier one, and reuses the chunks
 // fetched so far.
+//
+// Only the new state releases the chunks of the old one. So on a full disk, the tree and the small contents draw on the
+// reserve, and large contents are fetched after the installation. A majority has stored them.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -67,7 +70,8 @@ public:
             return fail();
         }
         job_->snapshot = {a.at, a.manifest, {}, job_->wanted.configuration};
-        wait_for([&](auto done) { return exchange_.ensure(a.manifest, from, std::move(done)); }, [this] { read(); });
+        exchange_.let_draw(wait_for([&](auto done) { return exchange_.ensure(a.manifest, from, std::move(done)); },
+                                    [this] { read(); }));
     }
 
     void turn() {
@@ -75,6 +79,7 @@ public:
         if (!job_ || job_->storing || job_->keeping) return;
         if (state_.applied().index >= job_->wanted.at.index) return drop();
         if (job_->asked_at != never && rt_.now() - job_->asked_at >= ask_again_after) ask();
+        if (!job_->large.empty() && exchange_.is_full() && exchange_.why_full() == errc::no_space) leave_out_large();
     }
     bool under_way() const noexcept { return job_ != nullptr; }
 
@@ -91,6 +96,7 @@ private:
         std::set<content_hash> manifests;        ///< manifests of the large files to fetch
         std::vector<content::chunk_ref> chunks;  ///< contents of the small files to fetch
         std::set<typename Exchange::id> waiting;
+        std::vector<typename Exchange::id> large;   ///< the fetches of `manifests`
         bool storing = false;                       ///< local contents are being copied to the chunk store
         bool keeping = false;                       ///< the snapshot is being made durable, which cannot be undone
         std::optional<raft::install_request> next;  ///< a newer request, deferred until the writes have finished
@@ -121,17 +127,18 @@ private:
         member_.step(raft::input::install_failed{wanted});
     }
 
-    /// Calls `ask_for` to start a fetch. Calls `then` once all fetches of the current job have finished.
+    /// Calls `ask_for` to start a fetch. Calls `then` once all fetches of the current job have finished. Returns
+    /// the ticket of the fetch.
     template <class Ask, class Then>
-    void wait_for(Ask ask_for, Then then) {
+    typename Exchange::id wait_for(Ask ask_for, Then then) {
         auto ticket = std::make_shared<typename Exchange::id>();
         auto here = [this, ticket, then = std::move(then)]() mutable {
-            job_->waiting.erase(*ticket);
-            if (job_->waiting.empty()) then();
+            if (job_->waiting.erase(*ticket) != 0 && job_->waiting.empty()) then();
         };
         // The callback may run before ask_for() returns the ticket, so defer its work to the event loop.
         *ticket = ask_for(guarded([this, here = std::move(here)]() mutable { rt_.post(guarded(std::move(here))); }));
         job_->waiting.insert(*ticket);
+        return *ticket;
     }
 
     void read() {
@@ -198,8 +205,19 @@ private:
         const node_id from = job_->wanted.from;
         const auto then = [this] { keep(); };
         for (const auto& manifest : manifests)
-            wait_for([&](auto done) { return exchange_.ensure(manifest, from, std::move(done)); }, then);
-        wait_for([&](auto done) { return exchange_.ensure(std::move(chunks), from, std::move(done)); }, then);
+            job_->large.push_back(
+                wait_for([&](auto done) { return exchange_.ensure(manifest, from, std::move(done)); }, then));
+        exchange_.let_draw(
+            wait_for([&](auto done) { return exchange_.ensure(std::move(chunks), from, std::move(done)); }, then));
+    }
+
+    void leave_out_large() {
+        sometimes(probe::snapshot_installed_for_want_of_room);
+        for (const auto ticket : std::exchange(job_->large, {})) {
+            exchange_.cancel(ticket);
+            job_->waiting.erase(ticket);
+        }
+        if (job_->waiting.empty()) keep();
     }
 
     void keep() {

@@ -1,5 +1,6 @@
-// Keeps the Raft log short. At a size limit, saves a snapshot of the committed tree and drops the log entries that it
-// covers, except for a tail for slow followers. Compaction runs in the background and blocks nothing.
+// Keeps the Raft log short. At a size limit, or if the log keeps many old chunks, saves a snapshot of the committed
+// tree and drops the log entries that it covers. A tail stays for slow followers. Compaction runs in the background and
+// blocks nothing.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -9,6 +10,7 @@
 #include <lockstep/transfer/log_contents.hpp>
 #include <lockstep/transfer/tree_store.hpp>
 
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -44,7 +46,9 @@ public:
 
     /// Begins a compaction if one is due.
     void turn() {
-        if (under_way_ || rt_.now() < not_before_) return;
+        if (under_way_) return;
+        if (release_to_ && rt_.now() >= retry_at_) return begin_release();
+        if (rt_.now() < not_before_) return;
         if (!hurried_ && !doubtful_ && extent_.bytes() < options_.log_bytes_max) return;
         const log_index newest = state_.newest_snapshot().at.index;
         if (state_.applied().index > newest || (doubtful_ && newest != log_index{})) return begin();
@@ -53,6 +57,14 @@ public:
     /// Call when the disk is full. The next turn() compacts the log however short it is, and keeps no tail. Garbage
     /// collection can then remove the chunks that only the dropped log entries referenced.
     void hurry() noexcept { hurried_ = true; }
+    /// Call when many chunks are kept only for the snapshot and for the log entries up to `index`. The next turn()
+    /// replaces the snapshot and drops these entries, even those in the tail. Then calls `done`.
+    void release(log_index index, unique_function<void()> done) {
+        release_to_ = std::max(index, release_to_.value_or(index));
+        released_ = std::move(done);
+    }
+    /// Whether a release() is not done yet.
+    bool is_releasing() const noexcept { return release_to_ || releasing_to_; }
     /// Call when damaged chunks were found. If the newest snapshot needs them, no follower can install it. So a new
     /// snapshot is saved, however short the log is. A compaction that is already running does not count, because it may
     /// have reused the damaged chunks.
@@ -69,6 +81,8 @@ public:
         }
     }
     bool under_way() const noexcept { return under_way_; }
+    /// Size of the applied entries in the log.
+    std::uint64_t log_bytes() const noexcept { return extent_.bytes(); }
     /// The number of completed compactions.
     std::uint64_t count() const noexcept { return count_; }
     /// The snapshot that is being saved.
@@ -78,6 +92,18 @@ private:
     static constexpr std::size_t entry_overhead = 32;  ///< estimated size of a log entry without its data
     /// How long requests for missing chunks are tolerated: the follower may still be fetching an older snapshot.
     static constexpr duration lacking_max = std::chrono::seconds(5);
+
+    void begin_release() {
+        const log_index to = *std::exchange(release_to_, std::nullopt);
+        const log_index applied = state_.applied().index, newest = state_.newest_snapshot().at.index;
+        if (applied < newest || (applied == newest && to <= member_.log_base())) return released_();
+        releasing_to_ = to;
+        begin();
+    }
+    /// The index up to which a compaction with a tail drops the log.
+    log_index before_tail() const {
+        return std::max(extent_.before_tail(options_.log_tail_bytes), releasing_to_.value_or(log_index{}));
+    }
 
     void begin() {
         under_way_ = true;
@@ -103,11 +129,10 @@ private:
             if (!manifest) return fail("the snapshot could not be written to the chunk store");
             saving_.manifest = std::move(*manifest);
             const bool all = std::exchange(hurried_, false);
-            const log_index drop_to =
-                all ? saving_.at.index : std::min(extent_.before_tail(options_.log_tail_bytes), saving_.at.index);
+            const log_index drop_to = all ? saving_.at.index : std::min(before_tail(), saving_.at.index);
             if (all || doubted_) not_before_ = rt_.now() + options_.hurry_pause;
             // Same index as the newest snapshot: this pass only rewrote damaged chunks, so the log stays as it is.
-            if (saving_.at.index == state_.newest_snapshot().at.index) return end();
+            if (saving_.at.index == state_.newest_snapshot().at.index && !releasing_to_) return end();
             state_.keep_snapshot(saving_, drop_to, [this, at = saving_.at, drop_to](bool kept) {
                 end();
                 // Saving fails if a newer snapshot was installed meanwhile, or if the disk is full. Retry later.
@@ -115,11 +140,14 @@ private:
                     sometimes(probe::compaction_overtaken);
                     doubtful_ |= doubted_;
                     not_before_ = std::max(not_before_, rt_.now() + options_.retry_after);
-                    return;
+                    return release_later();
                 }
                 extent_.cut(drop_to);
                 ++count_;
                 member_.step(raft::input::snapshot_saved{at.index, drop_to});
+                if (!std::exchange(releasing_to_, std::nullopt)) return;
+                sometimes(probe::log_cut_for_its_chunks);
+                released_();
             });
         });
     }
@@ -128,7 +156,14 @@ private:
         not_before_ = rt_.now() + options_.retry_after;
         doubtful_ |= doubted_;
         end();
+        release_later();
         failed_(why);
+    }
+    void release_later() {
+        if (!releasing_to_) return;
+        if (!release_to_) release_to_ = releasing_to_;
+        releasing_to_.reset();
+        retry_at_ = rt_.now() + options_.retry_after;
     }
     void end() {
         saving_ = {};
@@ -148,6 +183,10 @@ private:
     time_point lacking_since_{};
     tree_snapshot saving_;
     time_point not_before_{};
+    std::optional<log_index> release_to_;    ///< the argument of a release() that has not begun
+    std::optional<log_index> releasing_to_;  ///< the same for the running compaction
+    unique_function<void()> released_;
+    time_point retry_at_{};  ///< of a release() that failed
     std::uint64_t count_ = 0;
     bool under_way_ = false;
     bool hurried_ = false;

@@ -113,7 +113,9 @@ public:
         compaction_.applied(at.index, bytes);
     }
     folder::outcome apply(log_index index, const folder::command& command) {
+        const std::uint64_t offered = committed().bytes() + (command.content.empty() ? 0 : command.size);
         const folder::outcome outcome = state_.apply(index, command);
+        collection_.unused().released(offered - std::min(offered, committed().bytes()));
         if (command.chunked) exchange_.applied(command.content);
         else if (!command.content.empty()) contents_.put(index, command.content);
         return outcome;
@@ -173,7 +175,10 @@ public:
         blocked_leader_.turn(now);
         audit_.turn(now);
         catch_up_.turn();
+        store_.tend_reserve(compaction_.log_bytes());
+        exchange_.open_reserve(compaction_.is_releasing() || catch_up_.under_way());
         compaction_.turn();
+        collection_.unused().set_needed(committed().bytes() + committed().size() * entry_bytes);
         collection_.turn();
     }
 
@@ -232,6 +237,9 @@ private:
             if (report.chunks_damaged != 0) damaged();
         };
         callbacks.failed = [this](const storage_error& error) { store_failed(error); };
+        callbacks.cut_log = [this](log_index index) {
+            compaction_.release(index, [this] { collection_.log_was_cut(); });
+        };
         return callbacks;
     }
 
@@ -267,6 +275,7 @@ private:
         ++installs_;
         compaction_.installed(at.index);
         member_.step(raft::input::snapshot_installed{at, state_.newest_snapshot().configuration});
+        collection_.unused().released(store_.bytes());  // any chunk may have belonged to the old tree or the old log
         sometimes(probe::snapshot_installed_while_append_waits, gate_.waiting() != 0);
         gate_.covered(at.index);
         callbacks_.installed(std::move(changed), at);
@@ -274,9 +283,10 @@ private:
 
     /// Adds all contents that the chunk store must keep, except those referenced by log entries.
     void add_roots(content_roots& roots) {
+        roots.applied = state_.applied().index;
         roots.add(committed());
         roots.add_saved(state_.newest_snapshot());
-        roots.add(compaction_.saving());
+        roots.add_past(compaction_.saving());
         roots.add(catch_up_.fetching());
         trees_.add_roots(roots.chunks);
         gate_.add_roots(roots.manifests);
@@ -311,6 +321,8 @@ private:
     }
 
     static constexpr duration yield_pause = std::chrono::seconds(30);
+    /// Estimated bytes of the chunk store for each entry of the tree, besides the entry's content.
+    static constexpr std::uint64_t entry_bytes = 256;
 
     Member& member_;
     Runtime& rt_;

@@ -31,6 +31,11 @@ public:
     std::size_t size() const noexcept { return table_.size(); }
     std::uint64_t chunk_bytes() const noexcept { return chunk_bytes_; }
     bool knows(const content_hash& hash) const noexcept { return table_.find(hash) != nullptr; }
+    /// The length of a chunk; 0 if it is unknown.
+    std::uint64_t length_of(const content_hash& hash) const noexcept {
+        const chunk_place* place = table_.find(hash);
+        return place != nullptr ? place->length : 0;
+    }
 
     /// Returns the place of a chunk, or nullptr. The caller may now rely on the chunk, so a running garbage collection
     /// will not remove it.
@@ -81,6 +86,8 @@ public:
         state.bytes = pack.bytes;
     }
     void set_active(std::uint32_t pack) noexcept { active_ = std::max(active_, pack); }
+    void seal_active() noexcept { active_ = 0; }
+    std::uint64_t active_bytes() const { return active_ == 0 ? 0 : bytes_of(active_); }
     std::uint64_t bytes() const noexcept { return bytes_; }  ///< includes packs that are about to be removed
     std::size_t packs() const noexcept { return packs_.size() + marked_.size(); }
     std::uint64_t bytes_of(std::uint32_t pack) const { return packs_.at(pack).bytes; }

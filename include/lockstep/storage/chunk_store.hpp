@@ -10,6 +10,7 @@
 #include <lockstep/storage/chunk_reader.hpp>
 #include <lockstep/storage/chunk_store_types.hpp>
 #include <lockstep/storage/pack_recovery.hpp>
+#include <lockstep/storage/put_jobs.hpp>
 
 #include <deque>
 #include <optional>
@@ -39,6 +40,8 @@ public:
     chunk_store(Runtime& rt, FileSystem& fs, std::string state_directory, chunk_store_options options = {})
         : rt_(rt), fs_(fs), state_directory_(std::move(state_directory)), options_(options) {
         LOCKSTEP_ASSERT(options_.pack_bytes >= 4096 && options_.pack_bytes <= pack_format::pack_bytes_max / 2);
+        if (options_.reserve_bytes != 0)
+            reserve_ = std::make_shared<reserve_type>(fs_, state_directory_, options_.reserve_bytes);
     }
     chunk_store(const chunk_store&) = delete;
     chunk_store& operator=(const chunk_store&) = delete;
@@ -73,26 +76,47 @@ public:
     /// Whether the chunk is durable in this store. Unlike has(), does not protect the chunk from a running collection.
     bool holds(const content_hash& hash) const { return works() && catalog_.knows(hash); }
 
+    /// The length of a chunk; 0 if the store lacks it. Does not protect the chunk from a running collection.
+    std::uint64_t bytes_of(const content_hash& hash) const noexcept { return catalog_.length_of(hash); }
+
     /// Makes the chunks durable. Chunks that the store already has cost nothing. `done` without an error means that all
     /// are durable. If the disk is full, existing chunks stay and some of the new ones may have been stored. Fails with
     /// too_large or invalid_argument (an empty chunk) before anything is written.
     ///
     /// Precondition: open() has succeeded.
     void put(std::vector<named_chunk> chunks, put_handler done) {
-        LOCKSTEP_ASSERT(closed_ || failed_.code || writer_ != nullptr);
-        if (closed_ || failed_.code) return answer(std::move(done), stopped());
-        std::size_t bytes = 0;
-        for (const named_chunk& chunk : chunks) {
-            bytes += chunk.bytes.size();
-            if (chunk.bytes.empty()) return answer(std::move(done), {errc::invalid_argument, "a chunk is empty"});
-            if (chunk.bytes.size() > pack_format::chunk_bytes_max || bytes > options_.put_bytes_max) {
-                return answer(std::move(done),
-                              {errc::too_large, "cannot store chunks of " + std::to_string(bytes) + " bytes"});
-            }
-            catalog_.use(chunk.hash);
-        }
-        queued_bytes_ += bytes;
-        waiting_.push_back({std::move(chunks), bytes, std::move(done)});
+        queue_put(std::move(chunks), std::move(done), /*draws=*/false);
+    }
+
+    /// Like put(), but draws on the reserve if the disk is full. For writes that lead to more free space.
+    void put_drawing(std::vector<named_chunk> chunks, put_handler done) {
+        queue_put(std::move(chunks), std::move(done), /*draws=*/true);
+    }
+
+    /// Call regularly after open(). Refills the reserve and measures the free space, if that is due. `log_bytes` is the
+    /// size of the log entries that the next snapshot may have to copy to this store.
+    void tend_reserve(std::uint64_t log_bytes) {
+        if (!reserve_ || !works() || tending_) return;
+        const bool log_grew = log_bytes > log_bytes_ + reserve_type::piece_bytes_of(options_.reserve_bytes);
+        if (!log_grew && rt_.now() < tend_at_) return;
+        log_bytes_ = log_bytes;
+        tending_ = true;
+        auto job = [spare = reserve_, use = disk_use{bytes(), log_bytes_}] {
+            return spare->refill(use, /*recount=*/true);
+        };
+        offload(rt_, lane::chunks, std::move(job), alive_.guard([this](std::optional<disk_room> room) {
+            tending_ = false;
+            tend_at_ = rt_.now() + tend_interval;
+            if (room) free_bytes_ = room->free_bytes;
+        }));
+    }
+    bool has_reserve() const noexcept { return reserve_ != nullptr; }
+
+    /// Seals the open pack, so that a collection that begins after `done` may remove it. An error is fatal.
+    /// Precondition: open() has succeeded, and no other seal() is pending.
+    void seal(put_handler done) {
+        if (!works()) return answer(std::move(done), stopped());
+        sealed_ = std::move(done);
         work();
     }
 
@@ -161,7 +185,8 @@ public:
     /// Returns false after a fatal error or close(): then all calls fail, and has() returns false.
     bool works() const noexcept { return !closed_ && !failed_.code; }
     chunk_store_status status() const {
-        return {catalog_.bytes(), catalog_.chunk_bytes(), catalog_.size(), catalog_.packs(), queued_bytes_, damaged_};
+        return {catalog_.bytes(), catalog_.chunk_bytes(),  catalog_.size(), catalog_.packs(), queued_bytes_,
+                damaged_,         catalog_.active_bytes(), free_bytes_};
     }
     std::uint64_t bytes() const noexcept { return catalog_.bytes(); }
 
@@ -172,11 +197,14 @@ public:
         waiting_.clear();
         writing_.clear();
         collection_.reset();
+        sealed_ = {};
         writer_.reset();
     }
 
 private:
     using pack_writer_type = pack_writer<FileSystem>;
+    using reserve_type = reserve<FileSystem>;
+    static constexpr duration tend_interval = std::chrono::seconds(5);
 
     struct opened_files {
         recovered_chunks found;
@@ -187,6 +215,7 @@ private:
         std::vector<named_chunk> chunks;  ///< all chunks of the call, in case it must be retried
         std::size_t bytes = 0;
         put_handler done;
+        bool draws = false;
     };
     struct collection {
         live_chunks live;
@@ -202,18 +231,38 @@ private:
         rt_.post(alive_.guard([done = std::move(done), error = std::move(error)] { done(error); }));
     }
 
+    void queue_put(std::vector<named_chunk> chunks, put_handler done, bool draws) {
+        LOCKSTEP_ASSERT(closed_ || failed_.code || writer_ != nullptr);
+        if (closed_ || failed_.code) return answer(std::move(done), stopped());
+        std::size_t bytes = 0;
+        for (const named_chunk& chunk : chunks) {
+            bytes += chunk.bytes.size();
+            if (chunk.bytes.empty()) return answer(std::move(done), {errc::invalid_argument, "a chunk is empty"});
+            if (chunk.bytes.size() > pack_format::chunk_bytes_max || bytes > options_.put_bytes_max) {
+                return answer(std::move(done),
+                              {errc::too_large, "cannot store chunks of " + std::to_string(bytes) + " bytes"});
+            }
+            catalog_.use(chunk.hash);
+        }
+        queued_bytes_ += bytes;
+        waiting_.push_back({std::move(chunks), bytes, std::move(done), draws});
+        work();
+    }
+
     /// Updates the catalog after a job of the writer, whether it succeeded or not.
     void take(const chunks_written& written) {
         for (const pack_size& pack : written.packs) {
             catalog_.grow(pack);
             catalog_.set_active(pack.pack);
         }
+        if (written.room) free_bytes_ = written.room->free_bytes;
         if (written.final) failed_ = written.error;
     }
 
     /// Runs one job at a time. Puts and the collection take turns.
     void work() {
         if (busy_ || !works()) return;
+        if (sealed_) return seal_open_pack();
         const bool puts = !waiting_.empty();
         const bool background = collection_.has_value() || catalog_.removable() != 0;
         if (puts && !(background && collects_next_)) write_group();
@@ -221,10 +270,25 @@ private:
         collects_next_ = puts && !collects_next_;
     }
 
+    void seal_open_pack() {
+        busy_ = true;
+        auto job = [store = writer_] { return store->seal_open_pack(); };
+        offload(rt_, lane::chunks, std::move(job), alive_.guard([this](chunks_written result) {
+            busy_ = false;
+            take(result);
+            catalog_.seal_active();
+            std::vector<std::pair<put_handler, storage_error>> answers;
+            answers.emplace_back(std::exchange(sealed_, {}), result.error);
+            finish(std::move(answers));
+        }));
+    }
+
     void write_group() {
         busy_ = true;
         std::size_t bytes = 0;
-        while (!waiting_.empty() && (writing_.empty() || bytes + waiting_.front().bytes <= options_.group_bytes_max)) {
+        const bool draws = waiting_.front().draws;
+        while (!waiting_.empty() && waiting_.front().draws == draws &&
+               (writing_.empty() || bytes + waiting_.front().bytes <= options_.group_bytes_max)) {
             bytes += waiting_.front().bytes;
             writing_.push_back(std::move(waiting_.front()));
             waiting_.pop_front();
@@ -235,10 +299,11 @@ private:
             for (const named_chunk& chunk : call.chunks)
                 if (catalog_.use(chunk.hash) == nullptr && names.insert(chunk.hash).second) wanted.push_back(chunk);
         if (wanted.empty()) return rt_.post(alive_.guard([this] { written({}); }));
-        auto job = [store = writer_, wanted = std::move(wanted)] {
-            for (const named_chunk& chunk : wanted)
-                if (!store->add(chunk.hash, chunk.bytes.view())) break;
-            return store->take();
+        const disk_use use{catalog_.bytes(), log_bytes_};
+        auto job = [store = writer_, spare = reserve_, use, draws, wanted = std::move(wanted)] {
+            if (spare && !draws) return write_beside_reserve(*store, *spare, use, wanted);
+            if (spare) store->draw_on(*spare);
+            return write_chunks(*store, wanted);
         };
         offload(rt_, lane::chunks, std::move(job),
                 alive_.guard([this](chunks_written result) { written(std::move(result)); }));
@@ -273,6 +338,7 @@ private:
         if (failed_.code) {
             for (put_call& call : waiting_) answers.emplace_back(std::move(call.done), failed_);
             waiting_.clear();
+            if (sealed_) answers.emplace_back(std::exchange(sealed_, {}), failed_);
             if (collection_) collected = std::move(collection_->done);
             collection_.reset();
         } else {
@@ -298,7 +364,7 @@ private:
         std::uint64_t bytes = 0;
         for (const pack_entry& entry : kept) bytes += pack_format::record_size(entry.length);
         if (bytes * 2 >= catalog_.bytes_of(pack)) return next_pack();
-        if (!kept.empty()) return copy(pack, std::move(kept));
+        if (!kept.empty()) return copy(pack, std::move(kept), bytes);
         drop(pack);
         next_pack();
     }
@@ -350,10 +416,11 @@ private:
     }
 
     /// Copies chunks out of `pack`. collect_step() then checks the pack again, because callers may have started to use
-    /// more of its chunks during the copy.
-    void copy(std::uint32_t pack, std::vector<pack_entry> chunks) {
+    /// more of its chunks during the copy. The copies take `bytes`, and draw on the reserve only if it is large enough.
+    void copy(std::uint32_t pack, std::vector<pack_entry> chunks, std::uint64_t bytes) {
         busy_ = true;
-        auto job = [&fs = fs_, store = writer_, pack, chunks = std::move(chunks)] {
+        auto job = [&fs = fs_, store = writer_, spare = reserve_, pack, bytes, chunks = std::move(chunks)] {
+            if (spare && spare->covers(bytes)) store->draw_on(*spare);
             return copy_chunks(fs, *store, pack, chunks);
         };
         offload(rt_, lane::chunks, std::move(job), alive_.guard([this, pack](copied_chunks result) {
@@ -391,6 +458,7 @@ private:
 
     void end_collection() {
         catalog_.end_collection();
+        tend_at_ = {};
         collection c = std::move(*collection_);
         collection_.reset();
         rt_.post(alive_.guard([c = std::make_shared<collection>(std::move(c))] { c->done(c->report, c->error); }));
@@ -402,6 +470,12 @@ private:
     std::string state_directory_;
     chunk_store_options options_;
     std::shared_ptr<pack_writer_type> writer_;  ///< used only by jobs on the chunks lane
+    std::shared_ptr<reserve_type> reserve_;     ///< likewise; null without options_.reserve_bytes
+    std::optional<std::uint64_t> free_bytes_;
+    std::uint64_t log_bytes_ = 0;  ///< as given to the last tend_reserve() that was due
+    time_point tend_at_{};
+    bool tending_ = false;
+    put_handler sealed_;  ///< the callback of a pending seal()
     chunk_catalog catalog_;
     std::uint64_t damaged_ = 0;
     std::size_t queued_bytes_ = 0;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,9 @@ struct chunk_store_options {
     std::size_t group_bytes_max = std::size_t{8} << 20;
     /// The maximum total size of the chunks in one put().
     std::size_t put_bytes_max = std::size_t{16} << 20;
+    /// The size of the reserve (reserve.hpp) on a large disk, besides room for the log's small contents. It should
+    /// exceed half a pack. With 0, the store keeps no reserve, and never asks for the free space of its disk.
+    std::uint64_t reserve_bytes = 0;
 };
 
 using content::named_chunk;
@@ -26,8 +30,10 @@ struct chunk_store_status {
     std::uint64_t chunk_bytes = 0;  ///< total size of the stored chunks, live or not
     std::size_t chunks = 0;
     std::size_t packs = 0;
-    std::size_t queued_bytes = 0;  ///< total size of the chunks in pending put() calls
-    std::uint64_t damaged = 0;     ///< chunks found damaged since the start, while reading or copying them
+    std::size_t queued_bytes = 0;               ///< total size of the chunks in pending put() calls
+    std::uint64_t damaged = 0;                  ///< chunks found damaged since the start, while reading or copying them
+    std::uint64_t open_pack_bytes = 0;          ///< size of the pack that is not sealed yet
+    std::optional<std::uint64_t> free_bytes{};  ///< of the disk, as last measured; without the reserve
 };
 
 struct collection_report {

@@ -10,6 +10,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/storage/journal_format.hpp>
+#include <lockstep/storage/reserve.hpp>
 #include <lockstep/storage/write_again.hpp>
 
 #include <algorithm>
@@ -132,6 +133,17 @@ public:
         }
         if (compaction_.shorten && size_ > measure_at_) compact();
         return failed_ ? result<>(failed_) : result<>();
+    }
+
+    /// Calls `write`, which calls append() or rewrite(). While the disk is full, draws on the reserve in the journal's
+    /// directory and calls `write` again.
+    template <class Write>
+    result<> drawing(Write write) {
+        return write_drawing(write, [this] {
+            const bool drew = !failed_ && draw_on_reserve(fs_, dir_);
+            sometimes(probe::journal_drew_on_reserve, drew);
+            return drew;
+        });
     }
 
     /// Replaces all records atomically and durably. Errors: as for append(). If the error occurs before the rename,

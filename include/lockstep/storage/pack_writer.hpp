@@ -2,10 +2,12 @@
 // lane, one call at a time. Must not be used again after a fatal error.
 #pragma once
 
+#include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/storage/chunk_catalog.hpp>
 #include <lockstep/storage/pack_reader.hpp>
+#include <lockstep/storage/reserve.hpp>
 
 #include <optional>
 #include <string>
@@ -17,9 +19,10 @@ namespace lockstep::storage {
 /// The result of writing chunks.
 struct chunks_written {
     std::vector<placed_chunk> durable;
-    std::vector<pack_size> packs;  ///< packs that grew
-    storage_error error;           ///< set if some chunks could not be made durable
-    bool final = false;            ///< fatal: the state of the disk is unknown, and nothing more may be written
+    std::vector<pack_size> packs;     ///< packs that grew
+    storage_error error;              ///< set if some chunks could not be made durable
+    bool final = false;               ///< fatal: the state of the disk is unknown, and nothing more may be written
+    std::optional<disk_room> room{};  ///< set if the free space was measured
 };
 
 template <file_system FileSystem>
@@ -33,10 +36,15 @@ public:
     /// be `active->pack_bytes`.
     pack_writer(FileSystem& fs, directory dir, std::string path, std::uint64_t pack_bytes, std::uint64_t salt,
                 std::uint32_t next, std::optional<pack_format::pack_index> active)
-        : fs_(fs), dir_(std::move(dir)), path_(std::move(path)), pack_bytes_(pack_bytes), salt_(salt), next_(next),
+        : fs_(fs), dir_(std::move(dir)), path_(std::move(path)), pack_bytes_max_(pack_bytes), salt_(salt), next_(next),
           sealing_(std::move(active)) {}
 
     directory& dir() noexcept { return dir_; }
+
+    /// Seals packs at this size from now on, unless the constructor's size is smaller.
+    void limit_packs(std::uint64_t bytes) noexcept { pack_bytes_ = std::min(bytes, pack_bytes_max_); }
+    /// Lets the writes up to the next take() draw on `from` if the disk is full.
+    void draw_on(reserve<FileSystem>& from) noexcept { reserve_ = &from; }
 
     /// Adds a chunk to the next write. Returns false after an error, which take() reports. Chunks that are not durable
     /// yet are then discarded.
@@ -48,6 +56,13 @@ public:
     chunks_written take() {
         if (!failed()) commit();
         if (failed() && !written_.final) discard_unsynced();
+        reserve_ = nullptr;
+        return std::exchange(written_, {});
+    }
+
+    /// Seals the pack that is appended to, if any. Precondition: take() has followed the last add().
+    chunks_written seal_open_pack() {
+        if (sealing_) seal();
         return std::exchange(written_, {});
     }
 
@@ -97,6 +112,15 @@ private:
 
     bool failed() const noexcept { return bool(written_.error.code); }
     std::uint64_t end() const noexcept { return offset_ + buffer_.size(); }
+
+    template <class Write>
+    auto drawing(Write write) {
+        return write_drawing(write, [this] {
+            const bool drew = reserve_ != nullptr && reserve_->draw();
+            sometimes(probe::chunks_drew_on_reserve, drew);
+            return drew;
+        });
+    }
 
     storage_error failure(const error_code& code, const std::string& name, const char* what) const {
         return {code, path_ + "/" + name + ": " + what};
@@ -150,9 +174,10 @@ private:
     bool create() {
         const pack_format::pack_header header{next_++, salt_};
         const std::string name = pack_format::pack_name(header.number);
-        auto made = fs_.open_file(dir_, name, open_mode::create_new, 0600);
+        auto made = drawing([&] { return fs_.open_file(dir_, name, open_mode::create_new, 0600); });
         if (!made) return fail(failure(made.error(), name, "cannot create"), !is_temporary(made.error()));
-        if (auto written = fs_.write_at(*made, 0, pack_format::encode_header(header)); !written) {
+        if (auto written = drawing([&] { return fs_.write_at(*made, 0, pack_format::encode_header(header)); });
+            !written) {
             (void)fs_.remove_file(dir_, name);
             return fail(failure(written.error(), name, "cannot write"), !is_temporary(written.error()));
         }
@@ -172,7 +197,7 @@ private:
 
     bool flush() {
         if (buffer_.empty()) return true;
-        if (auto written = fs_.write_at(*file_, offset_, buffer_); !written) {
+        if (auto written = drawing([this] { return fs_.write_at(*file_, offset_, buffer_); }); !written) {
             return fail(written.error(), "cannot write");
         }
         offset_ += buffer_.size();
@@ -222,7 +247,9 @@ private:
     FileSystem& fs_;
     directory dir_;
     std::string path_;
-    std::uint64_t pack_bytes_;
+    std::uint64_t pack_bytes_max_;
+    std::uint64_t pack_bytes_ = pack_bytes_max_;
+    reserve<FileSystem>* reserve_ = nullptr;
     std::uint64_t salt_;
     std::uint32_t next_;
     /// Contents of the pack that is appended to; empty if the next chunk needs a new pack.

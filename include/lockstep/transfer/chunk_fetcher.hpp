@@ -68,6 +68,10 @@ public:
         member_.turn_soon();
         return ticket;
     }
+    /// Lets the chunks of this fetch draw on the store's reserve.
+    void let_draw(id ticket) {
+        if (const auto at = wishes_.find(ticket); at != wishes_.end()) at->second.may_draw = true;
+    }
     void cancel(id ticket) {
         const auto at = wishes_.find(ticket);
         if (at == wishes_.end()) return;
@@ -141,6 +145,7 @@ private:
         stage now = stage::manifest;            ///< what is being fetched
         node_id source;
         std::set<content_hash> awaited;
+        bool may_draw = false;
         unique_function<void()> done;
     };
 
@@ -232,12 +237,23 @@ private:
             unstored_bytes_ -= bytes;
             return false;
         };
+        auto draws = [this, names] {
+            return std::ranges::any_of(names, [this](const content_hash& name) { return may_draw_for(name); });
+        };
         auto done = [this, bytes, names = std::move(names)] {
             unstored_bytes_ -= bytes;
             for (const auto& name : names) here(name);
             member_.turn_soon();
         };
-        writer_.store(std::move(chunks), std::move(done), std::move(wanted));
+        writer_.store(std::move(chunks), std::move(done), std::move(wanted), std::move(draws));
+    }
+
+    bool may_draw_for(const content_hash& hash) const {
+        const auto at = awaiting_.find(hash);
+        return at != awaiting_.end() && std::ranges::any_of(at->second, [this](id ticket) {
+                   const auto waits = wishes_.find(ticket);
+                   return waits != wishes_.end() && waits->second.may_draw;
+               });
     }
 
     void here(const content_hash& hash) {

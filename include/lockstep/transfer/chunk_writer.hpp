@@ -33,14 +33,17 @@ public:
         : rt_(rt), store_(store), callbacks_(std::move(callbacks)) {}
 
     /// Calls `done` once the chunks are durable. While the disk is full, polls `wanted`: if it returns false, the
-    /// chunks are dropped and `done` is not called. Callers must limit how many bytes they queue.
-    void store(std::vector<content::named_chunk> chunks, unique_function<void()> done, unique_function<bool()> wanted) {
+    /// chunks are dropped and `done` is not called. Callers must limit how many bytes they queue. While the optional
+    /// `may_draw` returns true, the write draws on the store's reserve.
+    void store(std::vector<content::named_chunk> chunks, unique_function<void()> done, unique_function<bool()> wanted,
+               unique_function<bool()> may_draw = {}) {
         // Try small writes even if the disk was full. Freeing space needs such writes: a snapshot must be stored before
         // the log can be compacted and its chunks removed.
         std::size_t bytes = 0;
         for (const auto& chunk : chunks) bytes += chunk.bytes.size();
-        if (!full_ || bytes <= little_bytes_max) return put({std::move(chunks), std::move(done), std::move(wanted)});
-        without_room_.push_back({std::move(chunks), std::move(done), std::move(wanted)});
+        stored what{std::move(chunks), std::move(done), std::move(wanted), std::move(may_draw)};
+        if (!full_ || bytes <= little_bytes_max || draws(what)) return put(std::move(what));
+        without_room_.push_back(std::move(what));
     }
 
     /// Whether chunks wait for room on the disk.
@@ -51,6 +54,10 @@ public:
     void turn() {
         if (room_again_at_ > rt_.now()) return;
         std::erase_if(without_room_, [](stored& waiting) { return !waiting.wanted(); });
+        for (stored& waiting : std::exchange(without_room_, {})) {
+            if (draws(waiting)) put(std::move(waiting));
+            else without_room_.push_back(std::move(waiting));
+        }
         try_for_room();
     }
     /// The time at which turn() must be called next.
@@ -64,19 +71,30 @@ private:
         std::vector<content::named_chunk> chunks;
         unique_function<void()> done;
         unique_function<bool()> wanted;
+        unique_function<bool()> may_draw;
     };
+
+    static constexpr bool knows_reserve = requires(const Store& s) { s.has_reserve(); };
+
+    bool draws(stored& what) const {
+        if constexpr (knows_reserve) return store_.has_reserve() && what.may_draw && what.may_draw();
+        else return false;
+    }
 
     void put(stored what) {
         auto waiting = std::make_shared<stored>(std::move(what));
         ++being_stored_;
-        store_.put(waiting->chunks, alive_.guard([this, waiting](const storage_error& error) {
+        auto ended = alive_.guard([this, waiting](const storage_error& error) {
             --being_stored_;
             if (error.code == errc::no_space || error.code == errc::too_many_open_files)
                 return no_room_for(std::move(*waiting), error.code);
             if (error.code) return callbacks_.failed(error);
             if (full_) try_for_room();
             waiting->done();
-        }));
+        });
+        if constexpr (knows_reserve)
+            if (draws(*waiting)) return store_.put_drawing(waiting->chunks, std::move(ended));
+        store_.put(waiting->chunks, std::move(ended));
     }
 
     void no_room_for(stored what, error_code why) {

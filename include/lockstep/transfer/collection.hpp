@@ -3,7 +3,7 @@
 // is stored or looked up meanwhile.
 //
 // A needed chunk that is missing was lost to damage, and is fetched from other members. While a needed chunk list is
-// missing, nothing is removed, because the chunks that it references are unknown.
+// missing, nothing is removed, because the chunks that it references are unknown. A full disk is the exception.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -15,10 +15,11 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/storage/chunk_store_types.hpp>
-#include <lockstep/transfer/log_contents.hpp>
-#include <lockstep/transfer/tree_store.hpp>
+#include <lockstep/transfer/content_roots.hpp>
+#include <lockstep/transfer/unused_chunks.hpp>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -36,37 +37,8 @@ struct collection_options {
     /// The delay between startup and the first collection that is not urgent. Chunks arrive before the command that
     /// references them. After a restart, such chunks look unused until the proposing node repeats its prepare_query.
     duration first_after = std::chrono::seconds(60);
-};
-
-/// The roots of a collection: it keeps these chunks, these manifests, and every chunk that the manifests list.
-struct content_roots {
-    std::vector<content_hash> manifests;
-    std::vector<content_hash> chunks;
-    std::vector<content::chunk_ref> stored;  ///< small contents that the log may no longer have; fetched if missing
-
-    /// Adds the snapshot that the next start loads. The log entries that carried its small files may be compacted away,
-    /// so those contents must be in the chunk store.
-    void add_saved(const tree_snapshot& snapshot) {
-        add(snapshot);
-        snapshot.tree.for_each([this](const folder::entry& e) {
-            for_each_inline_content(e, [this](const content::chunk_ref& ref) { stored.push_back(ref); });
-        });
-    }
-    void add(const folder::tree& tree) {
-        tree.for_each([this](const folder::entry& e) {
-            if (e.manifest != content_hash{}) manifests.push_back(e.manifest);
-            for_each_inline_content(e, [this](const content::chunk_ref& ref) { chunks.push_back(ref.hash); });
-        });
-    }
-    void add(const tree_snapshot& snapshot) {
-        if (!snapshot.manifest.empty()) manifests.push_back(sha256(snapshot.manifest.view()));
-        add(snapshot.tree);
-    }
-    /// Sorts the hashes and removes duplicates.
-    static void tidy(std::vector<content_hash>& names) {
-        std::sort(names.begin(), names.end());
-        names.erase(std::unique(names.begin(), names.end()), names.end());
-    }
+    /// The size of the chunks that may remain of removed and replaced files; see unused_chunks.hpp.
+    std::uint64_t unused_bytes_max = 192 << 20;
 };
 
 struct collection_callbacks {
@@ -74,6 +46,9 @@ struct collection_callbacks {
     unique_function<void(const storage::collection_report&)> collected;
     /// A write failed, leaving durability unknown: the node must stop.
     unique_function<void(const storage_error&)> failed;
+    /// Optional. Many chunks are kept only for the snapshot and for the log up to this index. Compact the log, and then
+    /// call log_was_cut().
+    unique_function<void(log_index)> cut_log{};
 };
 
 /// `Member` is a lockstep::member, `Exchange` a content_exchange and `Store` its chunk store. Runs on the event loop.
@@ -83,19 +58,23 @@ public:
     collection(Member& member, Runtime& rt, Exchange& exchange, Store& store, collection_options options,
                collection_callbacks callbacks)
         : member_(member), rt_(rt), exchange_(exchange), store_(store), options_(options),
-          callbacks_(std::move(callbacks)) {}
+          callbacks_(std::move(callbacks)), unused_(options.unused_bytes_max, options.hurry_pause) {}
     collection(const collection&) = delete;
     collection& operator=(const collection&) = delete;
 
     /// Continues a collection, or begins one if one is due.
     void turn() {
         if (!first_turn_) hurry_if_space_is_low();
-        if (now_ == stage::idle && is_due()) return begin();
+        if (now_ == stage::idle && is_due()) return seal_and_begin();
         if (now_ == stage::syncing_log && member_.log_durable() >= std::min(log_end_, member_.log_end()))
             return read_log(member_.log_base() + 1);
     }
     /// Call when the disk is full or chunks are damaged. Requests a collection even if the store has not grown.
     void hurry() noexcept { hurried_ = true; }
+    /// Call when the compaction has ended that `cut_log` requested. The next collection begins without a pause.
+    void log_was_cut() noexcept { log_was_cut_ = true; }
+    /// Tell this object about the changes of the committed tree.
+    unused_chunks& unused() noexcept { return unused_; }
     bool under_way() const noexcept { return now_ != stage::idle; }
 
 private:
@@ -107,8 +86,15 @@ private:
     static constexpr std::size_t manifests_at_once = 256;
 
     bool is_due() const {
-        if (!store_.works() || rt_.now() < not_before_) return false;
-        return hurried_ || (has_grown() && rt_.now() >= *first_turn_ + options_.first_after);
+        if (!store_.works()) return false;
+        if (has_much_unused()) return true;
+        return rt_.now() >= not_before_ && (hurried_ || (has_grown() && !has_just_started()));
+    }
+    bool has_just_started() const { return rt_.now() < *first_turn_ + options_.first_after; }
+    bool has_much_unused() const {
+        if (log_was_cut_) return true;
+        const auto status = store_.status();
+        return unused_.is_collection_due(status, rt_.now()) && (!has_just_started() || unused_.is_disk_small(status));
     }
 
     /// Requests a collection right after startup if disk space is low. Otherwise the node could run out of space for
@@ -125,9 +111,25 @@ private:
         return store_.status().bytes >= bytes_after_ + std::max(options_.grown_bytes, bytes_after_ / 4);
     }
 
+    /// The store removes only sealed packs. So the open pack is sealed first, if it is large.
+    void seal_and_begin() {
+        const auto status = store_.status();
+        if (!unused_.is_worth_freeing(status.open_pack_bytes, status)) return begin();
+        now_ = stage::working;
+        store_.seal(alive_.guard([this](const storage_error& error) {
+            now_ = stage::idle;
+            if (error.code) return callbacks_.failed(error);
+            begin();
+        }));
+    }
+
     /// Begins a collection. Until it ends, the store keeps every chunk that is stored or looked up.
     void begin() {
         if (!store_.begin_collection()) return;
+        for_unused_ = has_much_unused();
+        log_was_cut_ = false;
+        unused_.collection_began(rt_.now());
+        past_ = {};
         if (std::exchange(hurried_, false)) not_before_ = rt_.now() + options_.hurry_pause;
         roots_ = {};
         stop_mending();
@@ -152,17 +154,26 @@ private:
                                  if (version_of_command(e.data.view()) > newest_command_version) return give_up();
                                  if (!is_chunked_command(e.data.view())) continue;
                                  if (const auto command = decode_command(e.data))
-                                     roots_.manifests.push_back(sha256(command->content.view()));
+                                     add_logged(sha256(command->content.view()), e.index);
                              }
                              read_log(entries.empty() ? from : entries.back().index + 1);
                          }));
+    }
+
+    void add_logged(const content_hash& manifest, log_index index) {
+        if (index > roots_.applied) return roots_.manifests.push_back(manifest);
+        roots_.past_manifests.push_back(manifest);
+        past_.logged_at[manifest] = index;
+    }
+    bool is_past(const content_hash& manifest) const {
+        return std::ranges::binary_search(roots_.past_manifests, manifest);
     }
 
     /// Adds the roots again after reading the log. A concurrent compaction may have dropped log entries before they
     /// were read. If their contents are still needed, the committed tree or a snapshot references them by now.
     void end_log() {
         callbacks_.add_roots(roots_);
-        content_roots::tidy(roots_.manifests);
+        content_roots::merge(roots_.past_manifests, roots_.manifests);
         read_manifests(0);
     }
 
@@ -181,8 +192,13 @@ private:
                 }
                 const auto list = content::decode_manifest(read[i]->view());
                 if (!list) continue;
-                if (list->level == 1) needs(list->refs);  // the manifest lists the chunks directly
-                else pieces.insert(pieces.end(), list->refs.begin(), list->refs.end());
+                if (list->level == 1) {  // the manifest lists the chunks directly
+                    needs(list->refs, is_past(some[i]));
+                    continue;
+                }
+                pieces.insert(pieces.end(), list->refs.begin(), list->refs.end());
+                if (!is_past(some[i]))
+                    for (const auto& piece : list->refs) past_.current_pieces.insert(piece.hash);
             }
             read_lists(std::move(pieces), end);
         }));
@@ -201,16 +217,17 @@ private:
                         if (!exchange_.awaits(names[i])) lost_.pieces.push_back(pieces[i]);
                         continue;
                     }
-                    if (const auto refs = content::decode_piece(read[i]->view())) needs(*refs);
+                    if (const auto refs = content::decode_piece(read[i]->view()))
+                        needs(*refs, !past_.current_pieces.contains(names[i]));
                 }
                 read_manifests(next_manifest);
             }));
     }
 
     /// Marks these chunks as needed. A chunk that is neither stored nor being fetched counts as lost to damage.
-    void needs(const std::vector<content::chunk_ref>& refs) {
+    void needs(const std::vector<content::chunk_ref>& refs, bool for_past) {
         for (const auto& ref : refs) {
-            roots_.chunks.push_back(ref.hash);
+            (for_past ? roots_.past_chunks : roots_.chunks).push_back(ref.hash);
             if (!store_.holds(ref.hash) && !exchange_.awaits(ref.hash)) lost_.chunks.push_back(ref);
         }
     }
@@ -251,11 +268,35 @@ private:
         return true;
     }
 
+    /// Requests a compaction if many chunks are kept only for the past. It does so, too, if a manifest of the past is
+    /// missing. The other members may have removed that manifest, and it would prevent all collections.
+    void weigh_past() {
+        std::uint64_t bytes = 0;
+        for (const auto& name : roots_.past_chunks) bytes += store_.bytes_of(name);
+        const bool hinders =
+            for_unused_ && std::ranges::any_of(lost_.manifests, [this](const auto& name) { return is_past(name); });
+        if (!callbacks_.cut_log || !(hinders || unused_.is_worth_freeing(bytes, store_.status()))) return;
+        log_index last;
+        for (const auto& [manifest, index] : past_.logged_at)
+            if (is_past(manifest)) last = std::max(last, index);
+        callbacks_.cut_log(last);
+    }
+
+    /// A node with a full disk accepts committed entries without their manifests, and has no room to fetch them. It
+    /// must collect all the same. A majority has stored the chunks of those entries.
+    bool lacks_room() const {
+        return (exchange_.is_full() && exchange_.why_full() == errc::no_space) ||
+               unused_.is_disk_nearly_full(store_.status());
+    }
+
     void collect() {
+        content_roots::merge(roots_.past_chunks, roots_.chunks);
+        weigh_past();
+        past_ = {};
         mend();
         const bool knows_all = lost_.manifests.empty() && lost_.pieces.empty();
         lost_ = {};
-        if (!knows_all) return give_up();
+        if (!knows_all && !lacks_room()) return give_up();
         auto live = std::move(roots_.chunks);
         live.insert(live.end(), roots_.manifests.begin(), roots_.manifests.end());
         content_roots::tidy(live);
@@ -293,6 +334,13 @@ private:
         std::vector<content::chunk_ref> pieces;
         std::vector<content::chunk_ref> chunks;
     };
+    /// What weigh_past() needs besides the roots.
+    struct past {
+        std::map<content_hash, log_index> logged_at;  ///< for each manifest, the last applied entry that references it
+        std::set<content_hash> current_pieces;        ///< parts of chunk lists that are not only of the past
+    };
+    unused_chunks unused_;
+    past past_;
     stage now_ = stage::idle;
     content_roots roots_;
     lost lost_;  ///< needed chunks that were lost to damage
@@ -302,6 +350,8 @@ private:
     time_point not_before_{};
     std::optional<time_point> first_turn_;
     bool hurried_ = false;
+    bool log_was_cut_ = false;
+    bool for_unused_ = false;  ///< the running collection began because many chunks seemed unused
     lifetime alive_;
 };
 

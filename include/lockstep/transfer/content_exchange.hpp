@@ -64,6 +64,13 @@ public:
         unique_function<bool()> wanted = [] { return true; }) {
         writer_.store(std::move(chunks), std::move(done), std::move(wanted));
     }
+    /// Like store(), for the chunks of a snapshot. They draw on the store's reserve while it is open.
+    void store_for_snapshot(std::vector<content::named_chunk> chunks, unique_function<void()> done) {
+        writer_.store(
+            std::move(chunks), std::move(done), [] { return true; }, [this] { return is_reserve_open_; });
+    }
+    /// Open the reserve only for a snapshot that releases chunks. Others would use it up.
+    void open_reserve(bool is_open) noexcept { is_reserve_open_ = is_open; }
     bool is_full() const noexcept { return writer_.is_full(); }
     error_code why_full() const noexcept { return writer_.why_full(); }
 
@@ -75,6 +82,7 @@ public:
     id ensure(What&& what, node_id source, unique_function<void()> done) {
         return fetcher_.ensure(std::forward<What>(what), source, std::move(done));
     }
+    void let_draw(id ticket) { fetcher_.let_draw(ticket); }
     void cancel(id ticket) { fetcher_.cancel(ticket); }
     bool complete(const shared_bytes& manifest) const { return fetcher_.complete(manifest); }
     bool awaits(const content_hash& chunk) const { return fetcher_.awaits(chunk); }
@@ -138,6 +146,7 @@ private:
     fetcher fetcher_;
     content_preparer<Member, Runtime, fetcher> preparer_;
     chunk_server<Member, Store, reader> server_;
+    bool is_reserve_open_ = false;
 };
 
 }  // namespace lockstep

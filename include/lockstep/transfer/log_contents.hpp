@@ -127,7 +127,7 @@ private:
             offload(
                 rt_, lane::reads, [p, entries = std::move(entries)] { return p->take(entries); },
                 alive_.guard([this, p](std::vector<content::named_chunk> found) {
-                    exchange_.store(std::move(found), alive_.guard([this, p] { resume(p); }));
+                    exchange_.store_for_snapshot(std::move(found), alive_.guard([this, p] { resume(p); }));
                 }));
         }));
     }

@@ -97,7 +97,7 @@ private:
         offload(rt_, lane::reads, std::move(job), alive_.guard([this](piece p) {
             for (const auto& chunk : p.chunks)
                 refs_.push_back({chunk.hash, static_cast<std::uint32_t>(chunk.bytes.size())});
-            exchange_.store(std::move(p.chunks), alive_.guard([this, last = p.last] {
+            exchange_.store_for_snapshot(std::move(p.chunks), alive_.guard([this, last = p.last] {
                 if (!last) return write_on();
                 write_manifest();
             }));
@@ -116,7 +116,7 @@ private:
         const content_hash name = sha256(manifest.view());
         refs_.push_back({name, static_cast<std::uint32_t>(manifest.size())});
         lists.push_back({name, manifest});
-        exchange_.store(std::move(lists), alive_.guard([this, manifest] { end_writing(manifest); }));
+        exchange_.store_for_snapshot(std::move(lists), alive_.guard([this, manifest] { end_writing(manifest); }));
     }
 
     void end_writing(std::optional<shared_bytes> manifest) {

@@ -33,7 +33,8 @@
 
 namespace lockstep::sync {
 
-/// `Journal` has a member  result<> append(const std::vector<byte_buffer>& records, bool sync).
+/// `Journal` has a member  result<> append(const std::vector<byte_buffer>& records, bool sync). It may also have
+/// drawing(), as storage::journal has.
 template <file_system FileSystem, class Journal>
 class materialiser {
 public:
@@ -72,6 +73,9 @@ private:
 
     static bool changes_nothing(const disk_action& action) {
         return action.what == kind::confirm || action.what == kind::forget;
+    }
+    static bool removes(const disk_action& action) {
+        return action.what == kind::remove_file || action.what == kind::remove_directory || action.what == kind::forget;
     }
     static bool builds(const disk_action& action) {
         return action.what == kind::write || action.what == kind::make_directory;
@@ -131,6 +135,17 @@ private:
         if (builds(action)) build_in_staging(batch_, step);
     }
 
+    /// On a full disk, the records of removals draw on the node's reserve, since removals free space. So do records
+    /// without which the node would have to stop (`is_vital`).
+    result<> append(const std::vector<byte_buffer>& records, bool sync, bool is_vital) {
+        const auto write = [&] { return journal_.append(records, sync); };
+        if constexpr (requires { journal_.drawing(write); }) {
+            const auto frees = [](const disk_step& step) { return step.is_done() && removes(step.action); };
+            if (is_vital || std::ranges::any_of(steps_, frees)) return journal_.drawing(write);
+        }
+        return write();
+    }
+
     bool write_intents() {
         std::vector<byte_buffer> records;
         for (const disk_step& step : steps_) {
@@ -146,7 +161,7 @@ private:
         }
         if (out_.fatal) return false;
         if (records.empty()) return true;
-        if (auto written = journal_.append(records, /*sync=*/true); !written) {
+        if (auto written = append(records, /*sync=*/true, /*is_vital=*/false); !written) {
             if (written.error() != errc::no_space) return batch_.stop(written.error(), journal_named);
             give_up(written.error());
             return false;
@@ -226,9 +241,7 @@ private:
             const disk_action& action = step.action;
             const disk_outcome& outcome = step.outcome;
             if (step.is_done()) {
-                const bool removal = action.what == kind::remove_file || action.what == kind::remove_directory ||
-                                     action.what == kind::forget;
-                if (removal && !outcome.returned) records.push_back(encode_record(erased_record{action.entry}));
+                if (removes(action) && !outcome.returned) records.push_back(encode_record(erased_record{action.entry}));
                 else records.push_back(encode_record(outcome.record));
             }
             if (!step.staged.intended) continue;
@@ -238,11 +251,11 @@ private:
         }
         batch_.rights.append_done(records);
         if (records.empty()) return;
-        auto written = journal_.append(records, /*sync=*/false);
+        const bool nothing_changed = std::ranges::all_of(request_.actions, changes_nothing);
+        auto written = append(records, /*sync=*/false, /*is_vital=*/!nothing_changed);
         if (written) return;
         // If the batch changed no files, a full disk is harmless: the steps fail and are retried later. Otherwise the
         // journal no longer describes the disk, and the node must stop.
-        const bool nothing_changed = std::ranges::all_of(request_.actions, changes_nothing);
         if (written.error() == errc::no_space && nothing_changed) give_up(written.error());
         else batch_.stop(written.error(), journal_named);
     }
