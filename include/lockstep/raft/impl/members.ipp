@@ -89,7 +89,8 @@ LOCKSTEP_DECL void core::on(const input::peer_standing& p) {
     if (member == nullptr) return;
     member->counts = configuration().value.is_voter(p.peer, disk);
     // A voter that connects for the first time has said nothing that could be void.
-    if (before.empty() && member->counts && !p.another_disk) return;
+    const bool is_new = before.empty() && member->match.value == 0 && member->round_answered == 0;
+    if (is_new && member->counts && !p.another_disk) return;
     member->ballot.reset();
     member->reset(log_.last_index(), now_);
 }
