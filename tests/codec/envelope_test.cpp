@@ -3,6 +3,7 @@
 
 #include <tests/codec/hostile.hpp>
 #include <tests/codec/values.hpp>
+#include <tests/raft/configurations.hpp>
 
 #include <algorithm>
 #include <string>
@@ -29,6 +30,12 @@ envelope_body from_1_to_2(raft::message_body body) {
 // The start of each Raft message: from, to, term.
 #define LOCKSTEP_TEST_RAFT "00 0100000000000000 0200000000000000 0300000000000000 "
 
+// The length and the bytes of the configuration in which node 1 is the only member.
+#define LOCKSTEP_TEST_ALONE                                                                                            \
+    " 5b000000 01 00 0100000000000000 01 0100000000000000 01000000000000000100000000000000 00"                         \
+    "01 0100000000000000 00000000 0000000000000000000000000000000000000000000000000000000000000000 00 "                \
+    "0000000000000000 00"
+
 content::chunk_ref some_chunk() {
     content::chunk_ref ref;
     for (std::size_t i = 0; i < ref.hash.bytes.size(); ++i) ref.hash.bytes[i] = static_cast<std::uint8_t>(0xa0 + i);
@@ -43,6 +50,7 @@ std::vector<golden> one_of_each() {
     append.entries.push_back({log_index(5), term(2), raft::entry_kind::command, shared_bytes::copy_of("abc")});
     append.entries.push_back({log_index(6), term(3), raft::entry_kind::empty, {}});
     raft::forwarded_proposal forwarded{{shared_bytes::copy_of("x"), shared_bytes::copy_of("yz")}};
+    const raft::configuration alone = raft::test::configuration_of(1, {1});
     return {
         {from_1_to_2(raft::vote_request{true, log_index(4), term(2)}),
          LOCKSTEP_TEST_RAFT "00 01 0400000000000000 0200000000000000"},
@@ -61,6 +69,14 @@ std::vector<golden> one_of_each() {
         {from_1_to_2(raft::snapshot_offer{{log_index(7), term(2)}}),
          LOCKSTEP_TEST_RAFT "09 0700000000000000 0200000000000000", "02"},
         {from_1_to_2(raft::timeout_now{}), LOCKSTEP_TEST_RAFT "0a", "04"},
+        {from_1_to_2(raft::vote_request{false, log_index(4), term(2), /*transfer=*/true}),
+         LOCKSTEP_TEST_RAFT "0b 00 0400000000000000 0200000000000000", "04"},
+        {from_1_to_2(raft::snapshot_offer{{log_index(7), term(2)}, raft::configuration_at{log_index(6), alone}}),
+         LOCKSTEP_TEST_RAFT "0c 0700000000000000 0200000000000000 0600000000000000" LOCKSTEP_TEST_ALONE, "04"},
+        {from_1_to_2(raft::append_request{log_index(5), term(2), log_index(4), {raft::test::entry_of(6, 3, alone)}}),
+         LOCKSTEP_TEST_RAFT "02 0500000000000000 0200000000000000 0400000000000000 01000000"
+                            "0600000000000000 0300000000000000 02" LOCKSTEP_TEST_ALONE,
+         "04"},
         {founding_query{}, "01"},
         {founding_state{true, std::nullopt}, "02 01 00"},
         {founding_state{false, record},
@@ -155,7 +171,7 @@ TEST_CASE("the message decoder survives random bytes") {
 TEST_CASE("unknown messages are rejected as corrupt") {
     CHECK(decode_envelope(from_hex("03 0100000000000000 10")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("01 0100000000000000 ff")).error() == errc::corrupt);
-    CHECK(decode_envelope(from_hex("02 0100000000000000" LOCKSTEP_TEST_RAFT "0a")).error() == errc::corrupt);
+    CHECK(decode_envelope(from_hex("04 0100000000000000" LOCKSTEP_TEST_RAFT "0d")).error() == errc::corrupt);
 }
 
 TEST_CASE("a message is accepted only in the lowest version that supports it") {

@@ -3,6 +3,8 @@
 // checks verify the guarantees of Raft, and throw an exception if one is violated.
 #pragma once
 
+#include <tests/raft/configurations.hpp>
+
 #include <lockstep/base/random.hpp>
 #include <lockstep/raft/core.hpp>
 
@@ -25,9 +27,11 @@ using namespace std::chrono_literals;
 struct machine_state {
     log_position at;
     std::uint64_t digest = 0;
+    std::optional<configuration_at> members;  // empty until a configuration entry is applied
 
     void apply(const entry& e) {
         at = {e.index, e.term};
+        if (e.kind == entry_kind::configuration) members = configuration_in(e);
         for (const std::byte b : e.data.view()) digest = mix64(digest ^ std::to_integer<std::uint64_t>(b));
         digest = mix64(digest ^ e.index.value) + e.term.value;
     }
@@ -69,6 +73,13 @@ struct durable_image {
             if (result.empty() || result.back().term != e.term) result.push_back({e.index, e.term});
         return result;
     }
+    std::vector<configuration_at> later_configurations() const {
+        std::vector<configuration_at> result;
+        for (const auto& e : entries)
+            if (e.kind == entry_kind::configuration && e.index > snapshot.at.index)
+                result.push_back(configuration_in(e));
+        return result;
+    }
     bool stores(log_index i) const { return i > base.index && i <= last(); }
     const entry& at(log_index i) const { return entries[static_cast<std::size_t>(i - base.index - 1)]; }
     /// Entries covered by the snapshot were committed, so the node has them, whatever is in its log.
@@ -98,7 +109,9 @@ public:
     struct node {
         node_id id;
         durable_image disk;
-        std::unique_ptr<core> raft;  // empty while the node is down
+        disk_id disk_name;
+        std::map<node_id, std::uint64_t> connected;  // the life of each peer that was last heard
+        std::unique_ptr<core> raft;                  // empty while the node is down
         std::uint64_t life = 0;
         std::uint64_t wake_at = 0;  // sequence of the latest wake event
         time_point wake_time = never;
@@ -113,16 +126,21 @@ public:
         std::map<node_id, std::pair<term, log_index>> match_seen;
         log_index commit_seen;
         log_index handed_seen;
+        std::pair<log_index, log_index> configurations_seen;  // the newest and the committed one
         time_point queue_free{};
         hard_state hard_seen;
     };
 
-    explicit cluster(std::uint64_t seed, std::size_t size, options o = {}, faults f = {})
-        : options_(o), faults_(f), random_(seed) {
-        for (std::size_t i = 1; i <= size; ++i) voters_.insert(node_id(i));
-        for (const node_id id : voters_) {
+    /// With `founding`, the members can change, and the nodes that it does not list wait to be added.
+    explicit cluster(std::uint64_t seed, std::size_t size, options o = {}, faults f = {},
+                     std::optional<configuration> founding = std::nullopt)
+        : options_(o), faults_(f), random_(seed), founding_(std::move(founding)) {
+        for (std::size_t i = 1; i <= size; ++i) ids_.insert(node_id(i));
+        if (founding_) written_.push_back({{}, *founding_});
+        for (const node_id id : ids_) {
             auto& n = nodes_[id];
             n.id = id;
+            n.disk_name = first_disk(id);
             start(n);
         }
     }
@@ -139,6 +157,11 @@ public:
     std::size_t drops() const { return drops_; }
     std::size_t restarts_at_install() const { return restarts_at_install_; }
 
+    /// The newest committed configuration. Precondition: the members can change.
+    configuration_at members() const { return members_of(states_.back()); }
+    /// All configurations that any log ever had.
+    const std::vector<configuration_at>& written() const { return written_; }
+
     node* leader() {
         node* found = nullptr;
         for (auto& [id, n] : nodes_)
@@ -151,6 +174,7 @@ public:
     void input(node& n, input_value in) {
         if (!n.raft) return;
         n.raft->step(std::move(in), now_);
+        check_commits(n);  // now, because take_output() may switch to another configuration
         settle(n);
     }
     void propose(node& n, const std::string& text) { input(n, input::propose{{shared_bytes::copy_of(text)}}); }
@@ -196,7 +220,7 @@ public:
         if (n.raft) return;
         initial_state s;
         s.self = n.id;
-        s.voters = voters_;
+        s.voters = ids_;
         s.votes = !mute_.contains(n.id);
         s.hard = n.disk.hard;
         s.base = n.disk.base;
@@ -204,13 +228,20 @@ public:
         s.last_index = n.disk.last();
         s.snapshot = n.disk.snapshot.at;
         s.seed = random_();
+        if (founding_) {
+            s.disk = n.disk_name;
+            s.configuration = members_of(n.disk.snapshot);
+            s.later_configurations = n.disk.later_configurations();
+        }
         check(n.disk.entries.empty() || n.disk.entries.back().term <= n.disk.hard.term, "durable log is ahead of term");
         check(n.disk.base.index <= n.disk.snapshot.at.index, "the log begins behind the snapshot");
         n.raft = std::make_unique<core>(options_, s, now_);
         n.applied = n.disk.snapshot;
         n.reads.clear();
         n.match_seen.clear();
+        n.connected.clear();
         n.commit_seen = {};
+        n.configurations_seen = {n.raft->configuration().index, n.raft->committed_configuration().index};
         n.handed_seen = n.disk.snapshot.at.index;
         n.queue_free = now_;
         n.hard_seen = n.disk.hard;
@@ -224,12 +255,19 @@ public:
         mute_.insert(n.id);
         for (auto& [id, other] : nodes_) input(other, input::peer_standing{n.id, false, true});
     }
+    /// Gives the node an empty disk with a new id. The others learn of it when the node connects.
+    void replace_disk(node& n) {
+        crash(n);
+        lost_disks_[n.disk_name] = std::exchange(n.disk, {});
+        n.disk_name = disk_id::from(n.id.value, lost_disks_.size() + 1);
+        std::erase_if(votes_, [&](const auto& vote) { return vote.first.first == n.id; });
+    }
     void cut(std::uint64_t a, std::uint64_t b) {
         cut_.insert({node_id(a), node_id(b)});
         cut_.insert({node_id(b), node_id(a)});
     }
     void isolate(std::uint64_t a) {
-        for (const node_id id : voters_)
+        for (const node_id id : ids_)
             if (id != node_id(a)) cut(a, id.value);
     }
     void heal() {
@@ -242,7 +280,7 @@ public:
         const time_point end = now_ + d;
         while (now_ < end) {
             run(duration(random_.between(1, 20) * 1'000'000));
-            auto& n = nodes_.at(node_id(random_.between(1, voters_.size())));
+            auto& n = nodes_.at(node_id(random_.between(1, ids_.size())));
             if (faults_.crash_every_ms != 0 && random_.one_in(faults_.crash_every_ms / 10 + 1)) {
                 if (n.raft) crash(n);
                 else start(n);
@@ -251,9 +289,9 @@ public:
             if (faults_.partition_every_ms != 0 && random_.one_in(faults_.partition_every_ms / 10 + 1)) {
                 if (!cut_.empty() && random_.one_in(2)) cut_.clear();
                 else if (random_.one_in(2)) isolate(n.id.value);
-                else cut(n.id.value, random_.between(1, voters_.size()));
+                else cut(n.id.value, random_.between(1, ids_.size()));
             }
-            auto& m = nodes_.at(node_id(random_.between(1, voters_.size())));
+            auto& m = nodes_.at(node_id(random_.between(1, ids_.size())));
             if (random_.one_in(8)) input(m, input::peer_unreachable{n.id});
             if (random_.one_in(5)) read(m);
             for (std::uint64_t i = random_.below(4); i != 0; --i)
@@ -274,8 +312,8 @@ public:
         check(l != nullptr, "no leader at rest");
         propose(*l, "last");
         read(nodes_.begin()->second);
-        const bool moved = run_until([&] { return committed_.size() == before + 1 && equal_everywhere(); }, 2s);
-        check(moved, "no progress at rest");
+        const bool advanced = run_until([&] { return committed_.size() == before + 1 && equal_everywhere(); }, 2s);
+        check(advanced, "no progress at rest");
         run(options_.election_timeout_max);
         for (auto& [id, n] : nodes_) check(n.reads.empty(), "a read was never answered");
     }
@@ -283,6 +321,7 @@ public:
         node* const l = leader();
         if (l == nullptr) return false;
         for (auto& [id, n] : nodes_) {
+            if (!l->raft->configuration().value.members.contains(id)) continue;
             if (!n.raft || n.raft->leader() != l->id || n.raft->last_index() != l->raft->last_index()) return false;
             if (n.raft->commit_index() != l->raft->last_index()) return false;
             if (n.applied.at.index != l->raft->last_index()) return false;
@@ -290,12 +329,15 @@ public:
         return true;
     }
 
-    void check(bool good, const std::string& what) const {
-        const auto us = now_.time_since_epoch() / 1us;
-        if (!good) throw std::runtime_error(what + " at " + std::to_string(us) + " us");
+    void check(bool good, const char* what) const {
+        if (!good) throw std::runtime_error(what + (" at " + std::to_string(now_.time_since_epoch() / 1us)) + " us");
     }
 
 private:
+    const configuration_at& members_of(const machine_state& state) const {
+        return state.members ? *state.members : written_.front();
+    }
+
     template <class F>
     void after(duration d, F f) {
         events_.emplace(std::pair(now_ + d, ++sequence_), std::move(f));
@@ -315,6 +357,7 @@ private:
     void settle(node& n) {
         output out = n.raft->take_output();
         check_state(n);
+        if (founding_) check_configurations(n, out.reconfigured);
         for (const auto& m : out.send) transmit(n, m);
         if (out.persist) begin_write(n, std::move(*out.persist));
         if (out.drop) begin_drop(n, *out.drop);
@@ -418,11 +461,12 @@ private:
             n.disk.snapshot = n.applied = source->second.disk.snapshot;
             n.handed_seen = std::max(n.handed_seen, wanted.at.index);
             check_applied(n);
+            check(wanted.configuration == n.applied.members, "a snapshot is offered with another configuration");
             if (random_.one_in(faults_.crash_at_install_one_in)) {
                 ++restarts_at_install_;
                 return crash(n);
             }
-            input(n, input::snapshot_installed{wanted.at});
+            input(n, input::snapshot_installed{wanted.at, wanted.configuration});
         });
     }
     void transmit(node& from, const message& m) {
@@ -431,8 +475,21 @@ private:
         check_promise(from, m);
         for (int copies = random_.one_in(faults_.repeat_one_in) ? 2 : 1; copies != 0; --copies) {
             if (cut_.contains({m.from, m.to}) || random_.one_in(faults_.lose_one_in)) continue;
-            after(between(faults_.delay_min, faults_.delay_max), [this, m] { input(nodes_.at(m.to), m); });
+            after(between(faults_.delay_min, faults_.delay_max), [this, m, life = from.life, disk = from.disk_name] {
+                node& to = nodes_.at(m.to);
+                if (!founding_ || connect(to, m.from, life, disk)) input(to, m);
+            });
         }
+    }
+    /// Like a transport, reports each new connection before its messages. Returns false for a replaced connection.
+    bool connect(node& n, node_id peer, std::uint64_t life, disk_id disk) {
+        const auto [known, first] = n.connected.emplace(peer, life);
+        if (!first && life <= known->second) return life == known->second;
+        known->second = life;
+        n.match_seen.erase(peer);
+        input(n, input::peer_standing{.peer = peer, .disk = disk});
+        if (!first) input(n, input::peer_unreachable{peer});
+        return true;
     }
 
     // ---- checks
@@ -486,12 +543,24 @@ private:
             check(committed_.at(b.index.value - 1).term == b.term, "the base has another term");
         check(c.commit_index() >= n.commit_seen, "the commit index fell");
         n.commit_seen = c.commit_index();
+        check_commits(n);
+    }
+    /// Whether a majority of the listed disks has the entry. A lost disk counts with what it had.
+    bool majority_has(const voter_set& voters, log_index i, term t) const {
+        const auto holders = std::count_if(voters.begin(), voters.end(), [&](const auto& voter) {
+            if (const auto lost = lost_disks_.find(voter.second); lost != lost_disks_.end())
+                return lost->second.has(i, t);
+            return nodes_.at(voter.first).disk.has(i, t) && !mute_.contains(voter.first);
+        });
+        return voters.empty() || static_cast<std::size_t>(holders) > voters.size() / 2;
+    }
+    void check_commits(const node& n) {
+        const core& c = *n.raft;
         for (log_index i(committed_.size() + 1); i <= c.commit_index(); ++i) {
             const term t = *c.term_at(i);
-            const auto holders = std::count_if(nodes_.begin(), nodes_.end(), [&](const auto& item) {
-                return item.second.disk.has(i, t) && !mute_.contains(item.first);
-            });
-            check(static_cast<std::size_t>(holders) > voters_.size() / 2, "committed without a durable majority");
+            const configuration& members = c.configuration().value;
+            check(majority_has(members.voters, i, t) && majority_has(members.outgoing, i, t),
+                  "committed without a durable majority");
             const auto holder = std::find_if(nodes_.begin(), nodes_.end(), [&](const auto& item) {
                 return item.second.disk.stores(i) && item.second.disk.has(i, t);
             });
@@ -504,6 +573,24 @@ private:
         const log_index commit = c.commit_index();
         const bool same = commit.value == 0 || c.term_at(commit) == committed_.at(commit.value - 1).term;
         check(same, "two entries are committed at one index");
+    }
+    /// The core's configurations must be those of the committed history, and of its own disk.
+    void check_configurations(node& n, bool reconfigured) {
+        const core& c = *n.raft;
+        const std::pair seen(c.configuration().index, c.committed_configuration().index);
+        check(std::exchange(n.configurations_seen, seen) == seen || reconfigured, "a change is not reported");
+        if (!reconfigured && ran_ % 32 != 0) return;  // the rest is slow
+        check(c.committed_configuration() == members_of(states_.at(c.commit_index().value)),
+              "another configuration is believed to be committed");
+        check(c.configurations().front() == members_of(states_.at(c.snapshot().index.value)),
+              "another configuration is believed to be in the snapshot");
+        if (std::find(written_.rbegin(), written_.rend(), c.configuration()) == written_.rend())
+            written_.push_back(c.configuration());
+        const bool all_on_disk = !n.writing && c.durable_index() == c.last_index() && c.last_index() == n.disk.last();
+        if (!all_on_disk || !n.disk.has(c.last_index(), *c.term_at(c.last_index()))) return;
+        const auto later = n.disk.later_configurations();
+        check(c.configuration() == (later.empty() ? members_of(n.disk.snapshot) : later.back()),
+              "the configuration in force is not the newest of the log");
     }
     /// After the same index, all nodes must have the same state, whether they applied entries or installed a snapshot.
     void check_applied(const node& n) const {
@@ -537,7 +624,10 @@ private:
     faults faults_;
     random_generator random_;
     time_point now_{};
-    std::set<node_id> voters_;
+    std::optional<configuration> founding_;
+    std::vector<configuration_at> written_;
+    std::map<disk_id, durable_image> lost_disks_;
+    std::set<node_id> ids_;
     std::map<node_id, node> nodes_;
     std::map<std::pair<time_point, std::uint64_t>, std::function<void()>> events_;
     std::uint64_t sequence_ = 0;
