@@ -23,7 +23,7 @@ struct request {
     bounds within;
     exploration_limits limits;
     std::uint64_t megabytes = 0;
-    std::string replay_text;
+    std::string change_text, replay_text;
     bool all_names = false, keep_dead = false, every_step = false, verbose = false;
 };
 
@@ -75,6 +75,7 @@ std::string command_of(const request& r) {
     text += " --timeouts " + std::to_string(r.within.timeouts);
     if (r.within.inflight != defaults.inflight) text += " --inflight " + std::to_string(r.within.inflight);
     if (r.within.unordered) text += " --unordered";
+    if (r.within.change) text += " --change " + text_of(*r.within.change);
     return text;
 }
 
@@ -87,6 +88,7 @@ std::string text_of_steps(const std::vector<action>& steps) {
 void print_bounds(const bounds& b) {
     std::printf("\nbuilt from %s: %zu nodes", version().c_str(), b.nodes);
     for (const named_bound& one : named_bounds) std::printf(", %s %" PRIu64, one.option + 2, b.*one.number);
+    if (b.change) std::printf(", change %s", text_of(*b.change).c_str());
     std::printf(", timeouts %" PRIu64 "; timers wait while a link holds %zu; messages %s\n", b.timeouts, b.inflight,
                 b.unordered ? "in any order" : "in order on each link");
 }
@@ -185,6 +187,7 @@ int explore(int argc, char** argv) {
                                           "election timeouts and leaders' quorum timeouts (default: same as --terms)");
     app.add_option("--inflight", r.within.inflight, "suspend a node's timers while a link holds this many messages")
         ->capture_default_str();
+    app.add_option("--change", r.change_text, "one change of members: the voters before and after it, such as 12:23");
     app.add_flag("--unordered", r.within.unordered, "allow unlimited reordering, and merge equal messages in flight");
     app.add_flag("--no-symmetry", r.all_names, "do not merge states that differ only in node ids");
     app.add_flag("--keep-dead", r.keep_dead, "keep messages that can no longer have an effect");
@@ -205,6 +208,11 @@ int explore(int argc, char** argv) {
     }
     if (timeouts->count() == 0) r.within.timeouts = r.within.terms;
     if (const std::string wrong = out_of_range(r); !wrong.empty()) return complain(wrong);
+    if (app.count("--change") != 0) {
+        r.within.change = parse_change(r.change_text, r.within.nodes);
+        if (!r.within.change)
+            return complain("--change: want the voters before and after it, such as 12:23, with ids up to --nodes");
+    }
     if (r.limits.states == 0 || r.limits.states >= std::uint64_t{1} << 32)
         return complain("--states: want at least 1, and less than 2^32");
     if (r.within.unordered && app.count("--overtakes") != 0)

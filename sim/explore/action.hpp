@@ -24,10 +24,11 @@ enum class action_kind : std::uint8_t {
     drop,           ///< a message is lost
     crash,          ///< a crash and restart; the pending write is lost
     crash_written,  ///< a crash and restart; the pending write is durable but was never acknowledged
+    change,         ///< a leader begins the change of members
 };
 
-inline constexpr std::string_view action_names[] = {"timeout", "lapse",  "beat", "written", "propose",      "read",
-                                                    "deliver", "repeat", "drop", "crash",   "crash-written"};
+inline constexpr std::string_view action_names[] = {"timeout", "lapse",  "beat", "written", "propose",       "read",
+                                                    "deliver", "repeat", "drop", "crash",   "crash-written", "change"};
 
 struct action {
     action_kind kind = action_kind::time_out;

@@ -51,7 +51,7 @@ inline std::string at(const char* what, log_index i, lockstep::term t) {
 }
 inline std::string body_of(const raft::vote_request& v) {
     return std::string(v.pre ? "asks for a pre-vote" : "asks for a vote") +
-           at(", log ends at", v.last_index, v.last_term);
+           at(", log ends at", v.last_index, v.last_term) + (v.transfer ? ", by transfer" : "");
 }
 inline std::string body_of(const raft::vote_reply& v) {
     return std::string(v.granted ? "grants" : "refuses") + (v.pre ? " a pre-vote" : " a vote");

@@ -32,6 +32,7 @@ struct member_facts {
     std::uint8_t leader = 0;
     std::uint8_t commit = 0;
     bool writes = false;
+    bool may_change = false;
     packed_log log;  ///< the core's log, terms only
     packed_log disk;
     std::uint8_t disk_term = 0;
@@ -115,8 +116,8 @@ struct outcome {
 template <class Driver = faithful_driver>
 class interned {
 public:
-    explicit interned(const bounds& b) : bounds_(b), renamings_(renamings(b.nodes, b.symmetry)) {
-        for (std::size_t i = 1; i <= b.nodes; ++i) first_.push_back(intern(member<Driver>(node_id(i), b.nodes)));
+    explicit interned(const bounds& b) : bounds_(b), renamings_(renamings(b.nodes, b.symmetry && !b.change)) {
+        for (std::size_t i = 1; i <= b.nodes; ++i) first_.push_back(intern(member<Driver>(node_id(i), b)));
     }
 
     const std::vector<renaming>& names() const noexcept { return renamings_; }
@@ -244,6 +245,7 @@ private:
         f.leader = static_cast<std::uint8_t>(core.leader().value);
         f.commit = static_cast<std::uint8_t>(core.commit_index().value);
         f.writes = m.write().has_value();
+        f.may_change = m.may_change();
         for (log_index i(1); i <= core.last_index(); ++i) f.log.append(core.term_at(i)->value, 0);
         for (const raft::entry& e : m.disk().entries) f.disk.append(e.term.value, command_of(e));
         f.disk_term = static_cast<std::uint8_t>(m.disk().hard.term.value);

@@ -2,8 +2,10 @@
 // member/replica.hpp does. It is a value type: an exploration copies it and steps the copy.
 #pragma once
 
+#include <sim/explore/bounds.hpp>
 #include <sim/explore/fingerprint.hpp>
 #include <sim/explore/member_rules.hpp>
+#include <sim/explore/packed_log.hpp>
 
 #include <lockstep/raft/core.hpp>
 #include <lockstep/raft/fingerprint.hpp>
@@ -31,7 +33,18 @@ inline constexpr duration long_time = 5 * std::chrono::nanoseconds(std::int64_t{
 
 /// The inputs of member::step(). Its argument `what` is the number of a command or read barrier, and `received` is the
 /// message for `receive`.
-enum class happening : std::uint8_t { time_out, lapse, beat, receive, written, crash, crash_written, propose, read };
+enum class happening : std::uint8_t {
+    time_out,
+    lapse,
+    beat,
+    receive,
+    written,
+    crash,
+    crash_written,
+    propose,
+    read,
+    change
+};
 
 /// A node's outputs in one step.
 struct doings {
@@ -47,6 +60,8 @@ struct faithful_driver {
     static void began(const raft::persist_request&, std::vector<raft::message>&) {}
     /// Called when the node restarts. Leaves the disk unchanged.
     static void start(disk_image&) {}
+    /// Called before a core is created. Leaves the state that was read from the disk unchanged.
+    static void recovered(raft::initial_state&) {}
     /// A write becomes durable.
     static void write(disk_image& disk, const raft::persist_request& r) {
         disk.hard = r.hard;
@@ -59,14 +74,19 @@ struct faithful_driver {
 inline shared_bytes command_bytes(std::uint64_t number) {
     return shared_bytes::copy_of(std::string(1, static_cast<char>('a' + number - 1)));
 }
+inline raft::configuration configuration_in(const raft::entry& e) {
+    return raft::decode_configuration(e.data.view()).value();
+}
 inline std::uint64_t command_of(const raft::entry& e) {
+    if (e.kind == raft::entry_kind::configuration)
+        return configuration_in(e).is_joint() ? packed_log::joint_configuration : packed_log::final_configuration;
     return e.data.empty() ? 0 : static_cast<std::uint64_t>(std::to_integer<char>(e.data.view()[0]) - 'a' + 1);
 }
 
 template <class Driver = faithful_driver>
 class member {
 public:
-    member(node_id self, std::size_t nodes) : nodes_(nodes), core_(explored_options(), initial(self), time_point{}) {
+    member(node_id self, const bounds& b) : nodes_(b.nodes), change_(b.change), core_(started(self, time_point{})) {
         doings nothing;
         pump(nothing);
     }
@@ -74,9 +94,10 @@ public:
     const raft::core& core() const noexcept { return core_; }
     const disk_image& disk() const noexcept { return disk_; }
     const std::optional<raft::persist_request>& write() const noexcept { return writing_; }
+    bool may_change() const { return core_.may_change_configuration() && core_.configuration().index.value == 0; }
 
     /// Precondition: `h` is possible. Depending on `h`, the node must have a pending write, be leader, or
-    /// have a leader.
+    /// have a leader. A change needs may_change().
     doings step(happening h, std::uint64_t what, const raft::message* received) {
         doings done;
         const before_step before = before_step::of(core_);
@@ -94,6 +115,9 @@ public:
                 break;
             case happening::propose: input(raft::input::propose{{command_bytes(what)}}); break;
             case happening::read: reading_ = what, input(raft::input::read_barrier{what}); break;
+            case happening::change:
+                input(raft::input::change_configuration{configuration_of(nodes_, change_->after)});
+                break;
         }
         pump(done);
         const bool restarted = h == happening::crash || h == happening::crash_written;
@@ -133,7 +157,22 @@ private:
         for (const raft::entry& e : disk_.entries)
             if (s.runs.empty() || s.runs.back().term != e.term) s.runs.push_back({e.index, e.term});
         s.last_index = log_index(disk_.entries.size());
+        if (change_) {
+            s.disk = disk_of(self);
+            s.configuration = raft::configuration_at{{}, founding_configuration(*change_)};
+            for (const raft::entry& e : disk_.entries)
+                if (e.kind == raft::entry_kind::configuration)
+                    s.later_configurations.push_back({e.index, configuration_in(e)});
+        }
+        Driver::recovered(s);
         return s;
+    }
+
+    raft::core started(node_id self, time_point now) const {
+        raft::core fresh(explored_options(), initial(self), now);
+        for (node_id peer(1); peer <= node_id(nodes_); ++peer)
+            if (peer != self) fresh.step(raft::input::peer_standing{.peer = peer, .disk = disk_of(peer)}, now);
+        return fresh;
     }
 
     void pass(duration d) { now_ += d; }
@@ -143,7 +182,7 @@ private:
         writing_.reset();
         asked_.clear();
         Driver::start(disk_);
-        core_ = raft::core(explored_options(), initial(core_.self()), now_);
+        core_ = started(core_.self(), now_);
     }
 
     void receive(raft::message m) {
@@ -215,6 +254,7 @@ private:
     }
 
     std::size_t nodes_;
+    std::optional<member_change> change_;
     disk_image disk_;
     raft::core core_;
     std::optional<raft::persist_request> writing_;

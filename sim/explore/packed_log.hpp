@@ -9,6 +9,8 @@ namespace lockstep::sim::explore {
 
 struct packed_log {
     static constexpr std::uint64_t size_max = 16;
+    /// The "commands" of configuration entries. Those of clients are below them.
+    static constexpr std::uint64_t joint_configuration = 14, final_configuration = 15;
 
     std::uint64_t terms = 0;
     std::uint64_t commands = 0;  ///< 0: a leader's empty entry
@@ -43,13 +45,23 @@ inline bool same_entries(const packed_log& a, const packed_log& b, std::uint64_t
     return same_terms(a, b, entries) && ((a.commands ^ b.commands) & mask_of(entries)) == 0;
 }
 
-/// "1 1:a 2": terms, and the commands as letters.
+/// The index of the first configuration entry, or 0 if there is none.
+inline std::uint64_t first_configuration(const packed_log& log) noexcept {
+    for (std::uint64_t i = 1; i <= log.size; ++i)
+        if (log.command_at(i) >= packed_log::joint_configuration) return i;
+    return 0;
+}
+
+/// "1 1:a 2 2:joint 2:final": terms, the commands as letters, and configurations.
 inline std::string text_of(const packed_log& log) {
     std::string text;
     for (std::uint64_t i = 1; i <= log.size; ++i) {
         if (i > 1) text += ' ';
         text += std::to_string(log.term_at(i));
-        if (log.command_at(i) != 0) text += std::string(":") + static_cast<char>('a' + log.command_at(i) - 1);
+        const std::uint64_t command = log.command_at(i);
+        if (command == packed_log::joint_configuration) text += ":joint";
+        else if (command == packed_log::final_configuration) text += ":final";
+        else if (command != 0) text += std::string(":") + static_cast<char>('a' + command - 1);
     }
     return text;
 }

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -19,6 +20,7 @@ struct cluster_view {
     std::size_t nodes = 0;
     std::array<const member_facts*, nodes_max> of{};
     const memory* known = nullptr;
+    member_change voters;
 };
 
 /// Log matching (Raft, figure 3): where two logs have an entry of the same index and term, they are the same up to
@@ -46,12 +48,20 @@ inline bool leader_completeness(const cluster_view& v) {
     return true;
 }
 
-/// Committed entries are always durable on a majority, counted directly from the disks (openraft #1802).
-inline bool committed_on_majority(const cluster_view& v) {
-    std::size_t holders = 0;
+inline bool majority_has(const cluster_view& v, node_set voters, std::uint64_t entries) {
+    int holders = 0;
     for (std::size_t i = 0; i < v.nodes; ++i)
-        holders += same_entries(v.of[i]->disk, v.known->committed, v.known->committed.size);
-    return holders * 2 > v.nodes;
+        holders += contains(voters, i + 1) && same_entries(v.of[i]->disk, v.known->committed, entries);
+    return holders * 2 > std::popcount(voters);
+}
+
+/// Committed entries are always durable on a majority, counted directly from the disks (openraft #1802). The old voters
+/// hold everything up to the entry that begins a change. Once that is committed, the new voters hold everything.
+inline bool committed_on_majority(const cluster_view& v) {
+    const packed_log& committed = v.known->committed;
+    const std::uint64_t change = first_configuration(committed);
+    if (change == 0) return majority_has(v, v.voters.before, committed.size);
+    return majority_has(v, v.voters.before, change) && majority_has(v, v.voters.after, committed.size);
 }
 
 /// Each node's log matches the committed history up to its commit index (Raft, figure 3: state-machine safety, checked

@@ -63,6 +63,7 @@ public:
             case action_kind::written: h = happening::written; break;
             case action_kind::crash: h = happening::crash, --to.left.crashes; break;
             case action_kind::crash_written: h = happening::crash_written, --to.left.crashes; break;
+            case action_kind::change: h = happening::change; break;
             case action_kind::propose:
                 h = happening::propose;
                 what = ++to.proposed;
@@ -112,6 +113,7 @@ public:
         v.nodes = bounds_.nodes;
         for (std::size_t i = 0; i < bounds_.nodes; ++i) v.of[i] = &nodes_.facts(s.members[i]);
         v.known = &s.known;
+        v.voters = bounds_.change.value_or(member_change{nodes_up_to(v.nodes), nodes_up_to(v.nodes)});
         return broken_property(v);
     }
 
@@ -155,6 +157,7 @@ private:
         if (s.left.heartbeats != 0 && leads) can(action_kind::beat);
         if (s.proposed < bounds_.entries && leads) can(action_kind::propose);
         if (s.reads < bounds_.reads) can(action_kind::read);
+        if (m.may_change) can(action_kind::change);
     }
 
     bool has_full_link(const cluster_state& s, std::uint8_t node) const {

@@ -48,6 +48,7 @@ std::optional<std::string> difference_of_twins(const member<Driver>& a, const me
         if (leads && differs(h, 1, nullptr)) return "a heartbeat timer or a proposal";
     for (const happening h : {happening::written, happening::crash_written})
         if (a.write() && differs(h, 0, nullptr)) return "the end of a write";
+    if (a.may_change() && differs(happening::change, 0, nullptr)) return "the change of members";
     if (!leads && differs(happening::lapse, 0, nullptr)) return "the expiry of leader contact";
     std::size_t tried = 0;
     for (auto m = messages.rbegin(); m != messages.rend() && tried < messages_max; ++m) {

@@ -50,6 +50,11 @@ struct lossy_driver : faithful_driver {
     }
 };
 
+/// Starts from the founding configuration, whatever its log says (camunda #58304).
+struct founding_driver : faithful_driver {
+    static void recovered(raft::initial_state& s) { s.later_configurations.clear(); }
+};
+
 /// Finds it, by a way that does end there, and none of whose parts suffices.
 template <class Driver>
 std::string found(const bounds& b, std::size_t steps) {
@@ -161,6 +166,55 @@ TEST_CASE("a log whose tail is not cut is found to match no other") {
     const exploration e = explorer<untidy_driver>(b).run();
     REQUIRE(e.how == ended::violated);
     CHECK(e.wrong.find("the terms of a durable log are not in order") == 0);
+}
+
+TEST_CASE("a change of members is explored to its end, and fingerprints tell its states apart") {
+    bounds b = quiet(2, 0);
+    b.nodes = 2;
+    b.change = parse_change("1:2", b.nodes);
+    b.crashes = 1;
+    b.inflight = 3;
+    b.compare_twins = true;
+    const exploration e = explorer<>(b).run();
+    CHECK(e.wrong.empty());
+    CHECK(e.how == ended::exhausted);
+    CHECK(e.twins > 100);
+
+    // Always taking the first of these steps that is possible leads through the change to the new leader.
+    transitions<> moves(b);
+    cluster_state s = moves.initial();
+    for (cluster_state next; moves.nodes().facts(s.members[1]).role != raft::role::leader; s = next) {
+        std::vector<action> steps;
+        moves.each_action(s, [&](const action& a) {
+            if (a.kind == action_kind::deliver || a.kind == action_kind::written || a.kind == action_kind::change)
+                steps.push_back(a);
+        });
+        if (s.left.timeouts == b.timeouts) steps.push_back({action_kind::time_out, 1, 0, 0});
+        REQUIRE(!steps.empty());
+        REQUIRE(moves.apply(s, steps.front(), next) == reached::state);
+    }
+    CHECK(text_of(s.known.committed) == "1 1:joint 1:final");
+}
+
+TEST_CASE("a node that forgets a change of members at a start is found to commit without the new voters") {
+    bounds b = quiet(2, 0);
+    b.nodes = 2;
+    b.change = parse_change("1:2", b.nodes);
+    b.crashes = 1;
+    b.inflight = 4;
+    const exploration e = explorer<founding_driver>(b).run();
+    REQUIRE(e.how == ended::violated);
+    CHECK(e.wrong.find("a committed entry is not durable on a majority of the nodes") == 0);
+    CHECK(replay<founding_driver>(b, e.steps).wrong == e.wrong);
+}
+
+TEST_CASE("a change of members has a text that is read back as it was written") {
+    CHECK(parse_change("12:23", 3) == member_change{0b011, 0b110});
+    CHECK(text_of(member_change{0b011, 0b110}) == "12:23");
+    for (const char* bad : {"", "12", ":1", "1:", "1:4", "0:1", "11:2", "1,2:3", "1:2:3"}) {
+        CAPTURE(bad);
+        CHECK(!parse_change(bad, 3));
+    }
 }
 
 TEST_CASE("an exploration that meets its limits says that it is not exhausted") {
