@@ -45,6 +45,7 @@ public:
         const progress_map known = progress();
         granted_request granted = grant(present(), request, known);
         if (!granted.refusal.empty()) return {request.id, outcome::refused, std::move(granted.refusal)};
+        if (!granted.waits_for.empty()) return {request.id, outcome::waiting, std::move(granted.waits_for)};
         std::string waits = has_changed() ? std::string() : member_.members().waits_for_upgrade(member_.reachable());
         if (waits.empty() && granted.next) propose(std::move(*granted.next));
         else if (waits.empty() && core().may_change_configuration()) waits = next_move(present(), known).waits_for;

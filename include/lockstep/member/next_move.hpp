@@ -38,6 +38,7 @@ LOCKSTEP_DECL bool awaits_drop(const raft::configuration& present);
 struct granted_request {
     std::optional<raft::configuration> next;  ///< empty if the configuration already has the request's goal
     std::string refusal;
+    std::string waits_for{};  ///< if set, the request is to be repeated
 };
 
 /// Writes the goal of an `add` or `remove` request into `present`.

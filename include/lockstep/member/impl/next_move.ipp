@@ -136,9 +136,12 @@ inline granted_request grant_add(raft::configuration c, const change_request& re
     if (c.members.size() >= raft::members_max)
         return {std::nullopt, "a cluster has at most " + std::to_string(raft::members_max) + " members"};
     // The address of a member that does not answer may be reused: its machine was probably set up again.
-    for (const auto& [node, member] : c.members)
-        if (member.address == request.address && progress.contains(node) && progress.at(node).answers)
-            return {std::nullopt, request.address + " is the address of " + node_text(node)};
+    for (const auto& [node, member] : c.members) {
+        if (member.address != request.address || !progress.contains(node) || !progress.at(node).answers) continue;
+        // A member that has just died counts as answering for an election timeout.
+        if (node == request.node) return {std::nullopt, {}, node_text(node) + " to stop using " + request.address};
+        return {std::nullopt, request.address + " is the address of " + node_text(node)};
+    }
     const node_id replaces = c.members.contains(request.node) ? request.node : no_node;
     c.members[++c.highest] = {request.address, request.key, /*joining=*/true, replaces, raft::member_goal::automatic};
     return {std::move(c), {}};
