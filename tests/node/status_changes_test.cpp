@@ -56,6 +56,14 @@ TEST_CASE("an unreachable node is logged once, and once when it is back") {
     CHECK(node.pass(60) == lines{"node 3 is reachable again"});
 }
 
+TEST_CASE("an unreachable node that is removed is not logged as back") {
+    log_of_a_node node;
+    node.status.peers[1].connected = false;
+    CHECK(node.pass(60).size() == 1);
+    node.status.peers.pop_back();
+    CHECK(node.pass(60).empty());
+}
+
 TEST_CASE("a node that is connected and silent is unreachable") {
     log_of_a_node node;
     node.status.peers[0].silent = 10s;

@@ -8,6 +8,7 @@
 #include <lockstep/node/status.hpp>
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,6 +28,7 @@ public:
 
     std::vector<report> update(const node_status& status, time_point now) {
         for (const peer_status& peer : status.peers) see_peer(peer, now);
+        forget_removed(status);
         see_paths(status, now);
         see_conflicts(status, now);
         if (status.barrier && status.barrier->age >= begins_after)
@@ -51,6 +53,14 @@ private:
         const std::string name = "node " + std::to_string(peer.id.value);
         see(name, now, {report::level::warning, name + " (" + peer.address + ") is unreachable"},
             name + " is reachable again");
+    }
+
+    /// A member that was removed while it was unreachable is not reachable again.
+    void forget_removed(const node_status& status) {
+        std::set<node_id> present;
+        for (const peer_status& peer : status.peers) present.insert(peer.id);
+        for (const node_id peer : std::exchange(peers_, present))
+            if (!present.contains(peer)) problems_.erase("node " + std::to_string(peer.value));
     }
 
     void see_paths(const node_status& status, time_point now) {
@@ -104,6 +114,7 @@ private:
         return news;
     }
 
+    std::set<node_id> peers_;
     std::map<std::string, problem> problems_;  ///< current problems, by a key such as "node 2" or "skipped a/b"
 };
 
