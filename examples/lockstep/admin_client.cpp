@@ -108,7 +108,8 @@ answer ask_through_socket(const node_target& node, exchange& request) {
     if (found.kind == found_state::what::none)
         return no_answer(*start + " is not in a replicated directory. Name one with -C DIR, or a node with --admin",
                          /*is_hopeless=*/!node.directory);
-    if (!found.is_usable()) return no_answer(found.problem(), /*is_hopeless=*/true);
+    // A first start writes the marker a moment before it names the state.
+    if (!found.is_usable()) return no_answer(found.problem(), /*is_hopeless=*/!found.state.empty());
     auto got = request.with_socket_in(found.state);
     if (got) return std::move(*got);
     if (got.error() == boost::system::errc::no_such_file_or_directory || got.error() == asio::error::connection_refused)

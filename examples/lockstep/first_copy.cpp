@@ -27,7 +27,9 @@ std::string progress_text(const lockstep::node_status& status) {
     if (status.files != 0) text += "; knows of " + files_text(status);
     if (status.fetching != 0) text += "; " + size_text(status.fetching) + " to fetch";
     if (status.to_write != 0) text += "; " + counted(status.to_write, "path", "paths") + " to write";
-    return status.waiting_for.empty() ? text : text + "; waits for " + status.waiting_for;
+    // A starting node that has a leader waits only for this copy.
+    const bool flows = status.state == "starting" && status.leader != lockstep::no_node;
+    return flows || status.waiting_for.empty() ? text : text + "; waits for " + status.waiting_for;
 }
 
 }  // namespace

@@ -6,16 +6,26 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
 namespace program {
 namespace {
 
 using std::chrono::steady_clock;
 
-/// `invite` waits this long for a node, since scripts start one just before.
+/// A command waits this long for a node that is starting, since scripts start one just before.
 constexpr std::chrono::seconds node_start_max{3};
 /// A change is asked for again after this time, and the command says what it waits for.
 constexpr std::chrono::milliseconds change_step{2000};
+
+void await_start(const node_target& node) {
+    const auto is_starting = [](const answer& got) {
+        if (!got.problem.empty()) return !got.is_hopeless;
+        return got.body.contains("members") && list_of(got.body, "members").empty();
+    };
+    const auto give_up_at = steady_clock::now() + node_start_max;
+    while (is_starting(ask_status(node)) && steady_clock::now() < give_up_at) wait_for(std::chrono::milliseconds(50));
+}
 
 std::string change_request(const lockstep::member_change& change, std::chrono::milliseconds wait) {
     return std::string(change.kind == lockstep::member_change::what::remove ? "/remove-member" : "/transfer") +
@@ -39,6 +49,7 @@ int report_change(const node_target& node, const lockstep::member_change& change
 }  // namespace
 
 int print_members(const node_target& node, bool json) {
+    await_start(node);
     const answer got = ask_settled_status(node);
     if (!got.problem.empty()) return complain(got.problem);
     if (!got.body.contains("members")) return complain("the node runs an earlier release: use `lockstep status`");
@@ -51,13 +62,8 @@ int print_members(const node_target& node, bool json) {
 
 int invite(const node_target& node, lockstep::node_id replaces) {
     const std::string id = std::to_string(replaces.value);
-    const auto send = [&] { return post(node, "/invite?replace=" + id, std::chrono::seconds(5)); };
-    const auto give_up_at = steady_clock::now() + node_start_max;
-    answer got = send();
-    while (!got.problem.empty() && !got.is_hopeless && steady_clock::now() < give_up_at) {
-        wait_for(std::chrono::milliseconds(100));
-        got = send();
-    }
+    await_start(node);
+    const answer got = post(node, "/invite?replace=" + id, std::chrono::seconds(5));
     if (!got.problem.empty()) return complain(got.problem);
     if (got.status != 200) return complain(unexpected_answer_text(node, got));
     // Standard output has only the command, so that a file with it serves as --join @FILE.

@@ -69,10 +69,12 @@ void add_problems_of_peers(const cluster& all, wall_time now, std::vector<std::s
                            since(all.shortest_silence(), now));
     for (const auto* peer : all.peers) {
         const standing how = standing_of(*peer);
+        if (how != standing::unreachable && all.is_joining(*peer)) {
+            problems.push_back(name_of(*peer) + " receives its first copy");
+            continue;
+        }
         if (how == standing::waiting) problems.push_back(name_of(*peer) + " " + waits_text(*peer, now));
-        if (how == standing::waiting || how == standing::unreachable) continue;
-        if (all.is_joining(*peer)) problems.push_back(name_of(*peer) + " receives its first copy");
-        if (all.is_joining(*peer) || (how != standing::behind && how != standing::catching_up)) continue;
+        if (how != standing::behind && how != standing::catching_up) continue;
         const bool starts = how == standing::catching_up && number_of(*peer, "synced") == 0;
         problems.push_back(name_of(*peer) + " " + (starts ? "is starting" : lacks_text(all, *peer, now)));
     }
@@ -91,6 +93,8 @@ std::string file_count_text(const cluster& all, std::size_t nodes) {
 
 std::string sentence(const cluster& all, wall_time now) {
     const std::string waiting_for = text_of(all.status, "waiting_for");
+    if (text_of(all.status, "state") == "starting" && all.has_leader() && all.is_joining(all.status))
+        return "Not in sync: " + name_of(all.status) + " receives its first copy";
     if (!all.works()) return "Not in sync: " + name_of(all.status) + " " + waits_text(all.status, now);
     if (!all.has_leader()) {
         const std::size_t voters = all.voters(), reachable = all.reachable_voters();
