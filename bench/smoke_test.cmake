@@ -64,6 +64,13 @@ foreach(at RANGE 3)
     check([[in_flight GREATER 0 AND files GREATER 0]])
 endforeach()
 
+foreach(at RANGE 1)
+    foreach(key name turns clear_us tls_us percent)
+        string(JSON ${key} GET "${said}" tls ${at} ${key})
+    endforeach()
+    check([[turns GREATER 0 AND clear_us GREATER 0 AND tls_us GREATER 0]])
+endforeach()
+
 file(READ ${plot} drawn)
 check([[drawn MATCHES "^<svg " AND drawn MATCHES "</svg>\n$" AND drawn MATCHES "1KiB"]])
 check([[NOT drawn MATCHES "nan|inf"]])

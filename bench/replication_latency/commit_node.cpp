@@ -4,14 +4,15 @@
 
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/member/replica.hpp>
-#include <lockstep/os/asio_streams.hpp>
 #include <lockstep/os/posix_file_system.hpp>
+#include <lockstep/os/tls_streams.hpp>
 #include <lockstep/storage/wal.hpp>
 #include <lockstep/transport/stream_transport.hpp>
 
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include <algorithm>
 #include <cstring>
 #include <deque>
 #include <memory>
@@ -26,6 +27,9 @@ namespace raft = lockstep::raft;
 
 constexpr lockstep::group_id group{1};
 
+/// Each process can work out the keys of the others. That is no secret, but costs as much to use as one.
+lockstep::private_key key_of(lockstep::node_id node) { return {{static_cast<std::uint8_t>(node.value)}}; }
+
 class commit_node {
     using log_type = lockstep::storage::wal<lockstep::asio_runtime, lockstep::os::posix_file_system>;
     using replica_type = lockstep::replica<lockstep::asio_runtime, log_type>;
@@ -34,6 +38,8 @@ public:
     commit_node(lockstep::asio_runtime& rt, node_arguments arguments)
         : arguments_(std::move(arguments)), rt_(rt), streams_(rt), transport_(rt, streams_),
           log_(rt, fs_, arguments_.directory) {
+        for (auto& peer : arguments_.peers) peer.key = streams_.set_key(key_of(peer.node));
+        streams_.set_key(key_of(arguments_.id));
         log_.open([this](lockstep::recovered_log log, const lockstep::storage_error& error) {
             if (error.code) return say("failed " + error.detail + ": " + error.code.message());
             start(std::move(log));
@@ -41,8 +47,12 @@ public:
     }
 
     /// Handles "run IN_FLIGHT MILLISECONDS": keeps IN_FLIGHT entries proposed but not yet applied. The first tenth of
-    /// the time is warm-up.
+    /// the time is warm-up. Handles "link clear" and "link tls": connects to the peers in that way.
     void order(const std::string& line) {
+        if (line.starts_with("link ")) {
+            transport_.set_peers({arguments_.peers, line == "link tls", lockstep::no_node});
+            return await_links();
+        }
         std::istringstream words(line);
         std::string verb;
         long milliseconds = 0;
@@ -88,6 +98,14 @@ private:
         replica_ = std::make_unique<replica_type>(rt_, log_, raft::options{}, initial, std::move(callbacks));
         const auto listening = transport_.start(self, arguments_.listen, arguments_.peers, std::move(from_peers));
         say(listening ? "ready" : "failed " + arguments_.listen + ": " + listening.error().message());
+    }
+
+    void await_links() {
+        const auto is_up = [this](const auto& p) {
+            return transport_.is_connected(p.node, lockstep::channel::control);
+        };
+        if (std::all_of(arguments_.peers.begin(), arguments_.peers.end(), is_up)) return say("linked");
+        rt_.schedule(rt_.now() + std::chrono::milliseconds(1), [this] { await_links(); });
     }
 
     void heard(const raft::event& e) {
@@ -149,8 +167,8 @@ private:
     node_arguments arguments_;
     lockstep::asio_runtime& rt_;
     lockstep::os::posix_file_system fs_;
-    lockstep::asio_streams streams_;
-    lockstep::stream_transport<lockstep::asio_runtime, lockstep::asio_streams> transport_;
+    lockstep::tls_streams streams_;
+    lockstep::stream_transport<lockstep::asio_runtime, lockstep::tls_streams> transport_;
     log_type log_;
     std::unique_ptr<replica_type> replica_;
 

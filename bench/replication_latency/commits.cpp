@@ -49,6 +49,13 @@ public:
         throw failure("commit: " + last);
     }
 
+    /// Returns once every node has connected to its peers in that way.
+    void relink(bool encrypted) {
+        for (auto& node : nodes_) node->tell(encrypted ? "link tls" : "link clear");
+        for (auto& node : nodes_)
+            for (std::string said; said != "linked";) said = node->line(30s);
+    }
+
 private:
     static std::string address(int port) { return "127.0.0.1:" + std::to_string(port); }
 
@@ -83,6 +90,15 @@ std::vector<case_result> measure_commits(const std::vector<commit_case>& cases, 
         results.push_back(std::move(r));
     }
     return results;
+}
+
+tls_cost measure_tls_commit(std::string name, std::size_t turns, clock::duration time,
+                            const std::filesystem::path& directory) {
+    commit_cluster cluster(directory);
+    return in_turns(std::move(name), turns, [&](bool encrypted) {
+        cluster.relink(encrypted);
+        return boost::json::parse(cluster.run(1, time)).at("p50_us").to_number<double>();
+    });
 }
 
 }  // namespace bench

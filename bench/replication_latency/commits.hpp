@@ -23,6 +23,10 @@ std::vector<commit_case> commit_cases();
 std::vector<case_result> measure_commits(const std::vector<commit_case>& cases, clock::duration time, int floor_times,
                                          const std::filesystem::path& directory, floor_probe& probe);
 
+/// Compares single commits on one cluster, whose nodes switch between clear and encrypted links. Each turn takes `time`.
+tls_cost measure_tls_commit(std::string name, std::size_t turns, clock::duration time,
+                            const std::filesystem::path& directory);
+
 /// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT.
 int run_commit_node(const std::vector<std::string>& arguments);
 

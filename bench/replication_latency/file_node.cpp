@@ -5,6 +5,7 @@
 #include <examples/lockstep/real_node.hpp>
 #include <lockstep/http/status_json.hpp>
 
+#include <algorithm>
 #include <cstdio>
 
 namespace bench {
@@ -16,6 +17,7 @@ int run_file_node(const std::vector<std::string>& arguments) {
     options.directory = given.directory;
     options.listen = given.listen;
     options.peers = given.peers;
+    options.join = given.invitation;
     lockstep::asio_runtime rt;
     program::real_node node(rt, options, [&](const lockstep::report& r) {
         if (r.severity < lockstep::report::level::error) return;
@@ -24,9 +26,13 @@ int run_file_node(const std::vector<std::string>& arguments) {
     });
     const orders input(rt, [&](const std::string& line) {
         if (line == "status") return say(lockstep::to_json(node.status()));
+        if (line == "invite") return say(node.invite(lockstep::no_node).invitation);
+        if (line == "voters")
+            return say(
+                std::to_string(std::ranges::count(node.status().members.list, true, &lockstep::member_status::voter)));
         node.barrier(std::chrono::seconds(60), [](lockstep::barrier_result result) { say(lockstep::to_json(result)); });
     });
-    node.start([&](const std::string& problem) { say(problem.empty() ? "ready" : "failed " + problem); });
+    node.start([](const lockstep::start_result& result) { say(result.code ? "failed " + result.text : "ready"); });
     rt.run();
     node.stop();
     return 0;

@@ -28,19 +28,14 @@ constexpr auto arrival_limit = 120s;
 
 class file_cluster {
 public:
-    explicit file_cluster(const std::filesystem::path& directory) {
-        const auto ports = free_ports(nodes_count);
-        const auto address = [&](std::size_t node) { return "127.0.0.1:" + std::to_string(ports[node]); };
-        for (std::size_t node = 0; node < nodes_count; ++node) {
-            roots_.push_back(directory / std::to_string(node + 1));
+    explicit file_cluster(const std::filesystem::path& directory, bool keyed = false) {
+        for (const int port : free_ports(nodes_count)) {
+            addresses_.push_back("127.0.0.1:" + std::to_string(port));
+            roots_.push_back(directory / std::to_string(roots_.size() + 1));
             std::filesystem::create_directories(roots_.back());
-            std::vector<std::string> arguments{"file", std::to_string(node + 1), roots_.back().string(), address(node)};
-            for (std::size_t peer = 0; peer < nodes_count; ++peer)
-                if (peer != node) arguments.push_back(std::to_string(peer + 1) + "=" + address(peer));
-            nodes_.push_back(std::make_unique<child>(arguments));
         }
-        for (auto& node : nodes_)
-            if (const auto said = node->line(30s); said != "ready") throw failure("files: " + said);
+        if (keyed) start_with_keys();
+        else start_open();
         await_all();
     }
 
@@ -68,6 +63,41 @@ public:
     }
 
 private:
+    static void await_start(child& node) {
+        if (const auto said = node.line(30s); said != "ready") throw failure("files: " + said);
+    }
+
+    void start_open() {
+        for (std::size_t node = 0; node < nodes_count; ++node) {
+            std::vector<std::string> arguments{"file", std::to_string(node + 1), roots_[node].string(),
+                                               addresses_[node]};
+            for (std::size_t peer = 0; peer < nodes_count; ++peer)
+                if (peer != node) arguments.push_back(std::to_string(peer + 1) + "=" + addresses_[peer]);
+            nodes_.push_back(std::make_unique<child>(arguments));
+        }
+        for (auto& node : nodes_) await_start(*node);
+    }
+
+    /// The first node founds the cluster and invites the others. Returns once all vote, as in the open cluster.
+    void start_with_keys() {
+        for (std::size_t node = 0; node < nodes_count; ++node) {
+            std::vector<std::string> arguments{"file", "0", roots_[node].string(), addresses_[node]};
+            if (node > 0) {
+                nodes_[0]->tell("invite");
+                arguments.push_back(nodes_[0]->line(30s));
+                if (arguments.back().empty()) throw failure("files: the first node gives no invitation");
+            }
+            nodes_.push_back(std::make_unique<child>(arguments));
+            await_start(*nodes_.back());
+            barrier(node);
+        }
+        for (const auto until = clock::now() + 60s;; barrier(0)) {
+            nodes_[0]->tell("voters");
+            if (nodes_[0]->line(30s) == std::to_string(nodes_count)) return;
+            if (clock::now() > until) throw failure("files: the invited nodes do not become voters");
+        }
+    }
+
     /// Waits until all nodes are ready and connected, because a barrier covers only reachable nodes.
     void await_all() {
         const auto until = clock::now() + 60s;
@@ -85,6 +115,7 @@ private:
         }
     }
 
+    std::vector<std::string> addresses_;
     std::vector<std::filesystem::path> roots_;
     std::vector<std::unique_ptr<child>> nodes_;
 };
@@ -148,13 +179,15 @@ public:
         }
         result.outcome = case_result::measured_text;
         result.why.clear();
-        times_.add(microseconds(*arrived - *closed));
+        last_us_ = microseconds(*arrived - *closed);
+        times_.add(last_us_);
         if (wanted_.bytes >= removed_from) clear(origin, contents);
         cluster_.barrier(origin);
         return true;
     }
 
     samples& times() noexcept { return times_; }
+    double last_us() const noexcept { return last_us_; }
 
 private:
     static std::string directory_name(std::string name) { return name.substr(name.find('/') + 1); }
@@ -169,6 +202,7 @@ private:
     std::string directory_;
     std::optional<arrivals> arrivals_;
     samples times_;
+    double last_us_ = 0;
 };
 
 }  // namespace
@@ -215,6 +249,23 @@ std::vector<case_result> measure_files(const std::vector<file_case>& cases, cons
         results.push_back(std::move(r));
     }
     return results;
+}
+
+tls_cost measure_tls_file(std::string name, std::size_t turns, std::size_t bytes,
+                          const std::filesystem::path& directory) {
+    file_cluster open(directory / "open"), keyed(directory / "keyed", true);
+    lockstep::random_generator random(static_cast<std::uint64_t>(clock::now().time_since_epoch().count()));
+    const file_case wanted{name, 1, bytes};
+    file_run clear(open, wanted, random), tls(keyed, wanted, random);
+    return in_turns(std::move(name), turns, [&](bool encrypted) {
+        file_run& run = encrypted ? tls : clear;
+        // The turn before has left work to the disk, which this one must not pay for.
+        ::sync();
+        case_result r;
+        if (!run.sample(static_cast<int>(run.times().count()), r))
+            throw failure(wanted.name + ": " + r.outcome + ": " + r.why);
+        return run.last_us();
+    });
 }
 
 }  // namespace bench

@@ -23,7 +23,12 @@ std::vector<file_case> file_cases(bool quick);
 std::vector<case_result> measure_files(const std::vector<file_case>& cases, const std::filesystem::path& directory,
                                        floor_probe& probe);
 
-/// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT.
+/// Compares a file of `bytes` on an open cluster and on one with keys. Both run all the time, and take turns.
+tls_cost measure_tls_file(std::string name, std::size_t turns, std::size_t bytes,
+                          const std::filesystem::path& directory);
+
+/// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT. For a cluster with keys:
+/// 0 DIRECTORY LISTEN [INVITATION].
 int run_file_node(const std::vector<std::string>& arguments);
 
 }  // namespace bench

@@ -77,10 +77,22 @@ std::vector<Case> chosen(std::vector<Case> cases, const std::string& group, cons
     return cases;
 }
 
+struct tls_case {
+    std::string name;
+    std::size_t bytes = 0;  ///< of a file; 0 for a commit
+    std::size_t turns = 0;
+};
+
+std::vector<tls_case> tls_cases(bool quick) {
+    if (quick) return {{"tls/commit", 0, 1}, {"tls/1MiB", 1u << 20, 1}};
+    return {{"tls/commit", 0, 21}, {"tls/256MiB", 256u << 20, 9}};
+}
+
 std::string names_of_cases(bool quick) {
-    std::string names = "commits, files";
+    std::string names = "commits, files, tls";
     for (const auto& c : commit_cases()) names += ", " + c.name;
     for (const auto& c : file_cases(quick)) names += ", " + c.name;
+    for (const auto& c : tls_cases(quick)) names += ", " + c.name;
     return names;
 }
 
@@ -102,9 +114,16 @@ void add_expectations(report& r) {
     expect(r, "1 KiB file on the last node: p50", 5, "x floor", "file/1KiB", ratio);
     expect(r, "1,000 files of 4 KiB on the last node: p50", 3, "s", "file/1000x4KiB", seconds);
     expect(r, "256 MiB file on the last node: p50", 5, "s", "file/256MiB", seconds);
+    for (const auto& wanted : tls_cases(false)) {
+        expectation e{"cost of encryption: " + wanted.name, "%", 15, false, std::nullopt};
+        for (const auto& c : r.tls)
+            if (c.name == wanted.name) e.measured = c.percent();
+        r.expectations.push_back(std::move(e));
+    }
 }
 
-report measure(const arguments& given, const std::vector<commit_case>& commits, const std::vector<file_case>& files) {
+report measure(const arguments& given, const std::vector<commit_case>& commits, const std::vector<file_case>& files,
+               const std::vector<tls_case>& tls) {
     report r;
     r.quick = given.quick;
     r.directory = given.directory;
@@ -119,6 +138,11 @@ report measure(const arguments& given, const std::vector<commit_case>& commits, 
         r.commits = measure_commits(commits, time, given.quick ? 20 : 300, work.path() / "commits", probe);
     }
     if (!files.empty()) r.files = measure_files(files, work.path() / "files", probe);
+    for (const auto& c : tls) {
+        const auto time = std::chrono::milliseconds(given.quick ? 100 : 500);
+        r.tls.push_back(c.bytes == 0 ? measure_tls_commit(c.name, c.turns, time, work.path() / c.name)
+                                     : measure_tls_file(c.name, c.turns, c.bytes, work.path() / c.name));
+    }
     if (!given.quick) add_expectations(r);
     return r;
 }
@@ -126,7 +150,8 @@ report measure(const arguments& given, const std::vector<commit_case>& commits, 
 int run(const arguments& given) {
     const auto commits = chosen(commit_cases(), "commits", given.only);
     const auto files = chosen(file_cases(given.quick), "files", given.only);
-    if (commits.empty() && files.empty())
+    const auto tls = chosen(tls_cases(given.quick), "tls", given.only);
+    if (commits.empty() && files.empty() && tls.empty())
         return complain("--only " + given.only + ": want one of " + names_of_cases(given.quick), 2);
     if (!std::filesystem::is_directory(given.directory))
         return complain("--directory " + given.directory + ": no such directory", 2);
@@ -136,7 +161,7 @@ int run(const arguments& given) {
         if (!svg) return complain("--svg " + given.svg + ": cannot be written", 2);
     }
     catch_interrupts();
-    const report r = measure(given, commits, files);
+    const report r = measure(given, commits, files, tls);
     if (svg.is_open()) {
         svg << to_svg(r) << std::flush;
         if (!svg) return complain("--svg " + given.svg + ": cannot be written", 1);

@@ -11,6 +11,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace bench {
@@ -90,6 +91,25 @@ struct case_result {
     static constexpr const char* not_yet_text = "not replicated yet";
 };
 
+/// One case, measured with clear and with encrypted links in turns.
+struct tls_cost {
+    std::string name;  ///< the name that --only accepts
+    std::size_t turns = 0;
+    double clear_us = 0;  ///< the median of its turns
+    double tls_us = 0;
+    double percent() const { return 100 * (tls_us / clear_us - 1); }
+};
+
+/// Calls `sample(encrypted)`, which returns microseconds, `turns` times for each kind of link. The kinds take turns in
+/// going first, so that a drift of the machine's speed affects both alike.
+template <class Sample>
+tls_cost in_turns(std::string name, std::size_t turns, Sample sample) {
+    samples clear, tls;
+    for (std::size_t turn = 0; turn < turns; ++turn)
+        for (const bool encrypted : {turn % 2 == 0, turn % 2 != 0}) (encrypted ? tls : clear).add(sample(encrypted));
+    return {std::move(name), turns, clear.percentile(50), tls.percentile(50)};
+}
+
 struct expectation {
     std::string what;
     std::string unit;
@@ -107,6 +127,7 @@ struct report {
     std::size_t cores = 0;
     std::vector<case_result> commits;
     std::vector<case_result> files;
+    std::vector<tls_cost> tls;
     std::vector<expectation> expectations;
 };
 

@@ -24,9 +24,10 @@ struct node_arguments {
     std::string directory;
     std::string listen;
     std::vector<lockstep::peer_address> peers;
+    std::string invitation;
 };
 
-/// Parses ID DIRECTORY LISTEN PEER..., as passed by the parent process.
+/// Parses ID DIRECTORY LISTEN PEER..., or 0 DIRECTORY LISTEN INVITATION, as passed by the parent process.
 inline node_arguments read_node_arguments(const std::vector<std::string>& given) {
     node_arguments out;
     out.id = lockstep::node_id(std::stoull(given.at(0)));
@@ -34,7 +35,10 @@ inline node_arguments read_node_arguments(const std::vector<std::string>& given)
     out.listen = given.at(2);
     for (std::size_t i = 3; i < given.size(); ++i) {
         const auto equals = given[i].find('=');
-        out.peers.push_back({lockstep::node_id(std::stoull(given[i].substr(0, equals))), given[i].substr(equals + 1)});
+        if (out.id == lockstep::no_node) out.invitation = given[i];
+        else
+            out.peers.push_back(
+                {lockstep::node_id(std::stoull(given[i].substr(0, equals))), given[i].substr(equals + 1)});
     }
     return out;
 }

@@ -79,6 +79,14 @@ std::string to_table(const report& r) {
                             r.directory.c_str(), r.file_system.c_str());
     add_cases(out, "commits of 256-byte entries, from proposing to applied on the leader", "commits/s", r.commits);
     add_cases(out, "files, from the close of the first to the same bytes on the last node", "files/s", r.files);
+    if (!r.tls.empty()) {
+        out += "the cost of encryption, with clear and TLS links in turns\n" +
+               print("  %-15s%8s %9s %9s %9s\n", "case", "turns", "clear", "TLS", "cost");
+        for (const auto& c : r.tls)
+            out += print("  %-15s%8zu %9s %9s %+7.1f %%\n", c.name.c_str(), c.turns, time_text(c.clear_us).c_str(),
+                         time_text(c.tls_us).c_str(), c.percent());
+        out += "\n";
+    }
     if (!r.expectations.empty()) out += "expected\n";
     for (const auto& e : r.expectations) {
         out +=
@@ -90,9 +98,15 @@ std::string to_table(const report& r) {
 }
 
 std::string to_json(const report& r) {
-    boost::json::array commits, files, expectations;
+    boost::json::array commits, files, tls, expectations;
     for (const auto& c : r.commits) commits.push_back(to_object(c));
     for (const auto& f : r.files) files.push_back(to_object(f));
+    for (const auto& c : r.tls)
+        tls.push_back(boost::json::object{{"name", c.name},
+                                          {"turns", c.turns},
+                                          {"clear_us", c.clear_us},
+                                          {"tls_us", c.tls_us},
+                                          {"percent", c.percent()}});
     for (const auto& e : r.expectations)
         expectations.push_back(boost::json::object{
             {"what", e.what},
@@ -109,6 +123,7 @@ std::string to_json(const report& r) {
         {"machine", boost::json::object{{"cores", r.cores}, {"kernel", r.kernel}, {"file_system", r.file_system}}},
         {"commits", std::move(commits)},
         {"files", std::move(files)},
+        {"tls", std::move(tls)},
         {"expectations", std::move(expectations)}});
 }
 
