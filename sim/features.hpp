@@ -47,6 +47,7 @@ void for_each_feature(const tunables& t, F f) {
     f("shared-disks", t.shared_disks);
     f("unsafe-renames", t.unsafe_disks);
     f("case-ignored", t.disks_without_case);
+    f("state-apart", on(t.state_apart));
     f("races", t.races_one_in);
     f("barriers", on(t.barrier_pause_max != duration::zero()));
     f("upgrades", on(t.upgraded_max != duration::zero()));

@@ -43,11 +43,12 @@ public:
             users_.push_back(std::make_unique<machine_users>(
                 w_, *m, history_, what.tuned, root_path,
                 [this, id = m->id()](duration timeout, auto done) { ask_barrier(id, timeout, std::move(done)); }));
+            m->set_state(state_path());
+            if (what.tuned.state_apart) make_state_directory(m->disk());
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
-            m->set_state(std::string(root_path) + "/.lockstep");
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
-        watch_logs(std::string(root_path) + "/.lockstep");
+        watch_logs(state_path());
         watch_messages([this](node_id from, node_id to, const envelope_body& m) { folders_.said(from, to, m); },
                        [this](node_id from, node_id to, const envelope_body& m) { folders_.heard(from, to, m); });
         log_files_ = std::make_unique<log_file_checker>(disks, root_path);
@@ -78,6 +79,9 @@ public:
             if (const node_type* node = newest()) absent_.came_back(id, hidden, node->committed());
         };
         directories_.on_allow = [this](node_id id, const std::string& path) { denials_named_ += names(id, path); };
+        directories_.on_remove_control = [this](machine& m, const std::string& path) {
+            return may_wipe_state(m.disk(), path, history_);
+        };
         directories_.on_return = [this](node_id id) {
             const folder_program* p = program_of(id);
             roots_missed_ += p && p->node.sync() && p->node.sync()->root_missing();
@@ -91,6 +95,16 @@ public:
     }
 
 private:
+    std::string state_path() const {
+        return what_.tuned.state_apart ? "/state" : std::string(root_path) + "/.lockstep";
+    }
+    void make_state_directory(sim_disk& disk) const {
+        const auto top = disk.open_directory(sim_disk::user, "/").value();
+        (void)disk.make_directory(top, state_path().substr(1), 0700);
+        (void)disk.sync_directory(top);
+        disk.close(top);
+    }
+
     /// Mounts two disks, one inside the other.
     void add_mounts(machine& m) {
         const std::string outer = std::string(mount_prefix) + std::to_string(m.id().value);
@@ -158,7 +172,9 @@ private:
         for (auto& m : machines()) {
             node_type* const node = node_of(*m);
             if (node && what_.tuned.mounts != 0) (void)settle_mounts(*node, m->id(), mounts_, w_.now());
-            if (node && m->clock_was_set_back()) (void)accept_removals(*node);
+            // A node holds the removal of its last files if `.lockstep` vanished at the same time.
+            const bool holds_removals = m->clock_was_set_back() || directories_.has_lost_control(m->id());
+            if (node && holds_removals) (void)accept_removals(*node);
         }
         w_.after(disks_found_within, trace_kind::user, nullptr, 0, [this] { look_after_held(); });
     }
@@ -198,6 +214,10 @@ private:
         node_options o = what_.tuned.node;
         o.id = id;
         o.directory = root_path;
+        if (what_.tuned.state_apart) {
+            o.state_directory = state_path();
+            o.state_check_interval = node_options{}.state_check_interval;
+        }
         if (what_.tuned.polling) o.watcher = watcher_choice::polling;
         if (w_.now() < upgrades_.at(id)) o.log_format = first_log_format;
         o.listen = address_of(id.value);
@@ -250,7 +270,7 @@ private:
     /// Called before a node's state is wiped. Returns false while the root is missing or a file in staging is open.
     bool wiping(machine& m) {
         if (directories_.lacked_root(m.id(), w_.now())) return false;
-        if (!may_wipe_state(m.disk(), m.options().state, history_)) return false;
+        if (!may_wipe_state(m.disk(), std::string(root_path) + "/.lockstep", history_)) return false;
         folders_.wiped(m.id());
         return true;
     }

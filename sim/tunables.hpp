@@ -18,9 +18,10 @@ namespace lockstep::sim {
 
 struct tunables {
     tunables() {
-        node.collect_first_after = duration::zero();  // runs are too short for the default delay
-        node.barrier_files_max = 0;                   // checking every file would hide bugs in event handling
-        node.reserve_bytes = 0;                       // a reserve of the real size would slow every run down
+        node.collect_first_after = duration::zero();   // runs are too short for the default delay
+        node.barrier_files_max = 0;                    // checking every file would hide bugs in event handling
+        node.reserve_bytes = 0;                        // a reserve of the real size would slow every run down
+        node.state_check_interval = duration::zero();  // needed only where users remove `.lockstep`
     }
 
     node_options node;  ///< common to all nodes, except for the id and addresses
@@ -55,6 +56,7 @@ struct tunables {
     std::uint64_t unsafe_disks = 0;
     std::uint64_t savers = 0;  ///< the first N machines run a saver in addition to the user
     std::uint64_t mounts = 0;  ///< the first N machines have two nested mounts below the replicated directory
+    bool state_apart = false;  ///< nodes keep their state outside the replicated directory, and check their files
 };
 
 /// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
@@ -222,6 +224,7 @@ void for_each_tunable(T& t, F f) {
     number("kept-max", t.node.kept_bytes_max, 0, 1 << 30);
     number("unused-bytes", t.node.unused_bytes_max, 8 << 10, 192 << 20);
     number("reserve-bytes", t.node.reserve_bytes, 4 << 10, 256 << 10);
+    flag("state-apart", t.state_apart);
 }
 
 /// Disables random faults.

@@ -9,6 +9,7 @@ for id in "${nodes[@]}"; do
 done
 removed=
 for id in "${nodes[@]}"; do
+    rm -rf -- "$(state_dir "$id")"
     [ -d "$(node_dir "$id")" ] || continue
     rm -rf -- "$(node_dir "$id")"
     echo "Removed $(node_dir "$id")"

@@ -15,6 +15,7 @@ nodes=(1 2 3)
 raft_port() { echo $((${LOCKSTEP_DEMO_RAFT_PORT:-8000} + $1)); }
 admin_port() { echo $((${LOCKSTEP_DEMO_ADMIN_PORT:-9000} + $1)); }
 node_dir() { echo "$data/node$1"; }
+state_dir() { echo "$data/state$1"; }
 pid_file() { echo "$data/run/node$1.pid"; }
 log_file() { echo "$data/run/node$1.log"; }
 
@@ -47,11 +48,20 @@ running_pid() {
     echo "$pid"
 }
 
+# Succeeds for a node that was first started without --state.
+has_state_inside() {
+    local inside
+    inside=$(node_dir "$1")/.lockstep
+    [ ! -e "$(state_dir "$1")" ] && { [ -e "$inside/identity" ] || [ -e "$inside/rescued" ]; }
+}
+
 start_node() {
     local id=$1 other arguments
+    [ -e "$(node_dir "$id")" ] || rm -rf -- "$(state_dir "$id")"   # a new directory gets a new state
     mkdir -p "$(node_dir "$id")" "$data/run"
     arguments=(run --id "$id" --dir "$(node_dir "$id")"
         --listen "127.0.0.1:$(raft_port "$id")" --admin "127.0.0.1:$(admin_port "$id")")
+    has_state_inside "$id" || arguments+=(--state "$(state_dir "$id")")
     for other in "${nodes[@]}"; do
         [ "$other" = "$id" ] || arguments+=(--peer "$other=127.0.0.1:$(raft_port "$other")")
     done

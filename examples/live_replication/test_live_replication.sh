@@ -61,7 +61,7 @@ stop_all() {
 # Removes only files that this script makes.
 remove_data() {
     chmod -R u+rwX "$n1" "$n2" "$n3" 2>/dev/null
-    rm -rf -- "$n1" "$n2" "$n3" "$n2.away" "$data/run"
+    rm -rf -- "$n1" "$n2" "$n3" "$n2.away" "$data"/state[123] "$data/run"
     rmdir -- "$data" 2>/dev/null
 }
 

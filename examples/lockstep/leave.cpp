@@ -20,13 +20,15 @@ namespace program {
 namespace {
 
 /// The files of a node, in the order in which they move. A state directory may also hold files of its user.
-constexpr std::string_view node_files[] = {"identity",
+constexpr std::string_view node_files[] = {"rescued",
+                                           "identity",
                                            "key",
                                            "members",
                                            "synced",
                                            "proposed",
                                            "snapshot",
                                            "boot",
+                                           "root",
                                            "wal",
                                            "chunks",
                                            "admin.sock",
@@ -35,6 +37,7 @@ constexpr std::string_view node_files[] = {"identity",
                                            "marks",
                                            "place",
                                            "former",
+                                           "unmarked",
                                            "state-path",
                                            "marker"};
 

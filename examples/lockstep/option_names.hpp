@@ -9,9 +9,8 @@ namespace program {
 
 inline std::string with_option_names(std::string_view text) {
     static constexpr std::pair<std::string_view, std::string_view> names[] = {
-        {"node_options::kept_bytes_max", "--kept-max"},
-        {"node_options::state_moved", "--state-moved"},
-        {"node_options::listen", "--listen"},
+        {"node_options::kept_bytes_max", "--kept-max"}, {"node_options::state_directory", "--state"},
+        {"node_options::state_moved", "--state-moved"}, {"node_options::listen", "--listen"},
         {"node_options::advertise", "--advertise"},
     };
     std::string out(text);

@@ -26,7 +26,9 @@ fs::path control_of(const fs::path& directory) { return directory / lockstep::sy
 
 bool is_there(const fs::path& path) { return ::access(path.c_str(), F_OK) == 0; }
 bool is_forbidden(const fs::path& path) { return ::access(path.c_str(), X_OK) != 0 && errno == EACCES; }
-bool holds_state(const fs::path& place) { return !place.empty() && is_there(place / "identity"); }
+bool holds_state(const fs::path& place) {
+    return !place.empty() && (is_there(place / "identity") || is_there(place / "rescued/identity"));
+}
 
 bool is_same(const fs::path& a, const fs::path& b) {
     std::error_code ignored;

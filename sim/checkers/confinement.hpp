@@ -1,4 +1,4 @@
-// Checks that a node changes nothing outside its root directory, which includes its state directory. This must hold for
+// Checks that a node changes nothing outside its root directory and its state directory. This must hold for
 // any names and links that it receives, and even if paths are swapped while it works.
 // Source: docs/traps.md, "The watched directory" 19.
 #pragma once
@@ -13,9 +13,10 @@ namespace lockstep::sim {
 
 class confinement final : public node_changes {
 public:
-    /// `root` is the absolute path of the node's directory, which must exist.
-    confinement(world& w, sim_disk& disk, node_id node, std::string root)
-        : node_changes(disk), world_(w), node_(node), root_(std::move(root)), top_(disk.find(root_)) {}
+    /// `root` is the absolute path of the node's directory, which must exist. `state` is a separate state directory.
+    confinement(world& w, sim_disk& disk, node_id node, std::string root, inode_ptr state = {})
+        : node_changes(disk), world_(w), node_(node), root_(std::move(root)), top_(disk.find(root_)),
+          state_(std::move(state)) {}
 
 private:
     void node_changed(const disk_inode& directory, event_kind kind, bool, std::string_view name) override {
@@ -25,7 +26,7 @@ private:
         const disk_inode* highest = &directory;
         for (const disk_inode* at = &directory; at; at = at->parent.lock().get()) {
             highest = at;
-            if (at == top_.get()) {
+            if (at == top_.get() || at == state_.get()) {
                 last_inside_ = directory.serial;
                 return;
             }
@@ -46,6 +47,7 @@ private:
     node_id node_;
     std::string root_;
     inode_ptr top_;
+    inode_ptr state_;
     std::uint64_t last_inside_ = 0;  ///< cache: serial of the last directory found inside the root
 };
 

@@ -61,7 +61,8 @@ public:
         const node_id id = m.id();
         watched& w = machines_[id];
         w.box = &m;
-        w.inside = std::make_unique<confinement>(world_, m.disk(), id, root_);
+        const inode_ptr state = tuned_.state_apart ? m.disk().find(m.options().state) : nullptr;
+        w.inside = std::make_unique<confinement>(world_, m.disk(), id, root_, state);
         w.visible = std::make_unique<visible_files>(world_, m.disk(), id, root_, history_, decisions_of(id));
         w.visible->on_change = std::move(changed);
     }
@@ -80,7 +81,7 @@ public:
                           digest);
         if (!opens || command->session.node != id) return;
         if (wiped_.contains(id)) return;  // a wiped node replays sessions that it opened with its previous disk
-        if (const auto durable = durable_session(machines_.at(id).box->disk()))
+        if (const auto durable = durable_session(*machines_.at(id).box))
             sessions_.opened(id, command->session.number, *durable);
     }
     /// The node has lost all its stored state.
@@ -151,9 +152,10 @@ private:
     }
 
     /// The durable session number in the node's identity file, or nullopt while that file is being replaced.
-    std::optional<std::uint64_t> durable_session(sim_disk& disk) const {
-        const inode_ptr state = disk.find(root_ + "/.lockstep");
-        const inode_ptr file = disk.find(root_ + "/.lockstep/identity");
+    std::optional<std::uint64_t> durable_session(machine& m) const {
+        sim_disk& disk = m.disk();
+        const inode_ptr state = disk.find(m.options().state);
+        const inode_ptr file = disk.find(m.options().state + "/identity");
         if (!file || !disk.is_durable_name(*state, "identity")) return std::nullopt;
         const byte_view bytes = file->synced_bytes();
         const auto identity = decode_identity(

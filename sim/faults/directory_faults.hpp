@@ -1,7 +1,8 @@
 // Temporary faults of a machine's replicated directory: the node is denied access to an entry, or the whole directory
-// is moved away or unmounted. Users cannot edit while the directory is missing.
+// is moved away or unmounted. Users cannot edit while the directory is missing. They may also remove `.lockstep`.
 #pragma once
 
+#include <sim/disk/empty_directory.hpp>
 #include <sim/machine/machine.hpp>
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +38,8 @@ public:
     /// caller inspect how the node handled the fault.
     std::function<void(node_id, const std::string&)> on_allow;
     std::function<void(node_id)> on_return;
+    /// Called before `.lockstep` is removed, with its path. Returns false to leave it there.
+    std::function<bool(machine&, const std::string&)> on_remove_control;
 
     /// Denies the node access to the n-th entry in the tree, modulo the number of entries. Returns false if there are
     /// no entries or that one is already denied.
@@ -71,6 +75,22 @@ public:
         });
         return true;
     }
+
+    /// Removes `.lockstep`, as `rm -r` does. Returns false if it is missing, or if the node has its state there.
+    bool remove_control(machine& m) {
+        const std::string path = above_ + name_ + "/" + std::string(control_name);
+        if (path == m.options().state || away_.contains(m.id()) || !m.disk().find(path)) return false;
+        if (on_remove_control && !on_remove_control(m, path)) return false;
+        const auto root = m.disk().open_directory(sim_disk::user, above_ + name_);
+        const auto control = m.disk().open_directory_at(sim_disk::user, *root, control_name);
+        empty_directory(m.disk(), *control);
+        m.disk().close(*control);
+        (void)m.disk().remove_directory(*root, control_name);
+        m.disk().close(*root);
+        lost_control_.insert(m.id());
+        return true;
+    }
+    bool has_lost_control(node_id id) const { return lost_control_.contains(id); }
 
     /// Whether the node has had access to every entry from `since` on.
     bool allowed_all(node_id id, time_point since) const {
@@ -171,6 +191,7 @@ private:
     /// Originally denied paths, by node and inode serial.
     std::map<std::pair<node_id, std::uint64_t>, std::string> denied_;
     std::map<node_id, absence> away_;
+    std::set<node_id> lost_control_;
     std::map<node_id, time_point> allowed_at_;  ///< when each node's last denial ended
     std::map<node_id, time_point> back_at_;
 };

@@ -45,6 +45,7 @@ struct fault_rates {
     duration cover_every{};
     duration stop_proposing_every{};
     duration restore_every{};
+    duration remove_control_every{};
     duration down_max = std::chrono::seconds(4);
     duration cut_max = std::chrono::seconds(5);
     duration full_max = std::chrono::seconds(8);
@@ -116,6 +117,7 @@ public:
         simple(fault_kind::stop_proposing, rates_.stop_proposing_every, seconds(2), 1, 40);
         // Never restore only the files: the node would hold the unexplained removals until an operator decides.
         damage(fault_kind::restore, rates_.restore_every, seconds(8), 0, 1);
+        simple(fault_kind::remove_control, rates_.remove_control_every, {}, 0, 0);
         order_by_time(faults_);
         return std::move(faults_);
     }

@@ -50,6 +50,7 @@ enum class fault_kind : std::uint8_t {
     cover,           ///< an empty disk is mounted over the `by`-th directory that has files in it, for `lasts`
     stop_proposing,  ///< a process crashes at its `by`-th file-system call with an undecided edit; down for `lasts`
     restore,         ///< a node is restored from a backup of age `lasts`; `by` selects the parts (restore_faults.hpp)
+    remove_control,  ///< a user removes `.lockstep` from the directory of a node whose state is elsewhere
 };
 
 inline bool is_of_disks(fault_kind kind) noexcept { return kind >= fault_kind::rot && kind <= fault_kind::older; }
@@ -62,7 +63,7 @@ inline bool damages(fault_kind kind) noexcept {
 inline bool is_of_folders(fault_kind kind) noexcept {
     return damages(kind) || kind == fault_kind::older || kind == fault_kind::lose_events || kind == fault_kind::deny ||
            kind == fault_kind::root_gone || kind == fault_kind::unmount || kind == fault_kind::cover ||
-           kind == fault_kind::stop_proposing || kind == fault_kind::restore;
+           kind == fault_kind::stop_proposing || kind == fault_kind::restore || kind == fault_kind::remove_control;
 }
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
@@ -109,6 +110,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "cover", .by = true, .lasts = true, .low = 0, .high = any_number},
     {.name = "stop-proposing", .by = true, .lasts = true, .low = 1, .high = 1'000'000},
     {.name = "restore", .by = true, .lasts = true, .low = 0, .high = 2},
+    {.name = "remove-control"},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

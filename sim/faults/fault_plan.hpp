@@ -140,6 +140,7 @@ private:
             case fault_kind::root_gone:
                 return directory_ &&
                        directory_->take_root(m, amount == 0 ? stand_in::nothing : stand_in::empty_directory, f.lasts);
+            case fault_kind::remove_control: return directory_ && directory_->remove_control(m);
             case fault_kind::unmount: return mounts_ && mounts_->take(m, amount, f.lasts);
             case fault_kind::cover: return mounts_ && mounts_->cover(m, amount, f.lasts);
             case fault_kind::stop_proposing:

@@ -76,7 +76,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "coarse-disks",  "disks-without-exchange",
                                           "stamp-grain",   "closed-directories",
                                           "listed-chunks", "disks-without-case",
-                                          "capitals"};
+                                          "capitals",      "state-apart"};
     return std::ranges::find(apart, name) != std::end(apart);
 }
 
@@ -238,6 +238,18 @@ inline void draw_mounts(const world& w, std::uint64_t nodes, tunables& t, fault_
     if (random.one_in(2)) rates.cover_every = std::chrono::seconds(random.between(5, 20));
 }
 
+/// In some runs, nodes keep their state elsewhere, and users remove `.lockstep`. Nothing damages the state then: a node
+/// would take that for the work of another program, and stop.
+inline void draw_state_apart(const world& w, tunables& t, fault_rates& rates) {
+    random_generator random = w.fork("state apart");
+    if (!random.one_in(8)) return;
+    t.state_apart = true;
+    rates.remove_control_every = std::chrono::seconds(random.between(1, 8));
+    for (duration* every : {&rates.rot_every, &rates.rot_reads_every, &rates.bad_sector_every, &rates.misdirect_every,
+                            &rates.wipe_every, &rates.restore_every})
+        *every = duration::zero();
+}
+
 /// Enables savers in some runs, with crashes of the node while an edit is undecided.
 inline void draw_savers(const world& w, std::uint64_t nodes, tunables& t, fault_rates& rates) {
     random_generator random = w.fork("savers");
@@ -275,6 +287,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         // Restored files count as edits, which could conflict with another node's saver or remove its mount point. On a
         // network file system, a node does not recognise a restored state.
         if (s.tuned.mounts == 0 && s.tuned.savers == 0 && s.tuned.shared_disks == 0) detail::draw_restores(w, rates);
+        detail::draw_state_apart(w, s.tuned, rates);
     }
     if (how.workload != workload_kind::consensus) detail::draw_users(w, how, s.nodes, s.tuned);
     // Each edit causes work on every machine. Lower the edit rate in larger clusters, or a run takes minutes.

@@ -12,9 +12,9 @@
 
 namespace lockstep::sim {
 
-/// Called before the state directory `state` is wiped. Returns false to postpone the wipe if a file in staging is open.
-inline bool may_wipe_state(const sim_disk& disk, const std::string& state, edit_history& history) {
-    std::vector<inode_ptr> staged{disk.find(state + "/staging")};
+/// Called before `control`, a node's `.lockstep`, is wiped. Returns false to postpone that if a file in staging is open.
+inline bool may_wipe_state(const sim_disk& disk, const std::string& control, edit_history& history) {
+    std::vector<inode_ptr> staged{disk.find(control + "/staging")};
     if (!staged.front()) staged.clear();
     for (std::size_t i = 0; i < staged.size(); ++i) {
         const inode_ptr inode = staged[i];

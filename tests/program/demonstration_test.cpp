@@ -52,6 +52,7 @@ TEST_CASE("the demonstration's example works when it is pasted, and cleaning up 
     CHECK(pasted.code == 0);
     CHECK(pasted.out == "hello\n");
     CHECK(pasted.err.empty());
+    CHECK(std::filesystem::exists(demo.data / "state1/identity"));
     CHECK(running.end(SIGTERM).code == 0);
     const outcome cleaned = demo.clean_up();
     CHECK(cleaned.code == 0);

@@ -18,6 +18,20 @@ TEST_CASE("a node goes on after find has deleted all empty files and directories
     nodes.settle();
 }
 
+TEST_CASE("git neither adds nor cleans away a node's files") {
+    cluster nodes;
+    nodes.start();
+    if (std::system("git --version >/dev/null 2>&1") != 0) return report_skip("git is not installed");
+    const std::string git = "git --git-dir='" + (nodes.host.path / "git").string() + "' --work-tree=. ";
+    const std::string commands = git + "init -q && " + git + "clean -fdq && " + git + "add -A && " + git + "ls-files";
+    const outcome listed =
+        process(nodes.host, {"-c", "cd '" + nodes.dir[1].string() + "' && " + commands}, {}, "sh").wait();
+    CHECK(listed.code == 0);
+    CHECK(listed.out == "");
+    nodes.write(1, "from here", "text");
+    nodes.settle();
+}
+
 TEST_CASE("a barrier waits for a file on which a file server holds a lease") {
     cluster nodes;
     nodes.start();

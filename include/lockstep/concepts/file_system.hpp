@@ -152,6 +152,27 @@ concept tells_locks = requires(F& fs, const typename F::directory& dir, std::str
     { fs.is_locked(dir, name) } -> std::same_as<bool>;
 };
 
+/// Optional: a `file_system` may say whether `name` no longer leads to an open file, because another program has
+/// removed, renamed or replaced the file. False if that cannot be determined.
+template <class F>
+concept tells_lost_names = requires(F& fs, const typename F::directory& dir, std::string_view name,
+                                    const typename F::file& file) {
+    { fs.has_lost_name(dir, name, file) } -> std::same_as<bool>;
+};
+
+/// Whether `file` has lost its name. False if the file system does not say.
+template <class F>
+bool has_lost_name(F& fs, const typename F::directory& dir, std::string_view name, const typename F::file& file) {
+    if constexpr (tells_lost_names<F>) return fs.has_lost_name(dir, name, file);
+    return false;
+}
+
+/// Optional: a `file_system` may turn the path of an existing directory into an absolute one.
+template <class F>
+concept resolves_paths = requires(F& fs, const std::string& native_path) {
+    { fs.absolute_path(native_path) } -> std::same_as<result<std::string>>;
+};
+
 /// Optional: a `file_system` may list the mount points below a directory, relative to it. Listing a directory does not
 /// reveal them.
 template <class F>

@@ -64,11 +64,12 @@ public:
 
     /// Returns an error if the node belongs to a cluster but its Raft log is gone. The log stored the node's votes and
     /// acknowledged entries. Without the log, the node could vote twice in a term, and committed entries could be lost.
+    /// A node that has given up its vote needs no log.
     /// Needs the storage's optional exists(); without it, start() finds a blank log and gives up the vote. Blocking.
     static start_result find_lost_log(typename P::file_system& fs, const std::string& directory,
                                       const node_identity& identity) {
         if constexpr (requires { P::log_storage::exists(fs, directory); })
-            if (identity.founding && !P::log_storage::exists(fs, directory))
+            if (identity.founding && identity.copied_from.empty() && !P::log_storage::exists(fs, directory))
                 return {make_error_code(errc::corrupt),
                         "the Raft log in " + directory + " is missing" + lost_state_advice};
         return {};
@@ -174,7 +175,8 @@ public:
         if (stopped_) return;
         failed_ = true;
         callbacks_.failed();
-        observe(report::level::fatal, std::move(why));
+        std::string cause = callbacks_.cause_of_failure ? callbacks_.cause_of_failure() : std::string();
+        observe(report::level::fatal, cause.empty() ? std::move(why) : std::move(cause));
     }
 
     /// Calls fail() for a file of the state directory that cannot be written.

@@ -77,6 +77,8 @@ struct member_callbacks {
     unique_function<void()> turn;
     /// The member failed. The node must stop the member and its own other parts.
     unique_function<void()> failed;
+    /// Called after `failed`, and may be empty. A text that it returns is reported instead of the member's own reason.
+    unique_function<std::string()> cause_of_failure;
     /// Answers the leader, who waits with a change of members. Called once the query's index is applied. If this
     /// callback is empty, that is all that a node needs.
     unique_function<readiness_report(const readiness_query&)> readiness;

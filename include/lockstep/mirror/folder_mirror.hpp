@@ -74,6 +74,7 @@ public:
         tracker_.local().for_each([&](const sync::local_record& r) { writer_.add(r.id, log_index{1}); });
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         proposals_.start(std::move(proposals), std::move(recovered.unsynced));
+        reader_.hold_removals(recovered.emptied);
         turns_.start();
         reader_.scan_everything();
         turns_.turn();
@@ -83,6 +84,13 @@ public:
     void hinted(const std::vector<hint>& hints) {
         reader_.hinted(hints);
         turns_.turn();
+    }
+
+    /// Call with entries that vanished together with the root's marker, before the marker is made again.
+    void hold_removals(const std::vector<entry_id>& entries) { reader_.hold_removals(entries); }
+    /// Call when the root's marker was made again.
+    void root_repaired() {
+        if (root_missing()) turns_.pause(turns_.paused_for(), {});
     }
 
     /// Call when the log entry at `index` has changed these files or directories in the committed tree.

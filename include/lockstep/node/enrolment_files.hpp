@@ -3,6 +3,7 @@
 
 #include <lockstep/node/copied_state.hpp>
 #include <lockstep/node/member_files.hpp>
+#include <lockstep/node/rescued_state.hpp>
 
 #include <optional>
 #include <string>
@@ -26,6 +27,13 @@ public:
         directory_ = std::move(*opened);
         if (fs_.status_at(*directory_, lock_name))
             if (auto why = lock(); why.code) return why;
+        auto rescued = find_rescued_state(fs_, *directory_);
+        if (rescued) {
+            identity_ = std::move(rescued->identity);
+            held_ = std::move(rescued->files);
+            return {};
+        }
+        if (rescued.error() != errc::not_found) return failed(rescued.error(), "/rescued");
         auto bytes = storage::read_file(fs_, *directory_, identity_file_name);
         if (bytes) {
             auto identity = decode_identity(shared_bytes(std::move(*bytes)));

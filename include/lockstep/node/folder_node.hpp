@@ -8,6 +8,7 @@
 #include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
 #include <lockstep/node/conflict_copies.hpp>
+#include <lockstep/node/control_keeper.hpp>
 #include <lockstep/node/enrolment.hpp>
 #include <lockstep/node/folder_options.hpp>
 #include <lockstep/node/folder_readiness.hpp>
@@ -16,6 +17,7 @@
 #include <lockstep/node/identity_renewal.hpp>
 #include <lockstep/node/node_condition.hpp>
 #include <lockstep/node/state_directory.hpp>
+#include <lockstep/node/state_guard.hpp>
 #include <lockstep/node/status_parts.hpp>
 #include <lockstep/snapshot/replicated_tree.hpp>
 
@@ -35,6 +37,7 @@ class folder_node {
     using file_system_type = typename P::file_system;
     using member_type = member<P>;
     using state_type = state_directory<file_system_type>;
+    using keeper_type = control_keeper<runtime_type, file_system_type>;
     using tree_type = replicated_tree<member_type, runtime_type, file_system_type>;
     using mirror_type = folder_mirror<runtime_type, file_system_type, typename P::watcher,
                                       typename state_type::journal_type, typename tree_type::exchange_type>;
@@ -74,13 +77,16 @@ public:
     /// Stops the node. No callback follows. Durable state stays as it is.
     void stop() {
         if (member_.stopped()) return;
-        if (!member_.failed()) renewal_.finish();
+        keeper_.stop();
+        harm_ = guard_.stop();
+        if (!member_.failed() && harm_.empty() && !keeper_.is_repairing()) renewal_.finish();
         alive_.end();
         enrolment_.stop();
         if (mirror_) mirror_->stop();
         watcher_.stop();
         member_.stop();
         tree_.close();
+        if (!harm_.empty() && !member_.failed()) observe(report::level::error, harm_);
     }
 
     /// Calls `done` once this node's edits are committed and on the disk of every reachable node. This covers all files
@@ -88,6 +94,7 @@ public:
     /// With `all_members` it also waits for unreachable nodes. Returns a number for give_up_barrier().
     std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
                           barrier_scope scope = barrier_scope::reachable_nodes) {
+        guard_.check_now();
         return barriers_.add(rt_.now() + timeout, std::move(done), scope);
     }
     /// Cancels a barrier. `done` is not called, unless the barrier has just ended.
@@ -185,6 +192,7 @@ private:
         callbacks.readiness = [this](const readiness_query& query) {
             return readiness_.answer(query, condition(), tree_, mirror_running_ ? mirror_.get() : nullptr);
         };
+        callbacks.cause_of_failure = [this] { return harm_; };
         return callbacks;
     }
 
@@ -248,6 +256,35 @@ private:
         return callbacks;
     }
 
+    typename keeper_type::callbacks_type callbacks_for_keeper() {
+        typename keeper_type::callbacks_type callbacks;
+        callbacks.local = [this] { return mirror_running_ ? &mirror_->tracker().local() : nullptr; };
+        callbacks.emptied = [this](const std::vector<entry_id>& entries) { mirror_->hold_removals(entries); };
+        callbacks.repaired = [this](const typename file_system_type::directory& marks, bool lacked_marker) {
+            if constexpr (requires { watcher_.replace_marks(marks); }) watcher_.replace_marks(marks);
+            if (!lacked_marker) return;
+            observe(report::level::info, options_.directory + "/.lockstep was removed or replaced, and is made again");
+            if (mirror_running_) mirror_->root_repaired();
+        };
+        return callbacks;
+    }
+
+    state_guard_callbacks callbacks_for_guard() {
+        state_guard_callbacks callbacks;
+        callbacks.log_bytes = [this] { return member_.log_bytes(); };
+        callbacks.packs = [this] { return std::uint64_t{tree_.chunks().status().packs}; };
+        callbacks.identity = [this]() -> const node_identity& { return member_.identity(); };
+        callbacks.files = [this] {
+            member_files files = directory_->files();
+            if (!member_.core()) return files;
+            const raft::configuration_at& newest = member_.members().known().committed();
+            if (newest.index != log_index{}) files.members = newest;
+            return files;
+        };
+        callbacks.fail = [this](std::string why) { member_.fail(std::move(why)); };
+        return callbacks;
+    }
+
     // --- starting ---------------------------------------------------------------------------------------------------
 
     void open_state(bool enrolled) {
@@ -295,6 +332,10 @@ private:
             return member_.refuse_start({watching.error(),
                                          "cannot watch " + options_.directory + ": " + watching.error().message(),
                                          start_option::watcher});
+        if (options_.state_check_interval != duration::zero()) {
+            keeper_.begin({fs_, directory_, root_location()});
+            guard_.begin(directory_);
+        }
         member_.start(std::move(with));
     }
 
@@ -399,6 +440,8 @@ private:
         const time_point now = rt_.now();
         tree_.turn_exchange();
         session_.begin_again(now);
+        keeper_.turn(now);
+        guard_.turn(now);
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
         if (!member_.core()) return barriers_.expire(condition().waiting_for());
         renewal_.turn(now);
@@ -431,6 +474,9 @@ private:
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     enrolment<P> enrolment_;
     folder_readiness readiness_;
+    keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
+    state_guard<runtime_type, file_system_type> guard_{rt_, fs_, options_.state_check_interval, callbacks_for_guard()};
+    std::string harm_;  ///< after stop(): the message if another program has harmed the state directory
     std::unique_ptr<mirror_type> mirror_;
     bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory
     barriers barriers_;

@@ -53,6 +53,9 @@ struct node_options {
     duration retry_after = std::chrono::milliseconds(1000);   ///< time before a failed write is tried again
     /// Interval of the node's periodic work, such as querying peers while the cluster forms.
     duration formation_interval = std::chrono::milliseconds(200);
+    /// Interval of the checks whether another program has removed or replaced files in `.lockstep` or in the state
+    /// directory; 0 turns them off, and is for directories whose `.lockstep` no other program touches.
+    duration state_check_interval = std::chrono::milliseconds(200);
     std::size_t proposals_max = 1024;            ///< limit on commands proposed but not yet applied
     std::size_t proposal_bytes_max = 24 << 20;   ///< limit on bytes proposed but not yet applied
     std::size_t content_cache_bytes = 64 << 20;  ///< memory cache for recently committed contents

@@ -12,10 +12,14 @@
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/recovery/relocated_records.hpp>
 #include <lockstep/mirror/recovery/stray_files.hpp>
+#include <lockstep/mirror/scan/root_survey.hpp>
+#include <lockstep/node/control_files.hpp>
 #include <lockstep/node/copied_state.hpp>
 #include <lockstep/node/directory_place.hpp>
+#include <lockstep/node/known_root.hpp>
 #include <lockstep/node/member_files.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/node/rescued_state.hpp>
 #include <lockstep/node/state_locks.hpp>
 #include <lockstep/storage/durable_file.hpp>
 #include <lockstep/storage/journal.hpp>
@@ -59,11 +63,11 @@ public:
         auto root = fs.open_directory(options.directory);
         if (!root) return failed(s.locks_.about_root(root.error()));
         if (auto why = s.locks_.take_existing(*root); why.code) return failed(std::move(why));
-        if (auto why = s.examine(options, fresh, check); why.code) return failed(std::move(why));
+        if (auto why = s.examine(options, *root, fresh, check); why.code) return failed(std::move(why));
         if (!s.locks_.holds_all()) {
             if (auto why = s.locks_.take_rest(*root); why.code) return failed(std::move(why));
             // Another process may have used the directories while they were not locked.
-            if (auto why = s.examine(options, fresh, check); why.code) return failed(std::move(why));
+            if (auto why = s.examine(options, *root, fresh, check); why.code) return failed(std::move(why));
         }
         auto staging = s.locks_.subdirectory(s.control(), sync::staging_name);
         auto marks = s.locks_.subdirectory(s.control(), sync::marks_name);
@@ -71,6 +75,8 @@ public:
         s.marks_ = std::make_shared<directory>(std::move(*marks));
         if (auto why = s.try_file_system(*root, *staging, out.file_system); why.code) return failed(std::move(why));
         if (auto why = s.write_if_fresh(); why.code) return failed(std::move(why));
+        if (auto why = s.adopt_rescued(out.copied); why.code) return failed(std::move(why));
+        if (auto why = s.remember(*root); why.code) return failed(std::move(why));
         if (auto why = s.mark(); why.code) return failed(std::move(why));
         if (auto why = s.handle_copy(options, fresh, out.copied); why.code) return failed(std::move(why));
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
@@ -87,10 +93,11 @@ public:
                 out.copied = options.directory + " was restored from a backup: files that differ from the cluster's "
                                                  "version are kept as conflict copies";
         }
-        if (s.fresh_ || s.is_copy_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
+        if (s.fresh_ || s.is_copy_ || s.rescued_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
-        s.protect_from_tidying();
+        s.protect(options);
+        if (s.is_guarded(options) && fs.status_at(s.control(), unmarked_name)) s.was_unmarked_ = true;
         out.state.emplace(std::move(s));
         return out;
     }
@@ -116,12 +123,13 @@ public:
     /// Durably replaces the file that names the snapshot to load at the next start. Blocking.
     result<> write(const snapshot_record& snapshot) const {
         const shared_bytes record = encode_snapshot_record(snapshot);
-        return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_name, record.view()); });
+        return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_file_name, record.view()); });
     }
 
     /// Rewrites the journal with the result of recovery. `synced` is the local tree from the old journal. `known` is
     /// `synced` plus this node's committed proposals, and was the input of recovery. Blocking.
     result<> record(sync::recovered_disk& recovered, const sync::local_tree& synced, sync::known_disk known) const {
+        if (was_unmarked_) LOCKSTEP_TRY(survey(recovered));
         sync::journal_state durable = recovered.state;
         durable.synced = sync::durable_part(recovered.state.synced, synced, known);
         const auto records = sync::compact_journal(durable);
@@ -136,18 +144,25 @@ public:
         return remember_boot();
     }
 
+    /// Durably notes that the marker was lost, so that recovery surveys the root. Call before making the marker again.
+    /// Blocking.
+    result<> note_unmarked() {
+        was_unmarked_ = true;
+        return sync::write_small_file(fs_, control(), unmarked_name, "the marker was made again\n");
+    }
+
+    state_locks<FileSystem>& locks() noexcept { return locks_; }
+    /// The content that `.lockstep/state-path` must have.
+    const std::string& state_path_text() const noexcept { return state_path_text_; }
     directory& marks() const noexcept { return *marks_; }
     std::shared_ptr<journal_type> journal() const noexcept { return journal_; }
     /// The journal of the edits that this node has proposed, or null if its file cannot be used.
     std::shared_ptr<journal_type> proposals() const noexcept { return proposals_; }
 
 private:
-    static constexpr std::string_view journal_name = "synced";
     static constexpr std::string_view proposals_name = "proposed";
     static constexpr std::uint64_t proposals_bytes_min = 1 << 20;  ///< a smaller proposal journal is not compacted
-    static constexpr std::string_view snapshot_name = "snapshot";
-    static constexpr std::string_view boot_name = "boot";
-    static constexpr std::string_view keep_name = ".keep";
+    static constexpr std::string_view unmarked_name = "unmarked";
 
     state_directory(FileSystem& fs, const node_options& options) : fs_(fs), locks_(fs, options) {}
 
@@ -160,19 +175,30 @@ private:
         return storage::write_drawing(write_file, [this] { return storage::draw_on_reserve(fs_, home()); });
     }
 
-    /// Keeps `find -empty -delete` away from the files and directories that the node holds open while it runs. Errors
-    /// are ignored, since the node works without this.
-    void protect_from_tidying() {
-        const auto fill = [this](directory& place, std::string_view name) {
-            if (const auto there = fs_.status_at(place, name); there && there->size != 0) return;
-            auto file = fs_.open_file(place, name, open_mode::create_or_open, 0600);
-            if (!file || !fs_.write_at(*file, 0, as_bytes(std::string_view("in use by lockstep\n")))) return;
-            if (fs_.sync_file(*file)) (void)fs_.sync_directory(place);
-        };
-        fill(home(), sync::lock_name);
-        fill(control(), sync::lock_name);
-        fill(*marks_, keep_name);
-        if (auto chunks = locks_.subdirectory(home(), "chunks")) fill(*chunks, keep_name);
+    /// Whether the node uses the files that deal with other programs' changes.
+    bool is_guarded(const node_options& options) const {
+        return options.state_check_interval != duration::zero() || locks_.is_apart();
+    }
+
+    /// Writes the files that protect the directories from users' commands. Errors are ignored, since the node works
+    /// without these files.
+    void protect(const node_options& options) {
+        state_path_text_ = lockstep::state_path_text(fs_, options.state_directory);
+        protect_from_tidying(fs_, home(), sync::lock_name);
+        protect_from_tidying(fs_, control(), sync::lock_name);
+        protect_from_tidying(fs_, *marks_, keep_file_name);
+        if (is_guarded(options)) write_control_files(fs_, control(), state_path_text_);
+        if (auto chunks = locks_.subdirectory(home(), chunks_directory_name))
+            protect_from_tidying(fs_, *chunks, keep_file_name);
+    }
+
+    /// Finds the entries that vanished together with the marker. Forgets the lost marker once there are none.
+    result<> survey(sync::recovered_disk& recovered) const {
+        auto root = fs_.open_directory(locks_.root_path());
+        if (!root) return root.error();
+        recovered.emptied = sync::survey_root(fs_, *root, recovered.state.synced).emptied;
+        if (recovered.emptied.empty()) (void)fs_.remove_file(control(), unmarked_name);
+        return {};
     }
 
     /// Refuses a file system that lacks features needed to write files safely. Sets `told` to a warning if the file
@@ -205,36 +231,40 @@ private:
     }
 
     /// Reads the identity file, and makes the checks that need no write. The directories need not exist.
-    start_result examine(const node_options& options, disk_id fresh, const start_check& check) {
+    start_result examine(const node_options& options, directory& root, disk_id fresh, const start_check& check) {
         if (auto why = identify(options, fresh); why.code) return why;
-        if (identity_.marked && !is_own_marker(read_marker()))
+        // A directory that contains the state needs no other proof.
+        if (identity_.marked && locks_.is_apart() && !is_own_marker(read_marker()) && !is_known_root(fs_, home(), root))
             return {errc::not_found,
                     locks_.root_path() +
                         " does not contain this node's marker file .lockstep/marker: is its disk mounted?",
                     start_option::directory};
-        if (identity_.configured && locks_.home())
+        if (identity_.configured && locks_.home() && !rescued_)
             if (auto why = read_member_files(fs_, home(), locks_.state_path(), files_); why.code) return why;
         return check ? check(identity_) : start_result{};
     }
 
     start_result identify(const node_options& options, disk_id fresh) {
+        rescued_.reset();
+        if (locks_.home() && is_guarded(options)) {
+            auto rescued = find_rescued_state(fs_, home());
+            if (rescued) return identify_rescued(options, std::move(*rescued), fresh);
+            if (rescued.error() != errc::not_found) return locks_.about_state(rescued.error(), "/rescued: ");
+        }
         auto bytes = locks_.home() ? storage::read_file(fs_, home(), identity_file_name)
                                    : result<byte_buffer>(make_error_code(errc::not_found));
         fresh_ = !bytes;
         if (bytes) {
             auto identity = decode_identity(shared_bytes(std::move(*bytes)));
             if (!identity) return locks_.about_state(identity.error(), "/identity: ");
-            if (identity->node != options.id)
-                return locks_.state_refused(errc::wrong_node, " belongs to node " +
-                                                                  std::to_string(identity->node.value) +
-                                                                  ", not to node " + std::to_string(options.id.value));
+            if (identity->node != options.id) return wrong_node(identity->node, options.id);
             identity_ = std::move(*identity);
             is_copy_ = is_copied_state(fs_, home(), identity_);
             return {};
         }
         if (bytes.error() != errc::not_found) return locks_.about_state(bytes.error(), "/identity: ");
         // The identity file is created before the journal. So if a journal exists, the identity file was lost.
-        if (locks_.home() && fs_.status_at(home(), journal_name))
+        if (locks_.home() && fs_.status_at(home(), journal_file_name))
             return locks_.state_refused(
                 errc::corrupt, std::string("/identity is missing, but the state directory contains a node's journal") +
                                    lost_state_advice);
@@ -242,6 +272,38 @@ private:
         identity_.node = options.id;
         identity_.disk = fresh;
         identity_.configured = enrolled_;
+        return {};
+    }
+
+    start_result wrong_node(node_id stored, node_id wanted) const {
+        return locks_.state_refused(errc::wrong_node, " belongs to node " + std::to_string(stored.value) +
+                                                          ", not to node " + std::to_string(wanted.value));
+    }
+
+    /// Takes the identity from a rescue (rescued_state.hpp). The node continues as if it were restored from a backup:
+    /// missing files are written again. Without its log, it gives up its vote.
+    start_result identify_rescued(const node_options& options, rescued_state rescued, disk_id fresh) {
+        node_identity& identity = rescued.identity;
+        if (identity.node != options.id) return wrong_node(identity.node, options.id);
+        if (!rescued.has_log &&
+            adopt_copied_state(identity, {.is_copy = true, .files = rescued.files}, fresh) == copied_state::newest)
+            return locks_.state_refused(
+                errc::corrupt, std::string(": another program removed or replaced the Raft log") + lost_state_advice);
+        identity.unmatched = true;
+        identity_ = identity;
+        files_ = rescued.files;
+        rescued_ = std::move(rescued);
+        fresh_ = is_copy_ = false;
+        return {};
+    }
+
+    start_result adopt_rescued(std::string& told) {
+        if (!rescued_) return {};
+        if (auto adopted = adopt_rescued_state(fs_, home(), *rescued_); !adopted)
+            return locks_.about_state(adopted.error(), "/rescued: ");
+        told = "another program removed or replaced files in " + locks_.state_path() +
+               ": this node continues with the records that it rescued" +
+               (rescued_->has_log ? "" : ". It has lost its Raft log, so it catches up and does not vote any more");
         return {};
     }
 
@@ -275,7 +337,7 @@ private:
     /// file, which has no `written_to` in version 1.
     std::optional<std::int64_t> mtime_of_first_format_journal() {
         if (fresh_ || identity_.written_to != identity_file{}) return std::nullopt;
-        const auto journal = fs_.status_at(home(), journal_name);
+        const auto journal = fs_.status_at(home(), journal_file_name);
         return journal ? std::optional(journal->mtime_ns) : std::nullopt;
     }
 
@@ -329,6 +391,13 @@ private:
         return line == std::string_view::npos ? std::string_view() : marker.substr(line + 1, id_digits);
     }
 
+    /// Lets later starts recognise the directory without its marker. Only a first start depends on this write, so that
+    /// a full disk does not keep an upgraded node from starting.
+    start_result remember(directory& root) {
+        const auto written = locks_.is_apart() ? remember_root(fs_, home(), root) : result<>();
+        return written || identity_.marked ? start_result{} : locks_.about_state(written.error(), "/root: ");
+    }
+
     /// Writes this node's disk id to `.lockstep/marker`. Precondition: examine() has accepted the directory.
     start_result mark() {
         const std::string wanted = sync::marker_text(identity_.disk), there = read_marker();
@@ -336,6 +405,8 @@ private:
         if (is_own_marker(there))
             if (auto kept = remember_marker(id_in(there)); !kept)
                 return locks_.about_root(kept.error(), "/.lockstep/former: ");
+        if (identity_.marked && !is_own_marker(there))
+            if (auto noted = note_unmarked(); !noted) return locks_.about_root(noted.error(), "/.lockstep/unmarked: ");
         if (auto written = sync::write_small_file(fs_, control(), sync::marker_name, wanted); !written)
             return locks_.about_root(written.error(), "/.lockstep/marker: ");
         // A needless write would make a restored identity file look like an original before handle_copy() has run.
@@ -349,8 +420,8 @@ private:
     start_result open_journal(const node_options& options, opened& out) {
         auto dir = fs_.open_directory_at(home(), "");
         if (!dir) return locks_.about_state(dir.error());
-        journal_ = std::make_shared<journal_type>(fs_, std::move(*dir), std::string(journal_name),
-                                                  locks_.state_path() + "/" + std::string(journal_name));
+        journal_ = std::make_shared<journal_type>(fs_, std::move(*dir), std::string(journal_file_name),
+                                                  locks_.state_path() + "/" + std::string(journal_file_name));
         auto records = journal_->open();
         if (records.damaged) {
             sometimes(probe::journal_begun_anew);
@@ -358,12 +429,12 @@ private:
             out.warning = records.error.detail + ": " + records.error.code.message() +
                           ". Created a new journal. This node compares all its files with the cluster's versions again";
             if (auto begun = journal_->rewrite(sync::compact_journal(out.disk)); !begun)
-                return locks_.about_state(begun.error(), "/" + std::string(journal_name) + ": ");
+                return locks_.about_state(begun.error(), "/" + std::string(journal_file_name) + ": ");
         } else if (records.error.code) {
             return {records.error.code, records.error.detail + ": " + records.error.code.message()};
         } else {
             auto replayed = sync::replay_journal(records.records);
-            if (!replayed) return locks_.about_state(replayed.error(), "/" + std::string(journal_name) + ": ");
+            if (!replayed) return locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": ");
             out.disk = std::move(*replayed);
         }
         journal_->compact_with({options.journal_bytes_min, sync::shorten_journal});
@@ -374,7 +445,7 @@ private:
     /// all files in `disk` for rehashing, since a power failure can change data without changing timestamps.
     bool check_same_boot(sync::journal_state& disk) {
         boot_ = fs_.boot_id();
-        const auto known = storage::read_file(fs_, home(), boot_name);
+        const auto known = storage::read_file(fs_, home(), boot_file_name);
         const bool same = known && !boot_.empty() && as_text(byte_view(*known)) == boot_;
         if (same) boot_.clear();
         else sync::doubt_contents(disk);
@@ -385,7 +456,7 @@ private:
     /// crash in between would make the next start skip the rehashing.
     result<> remember_boot() const {
         if (boot_.empty()) return {};
-        return drawing([this] { return storage::replace_file_durably(fs_, home(), boot_name, as_bytes(boot_)); });
+        return drawing([this] { return storage::replace_file_durably(fs_, home(), boot_file_name, as_bytes(boot_)); });
     }
 
     /// Opens the optional journal of proposed edits, discarding it unless `trusted`. Edits are listed there without an
@@ -407,8 +478,8 @@ private:
     }
 
     start_result read_snapshot(std::optional<snapshot_record>& snapshot) {
-        const std::string name = "/" + std::string(snapshot_name) + ": ";
-        auto bytes = storage::read_file(fs_, home(), snapshot_name);
+        const std::string name = "/" + std::string(snapshot_file_name) + ": ";
+        auto bytes = storage::read_file(fs_, home(), snapshot_file_name);
         if (!bytes && bytes.error() == errc::not_found) return {};
         if (!bytes) return locks_.about_state(bytes.error(), name);
         auto record = decode_snapshot_record(shared_bytes(std::move(*bytes)));
@@ -426,6 +497,9 @@ private:
     member_files files_;
     bool enrolled_ = false;
     std::string boot_;  ///< the boot id for remember_boot(); empty if an earlier run has stored it
+    std::string state_path_text_;
+    std::optional<rescued_state> rescued_;
+    bool was_unmarked_ = false;  ///< the marker was made again, and the root may have been emptied with it
     bool fresh_ = false;
     bool is_copy_ = false;  ///< the state directory is a copy, such as a restored backup
 };

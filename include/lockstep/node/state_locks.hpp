@@ -60,6 +60,27 @@ public:
         return refuse_if_nested();  // again, since another node may have started meanwhile
     }
 
+    /// Creates and locks `.lockstep` again, after users have removed it or its lock file. Fails with busy if another
+    /// node has taken it meanwhile.
+    result<> retake_control(directory& root) {
+        auto made = subdirectory(root, sync::control_directory);
+        if (!made) return made.error();
+        auto& held = is_apart_ ? root_lock_ : state_lock_;
+        held.reset();
+        LOCKSTEP_TRY(lock(&*made, held, /*create=*/true));
+        if (is_apart_) control_ = std::make_shared<directory>(std::move(*made));
+        return {};
+    }
+
+    /// Opens the state directory by its path, and creates it if users have removed it. Takes no lock.
+    result<directory> make_home_again() const {
+        if (auto there = fs_.open_directory(state_path_)) return there;
+        const auto [parent, name] = split_directory_path(state_path_);
+        auto above = fs_.open_directory(parent);
+        if (!above) return above.error();
+        return subdirectory(*above, name);
+    }
+
     /// The state directory and `.lockstep`. Before take_rest(), each is null if it does not exist.
     directory* home() const noexcept { return home_.get(); }
     directory* control() const noexcept { return control_.get(); }

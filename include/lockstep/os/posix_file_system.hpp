@@ -97,6 +97,8 @@ public:
     LOCKSTEP_DECL std::int64_t clock_ns() const noexcept;
     LOCKSTEP_DECL result<lock> lock_file(const directory& dir, std::string_view name);
     LOCKSTEP_DECL bool is_locked(const directory& dir, std::string_view name);
+    LOCKSTEP_DECL bool has_lost_name(const directory& dir, std::string_view name, const file& opened);
+    LOCKSTEP_DECL result<std::string> absolute_path(const std::string& native_path);
 
     // --- files ---
 

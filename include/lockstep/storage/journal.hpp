@@ -178,6 +178,12 @@ public:
         return {};
     }
 
+    /// Whether another program has removed, replaced or shortened the file.
+    bool was_taken_away() {
+        if (!file_ || failed_) return false;
+        const auto held = fs_.status(*file_);
+        return has_lost_name(fs_, dir_, name_, *file_) || (held && held->size < size_);
+    }
     /// The error that all later calls return, if any.
     const error_code& failed() const noexcept { return failed_; }
     /// Size of the file.

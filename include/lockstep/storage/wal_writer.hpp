@@ -184,6 +184,9 @@ private:
             sometimes(probe::failed_sync_ended_log, synced.error() == errc::io_error);
             return failure(synced.error(), name, "cannot sync");
         }
+        // The next start would not find these appends, so they must not count as durable.
+        if (has_lost_name(fs_, dir_, name, *file_))
+            return failure(errc::not_found, name, "another program removed or replaced it");
         offset_ += buffer_.size();
         durable_ = batches_;
         for (const auto& place : unsynced_) result.places.push_back({static_cast<std::uint32_t>(current_), place});

@@ -53,6 +53,12 @@ public:
         return watched;
     }
 
+    /// Call if the directory that start() got was removed. Until then, each flush() causes a full scan.
+    void replace_marks(const directory& marks) {
+        const watch_id before = marks_watch_;
+        if (!broken_ && watch_marks(marks) && marks_watch_ != before) kernel_.remove(before);
+    }
+
     bool add(const std::string& path, const directory& dir) {
         if (broken_) return false;
         check_sharing(path, dir);

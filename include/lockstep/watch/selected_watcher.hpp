@@ -41,6 +41,9 @@ public:
         });
         return polling;
     }
+    void replace_marks(const directory& marks) {
+        if (!polls_) inotify_.replace_marks(marks);
+    }
     bool add(const std::string& path, const directory& dir) { return !polls_ && inotify_.add(path, dir); }
     file_watch add_file(const std::string& path, const directory& parent, std::string_view name, std::uint64_t inode) {
         return polls_ ? file_watch::refused : inotify_.add_file(path, parent, name, inode);

@@ -1,6 +1,6 @@
 // Opens the root: the replicated directory. It may disappear at any time, so each job opens it anew, and checks that
 // the file `.lockstep/marker` has this node's id. A missing or foreign root is an error, and never a reason to propose
-// removals.
+// removals. If users remove the marker of the right directory, node/control_keeper.hpp makes it again.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -23,6 +23,7 @@ inline constexpr std::string_view former_markers_name = "former";  ///< earlier 
 inline constexpr std::string_view staging_name = "staging";
 inline constexpr std::string_view marks_name = "marks";  ///< directory for the files that a watcher's flush() creates
 inline constexpr std::string_view lock_name = "lock";    ///< locked by the node that replicates the directory
+inline constexpr std::string_view git_ignore_name = ".gitignore";
 /// Limit for reading a marker file, since a user may have overwritten it with anything.
 inline constexpr std::size_t marker_bytes_max = 4096;
 inline constexpr std::size_t marker_text_bytes_max = 64;  ///< longest marker that a node writes
@@ -69,6 +70,13 @@ result<> write_small_file(FileSystem& fs, typename FileSystem::directory& direct
     }
     LOCKSTEP_TRY(fs.rename(directory, building, directory, name, rename_mode::replace));
     return fs.sync_directory(directory);
+}
+
+/// Keeps `git add -A` and `git clean -fd` away from a `.lockstep` directory. Errors are ignored, since the node works
+/// without this. Blocking.
+template <file_system FileSystem>
+void hide_from_git(FileSystem& fs, typename FileSystem::directory& control) {
+    if (!fs.status_at(control, git_ignore_name)) (void)write_small_file(fs, control, git_ignore_name, "*\n");
 }
 
 /// Whether the marker has the expected text. Called for each job, so it allocates no memory.

@@ -82,6 +82,8 @@ result<> clear_volume(FileSystem& fs, typename FileSystem::directory& top) {
     if (!cleared && cleared.error() != errc::not_found) return cleared;
     const auto removed = fs.remove_file(*control, volume_identity_name);
     if (!removed && removed.error() != errc::not_found) return removed;
+    const auto gone = fs.remove_directory(top, control_directory);
+    if (gone || gone.error() != errc::not_empty || !fs.remove_file(*control, git_ignore_name)) return gone;
     return fs.remove_directory(top, control_directory);
 }
 

@@ -23,7 +23,8 @@ struct recovered_disk {
     journal_state state;  ///< the corrected local records, and the intents that are still needed
     /// Files in staging that count as users' edits until a check shows otherwise.
     std::vector<displaced_item> displaced;
-    std::set<entry_id> unsynced;  ///< entries that need an fsync before their local records go to the journal
+    std::set<entry_id> unsynced;    ///< entries that need an fsync before their local records go to the journal
+    std::vector<entry_id> emptied;  ///< entries that vanished together with the root's marker
 };
 
 template <file_system FileSystem>

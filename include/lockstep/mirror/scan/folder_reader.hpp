@@ -113,6 +113,10 @@ public:
         if (!finds_unseen_) begin_unseen_pass();
     }
 
+    /// Call with entries that vanished together with the root's marker. Their removals are held, whatever the
+    /// timestamps of their directories say.
+    void hold_removals(const std::vector<entry_id>& entries) { emptied_.insert(entries.begin(), entries.end()); }
+
     /// Requests the scans that each barrier needs. Call after the watcher has delivered its pending hints.
     void scan_for_barrier() {
         // Always check the root. If it was unmounted without an event, the barrier would otherwise see no changes and
@@ -315,6 +319,7 @@ private:
         files_read_ += result.files_read;
         bool learned = false;
         for (auto& found : result.findings) {
+            doubt_removal(found);
             if (found.what == sync::finding::kind::large) {
                 read_large(std::move(found), generation, in_background);
                 continue;
@@ -327,6 +332,7 @@ private:
             if (!told.contains(target.path)) tracker_.found_as_known(target.path);
         for (const auto& found : result.complete) tracker_.found_complete(found);
         tracker_.scan_ended();
+        std::erase_if(emptied_, [this](entry_id id) { return tracker_.held().contains(id); });
         reports_.held(tracker_);
         reports_.coarse(result.coarse_volumes);
         // Retry postponed writes only if the scan led to a proposal or a new stat result. Otherwise they would fail
@@ -334,6 +340,17 @@ private:
         if (callbacks_.collect() || learned) callbacks_.plan_deferred();
         records_.write(tracker_, !lacks_records_);
         callbacks_.ended();
+    }
+
+    /// Applies hold_removals() to a finding.
+    void doubt_removal(sync::finding& found) {
+        if (!emptied_.contains(found.entry)) return;
+        if (found.what != sync::finding::kind::vanished) {
+            emptied_.erase(found.entry);
+        } else if (found.missing == sync::hold::none || found.missing == sync::hold::unexplained) {
+            found.missing = sync::hold::unexplained;
+            found.older = true;  // hold it at once: an earlier scan may have seen evidence of a removal
+        }
     }
 
     /// Schedules a new listing of the directory at `path`, because something changed in it.
@@ -455,6 +472,7 @@ private:
     barrier_scans barrier_scans_;
     waiting_links links_;
     incomplete_moves moves_;
+    std::set<entry_id> emptied_;                   ///< entries from hold_removals() that are not held yet
     std::vector<unique_function<void()>> unseen_;  ///< callers that wait for the next pass of find_unseen_changes()
     bool finds_unseen_ = false;
     /// True from start_without_records() until every file has been read once.

@@ -10,6 +10,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <climits>
+#include <cstdlib>
 #include <limits>
 
 namespace lockstep::os {
@@ -192,6 +194,21 @@ LOCKSTEP_DECL bool posix_file_system::is_locked(const directory& dir, std::strin
     const auto opened = open_file(dir, name, open_mode::read, 0);
     struct ::flock whole = detail::whole_file;
     return opened && ::fcntl(opened->native_handle(), F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
+}
+
+LOCKSTEP_DECL bool posix_file_system::has_lost_name(const directory& dir, std::string_view name, const file& opened) {
+    struct ::stat named {};
+    if (::fstatat(dir.native_handle(), std::string(name).c_str(), &named, AT_SYMLINK_NOFOLLOW) != 0)
+        return errno == ENOENT;
+    struct ::stat held {};
+    return ::fstat(opened.native_handle(), &held) == 0 && held.st_ino != named.st_ino;
+}
+
+LOCKSTEP_DECL result<std::string> posix_file_system::absolute_path(const std::string& native_path) {
+    std::string path(PATH_MAX, '\0');
+    if (::realpath(native_path.c_str(), path.data()) == nullptr) return file_error(errno);
+    path.resize(path.find('\0'));
+    return path;
 }
 
 }  // namespace lockstep::os
