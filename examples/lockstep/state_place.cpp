@@ -161,12 +161,12 @@ found_state find_state(const std::string& directory) {
     if (holds_state(control)) return {what::inside, directory, control};
     const std::string named = named_state(directory);
     if (!named.empty() && is_forbidden(named)) return {what::unreadable, directory, named};
-    if (holds_state(named)) {
-        const std::string last = recorded_directory(named);
-        const bool is_copy = !last.empty() && !is_same(last, directory) && is_same(named_state(last), named);
-        return {is_copy ? what::copied : what::apart, directory, named, last};
-    }
+    const std::string last = holds_state(named) ? recorded_directory(named) : "";
+    const bool is_copy = !last.empty() && !is_same(last, directory) && is_same(named_state(last), named);
+    if (holds_state(named) && !is_copy) return {what::apart, directory, named};
+    // The directory's own state counts even if `rsync` has brought the `.lockstep` of another directory.
     if (const fs::path place = default_place(directory); holds_state(place)) return {what::apart, directory, place};
+    if (is_copy) return {what::copied, directory, named, last};
     const bool was_used = !named.empty() || is_there(control / lockstep::sync::marker_name);
     return {was_used ? what::gone : what::none, directory, named};
 }

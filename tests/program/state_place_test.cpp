@@ -61,7 +61,7 @@ TEST_CASE("a renamed directory keeps its state, and a new one under the old name
     CHECK(m.states().size() == 2);
 }
 
-TEST_CASE("a directory that has lost its .lockstep founds no second cluster") {
+TEST_CASE("an empty directory in the place of a replicated one founds no second cluster") {
     scratch s;
     machine m(s);
     first_run(m);
@@ -86,6 +86,10 @@ TEST_CASE("a copy of the directory neither takes nor moves the original's state"
     m.dir = copy;
     CHECK(first_run(m) != key);
     m.dir = original;
+    fs::remove_all(original / ".lockstep");
+    CHECK(first_run(m) == key);
+    fs::remove_all(original / ".lockstep");
+    copy_all(s, copy / ".lockstep", original);
     CHECK(first_run(m) == key);
 }
 
