@@ -69,8 +69,9 @@ private:
 
     /// Does nothing if reconfigured() has answered already, as it usually has.
     void ended(const public_key& key, const change_result& result) {
-        if (result.outcome != change_result::what::refused)
-            return reply(key, {join_verdict::waiting, result.text.empty() ? "the inviter to catch up" : result.text});
+        // The leader's answer can arrive before its configuration. reconfigured() then answers a moment later.
+        if (result.outcome == change_result::what::done) return;
+        if (result.outcome == change_result::what::waiting) return reply(key, {join_verdict::waiting, result.text});
         given_.refused(key);
         reply(key, {join_verdict::refused, result.text});
     }
