@@ -59,12 +59,13 @@ std::string room_warning(const std::string& state, std::uint64_t needed) {
 std::vector<lockstep::report> first_copy::update(const lockstep::node_status& status, lockstep::time_point now) {
     using level = lockstep::report::level;
     std::vector<lockstep::report> lines;
+    if (status.members.list.empty()) return lines;
     if (!is_joining(status)) {
         if (next_line_) lines.push_back({level::info, "the first copy is complete: " + files_text(status)});
         next_line_.reset();
         return lines;
     }
-    if (!next_line_) next_line_ = now + interval;
+    if (!next_line_) begin(now);
     if (std::string warning = warned_ ? "" : room_warning(state_, status.fetching); !warning.empty()) {
         lines.push_back({level::warning, std::move(warning)});
         warned_ = true;

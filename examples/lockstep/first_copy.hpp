@@ -24,6 +24,9 @@ public:
 
     explicit first_copy(std::string state) : state_(std::move(state)) {}
 
+    /// Call it if the node has just joined. A small copy may be complete before an update() sees it under way.
+    void begin(lockstep::time_point now) { next_line_ = now + interval; }
+
     /// Call it about once a second. Returns nothing on a node that is not joining.
     std::vector<lockstep::report> update(const lockstep::node_status& status, lockstep::time_point now);
 

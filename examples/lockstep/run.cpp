@@ -142,6 +142,7 @@ private:
             write(level::warning, why + ". Commands reach this node only with --admin, and cannot change members");
         }
         if (first_size_) tell_state_place();
+        if (first_size_ && !settings_.node.join.empty()) first_copy_.begin(rt_.now());
         watch();
         write(level::info, serving_text());
     }
