@@ -42,7 +42,8 @@ TEST_CASE("a node that ran alone invites once it has an address, and the newcome
     CHECK(tree_of(one.dir) == tree_of(two.dir));
     CHECK(tree_of(one.dir).size() == 4);
     CHECK(text_of(two.dir / "both") == "of one");
-    CHECK(mentions(one.ask({"status"}), "node 2 (learner): in sync\n\nLinks are encrypted."));
+    const std::string settled = "node 2 (learner): in sync\n\nLinks are encrypted.";
+    CHECK(within(seconds(10), [&] { return mentions(one.ask({"status"}), settled); }));
     CHECK(within(seconds(10), [&] { return mentions(two.node->said(), "node 2 info: the first copy is complete"); }));
 
     two.stop();
