@@ -11,6 +11,7 @@
 #include <lockstep/codec/impl/command.ipp>
 #include <lockstep/codec/impl/configuration_at.ipp>
 #include <lockstep/codec/impl/envelope.ipp>
+#include <lockstep/codec/impl/member_messages.ipp>
 #include <lockstep/codec/impl/node_messages.ipp>
 #include <lockstep/codec/impl/state.ipp>
 #include <lockstep/codec/impl/tree_snapshot.ipp>
