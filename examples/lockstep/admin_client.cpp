@@ -4,7 +4,7 @@
 #include "state_place.hpp"
 #include "status_text.hpp"
 
-#include <lockstep/http/admin_socket.hpp>
+#include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/connect_to_any.hpp>
 
 #include <boost/asio/generic/stream_protocol.hpp>

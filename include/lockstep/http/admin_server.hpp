@@ -22,7 +22,7 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/http/admin_connection.hpp>
 #include <lockstep/http/admin_hooks.hpp>
-#include <lockstep/http/admin_socket.hpp>
+#include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/asio_streams.hpp>
 
 #include <boost/asio/io_context.hpp>
