@@ -125,14 +125,20 @@ TEST_CASE("a newcomer swaps places with a dead voter in one step, and the dead o
 
 TEST_CASE("voters change only if both sets have a majority that answers with its listed disks") {
     moves m({1, 2, 3});
+    REQUIRE(m.remove(2).empty());
     if (GENERATE(true, false)) m.down(3);
     else m.of(3).disk = disk_id::from(3, 2);
-    REQUIRE(m.remove(2).empty());
     CHECK(m.settle() == "node 3 to answer and vote");
     CHECK(m.voters() == ids{1, 2, 3});
+}
+
+TEST_CASE("a removal that would leave no majority is refused, and does not come back later") {
+    moves m({1, 2, 3});
+    m.down(3);
+    CHECK(m.remove(2) == "without node 2, the voters would need node 3 to answer and vote");
     REQUIRE(m.remove(3).empty());
     CHECK(m.settle().empty());
-    CHECK(m.members() == ids{1});
+    CHECK(m.members() == ids{1, 2});
 }
 
 TEST_CASE("a member is dropped only after a majority holds every content, and it has sent its edits") {

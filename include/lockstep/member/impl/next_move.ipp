@@ -13,6 +13,19 @@ namespace lockstep {
 
 namespace detail {
 
+/// The voters of the set that do not answer, or answer with a disk that does not vote.
+inline std::vector<node_id> absent(const raft::voter_set& voters, const progress_map& progress) {
+    std::vector<node_id> nodes;
+    for (const auto& [node, disk] : voters)
+        if (const auto p = progress.find(node); p == progress.end() || !p->second.answers || p->second.disk != disk)
+            nodes.push_back(node);
+    return nodes;
+}
+
+inline bool has_majority(const raft::voter_set& voters, const progress_map& progress) {
+    return 2 * absent(voters, progress).size() < voters.size();
+}
+
 /// Computes one move. Each step either changes `next_`, or notes what it waits for and lets the later steps try.
 class move_planner {
 public:
@@ -38,15 +51,6 @@ private:
     }
     bool is_leaving(node_id node) const { return next_.members.at(node).goal == raft::member_goal::gone; }
 
-    /// The voters of the set that do not answer, or answer with a disk that does not vote.
-    std::vector<node_id> absent(const raft::voter_set& voters) const {
-        std::vector<node_id> nodes;
-        for (const auto& [node, disk] : voters)
-            if (!of(node).answers || of(node).disk != disk) nodes.push_back(node);
-        return nodes;
-    }
-    bool has_majority(const raft::voter_set& voters) const { return 2 * absent(voters).size() < voters.size(); }
-
     /// Whether a learner could vote without holding up commits.
     bool is_ready(node_id node) {
         const member_progress& p = of(node);
@@ -71,11 +75,13 @@ private:
         std::erase_if(next_.voters, [this](const auto& voter) { return is_leaving(voter.first); });
         replace();
         fill_up();
-        if (next_.voters == present_.voters || (has_majority(present_.voters) && has_majority(next_.voters))) return;
+        if (next_.voters == present_.voters ||
+            (has_majority(present_.voters, progress_) && has_majority(next_.voters, progress_)))
+            return;
         // A joint entry cannot be taken back, so it is not written unless it can commit.
-        const auto& lacking = has_majority(present_.voters) ? next_.voters : present_.voters;
+        const auto& lacking = has_majority(present_.voters, progress_) ? next_.voters : present_.voters;
         waits_.push_back(lacking.empty() ? "a node that can vote"
-                                         : nodes_text(absent(lacking)) + " to answer and vote");
+                                         : nodes_text(absent(lacking, progress_)) + " to answer and vote");
         next_ = present_;
     }
 
@@ -98,7 +104,7 @@ private:
         const std::size_t voters = next_.voters.size();
         const auto is_in_reach = [&](std::size_t size) { return voters < size && voters + learners.size() >= size; };
         if (std::ranges::none_of(automatic_sizes, is_in_reach)) return;
-        if (const auto silent = absent(next_.voters); !silent.empty())
+        if (const auto silent = absent(next_.voters, progress_); !silent.empty())
             return waits_.push_back(nodes_text(silent) + " to answer and vote");
         std::erase_if(learners, [this](node_id node) { return !is_ready(node); });
         const auto size = std::ranges::find_if(automatic_sizes, is_in_reach);
@@ -147,7 +153,8 @@ inline granted_request grant_add(raft::configuration c, const change_request& re
     return {std::move(c), {}};
 }
 
-inline granted_request grant_remove(raft::configuration c, const change_request& request) {
+inline granted_request grant_remove(raft::configuration c, const change_request& request,
+                                    const progress_map& progress) {
     const auto found = c.members.find(request.node);
     if (found == c.members.end()) {
         if (is_fulfilled(c, request)) return {};
@@ -159,8 +166,16 @@ inline granted_request grant_remove(raft::configuration c, const change_request&
     }
     if (found->second.goal == raft::member_goal::gone) return {};
     found->second.goal = raft::member_goal::gone;
-    const auto stays = [&](const auto& voter) { return c.members.at(voter.first).goal != raft::member_goal::gone; };
-    if (std::ranges::none_of(c.voters, stays)) return {std::nullopt, node_text(request.node) + " is the last voter"};
+    if (!c.voters.contains(request.node)) return {std::move(c), {}};
+    // A goal cannot be withdrawn, so one that could only wait is refused. It is probably the wrong id.
+    raft::voter_set staying = c.voters;
+    std::erase_if(staying,
+                  [&](const auto& voter) { return c.members.at(voter.first).goal == raft::member_goal::gone; });
+    if (staying.empty()) return {std::nullopt, node_text(request.node) + " is the last voter"};
+    if (!has_majority(c.voters, progress)) return {std::nullopt, {}, "a majority of the voters"};
+    if (!has_majority(staying, progress))
+        return {std::nullopt, "without " + node_text(request.node) + ", the voters would need " +
+                                  nodes_text(absent(staying, progress)) + " to answer and vote"};
     return {std::move(c), {}};
 }
 
@@ -179,7 +194,7 @@ LOCKSTEP_DECL bool awaits_drop(const raft::configuration& present) {
 LOCKSTEP_DECL granted_request grant(const raft::configuration& present, const change_request& request,
                                     const progress_map& progress) {
     return request.kind == change_request::what::add ? detail::grant_add(present, request, progress)
-                                                     : detail::grant_remove(present, request);
+                                                     : detail::grant_remove(present, request, progress);
 }
 
 LOCKSTEP_DECL bool is_fulfilled(const raft::configuration& committed, const change_request& request) {
