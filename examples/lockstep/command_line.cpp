@@ -63,7 +63,9 @@ void add_run(CLI::App& app, command_line& line) {
     command.add_option("--log-level", given.log_level,
                        "debug (also logs each change), info, warning or error (default: info)");
     add_text(command, "--id", given.id, "for an open cluster, without keys: this node's id, a positive integer");
-    command.add_option("--peer", given.peers, "with --id: ID=HOST:PORT of another node; once for each other node")
+    command
+        .add_option("--peer", given.peers,
+                    "ID=HOST:PORT of another node: with --id, once for each; without, of a member that has moved")
         ->allow_extra_args(false);
     command.add_flag("--insecure", given.insecure,
                      "allow addresses other than loopback for --admin and in an open cluster; these connections are "

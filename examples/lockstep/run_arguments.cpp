@@ -72,9 +72,8 @@ std::string read_invitation(const std::string& text, std::string& out) {
     return {};
 }
 
-/// --id and --peer make an open cluster. The other nodes have keys.
+/// --id makes an open cluster. The other nodes have keys.
 std::string check_kind(const run_arguments& given) {
-    if (!given.id && !given.peers.empty()) return "--id is required with --peer (a positive integer)";
     if (given.id && (given.join || given.advertise))
         return std::string(given.join ? "--join" : "--advertise") +
                " is for a cluster with keys, which chooses the id itself: omit --id";
@@ -111,7 +110,7 @@ std::string check_peers(const run_arguments& given, run_settings& out) {
         lockstep::peer_address peer;
         address where;
         if (auto wrong = read_peer(text, peer, where); !wrong.empty()) return wrong;
-        if (!given.insecure && !is_loopback(where.host)) return "--peer " + text + refused_open;
+        if (given.id && !given.insecure && !is_loopback(where.host)) return "--peer " + text + refused_open;
         if (peer.node == out.node.id)
             return "--peer " + text + ": that is this node's own --id; list only the other nodes";
         if (!ids.insert(peer.node.value).second)

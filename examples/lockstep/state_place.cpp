@@ -187,12 +187,14 @@ std::string place_state(const std::string& directory, lockstep::node_options& no
     const found_state found = find_state(directory);
     const bool is_given = !node.state_directory.empty();
     if (node.id != lockstep::no_node) return is_given ? "" : check_start_with_id(found);
+    const fs::path state = is_given ? node.state_directory : found.state;
+    if (!node.peers.empty() && (state.empty() || !is_there(state / "members")))
+        return "--id is required with --peer, unless the node is a member of a cluster with keys";
     if (!is_given && found.kind == found_state::what::none) return place_new_state(directory, node);
     if (auto wrong = is_given ? check_given_state(found, node.state_directory) : found.problem(); !wrong.empty())
         return wrong;
     if (!is_given && found.kind == found_state::what::apart) node.state_directory = found.state;
     // Without --id, any address is allowed. That must not open the links of a cluster without keys.
-    const fs::path state = is_given ? node.state_directory : found.state;
     if (!holds_state(state) || is_there(state / "key")) return {};
     return "the state in " + state.string() +
            " has no key. Start a node of an open cluster with its --id and --peer, or "

@@ -135,3 +135,18 @@ TEST_CASE("a removal without a majority says what it waits for, and the survivor
     CHECK(c.one.ask({"status"}).starts_with("In sync: the only node holds 1 file"));
     check_refused(c.one.command({"member", "remove", "1"}, c.one.dir), {"voter"});
 }
+
+TEST_CASE("members whose addresses have all changed find each other through --peer") {
+    scratch s;
+    machine one(s, "one"), two(s, "two");
+    one.found();
+    two.join(one.invitation());
+    two.barrier();
+    for (machine* m : {&two, &one}) m->stop();
+    for (machine* m : {&one, &two}) m->listen = free_address();
+    one.found();
+    two.start({"--listen", two.listen, "--peer", "1=" + one.listen});
+    two.write("file", "x");
+    two.barrier();
+    CHECK(text_of(one.dir / "file") == "x");
+}

@@ -22,7 +22,7 @@ struct node_options {
     /// start only, and only if no other node has newer state.
     bool state_moved = false;
     std::string listen;               ///< "host:port"
-    std::vector<peer_address> peers;  ///< the other members, at most 8
+    std::vector<peer_address> peers;  ///< the other founders, at most 8; later it only overrides addresses
     watcher_choice watcher = watcher_choice::automatic;
     raft::options raft;
     /// The newest log format that the node reads and writes. An older format keeps a downgrade possible.
