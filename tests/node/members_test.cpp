@@ -2,8 +2,10 @@
 #include <tests/node/replicated_cluster.hpp>
 
 #include <filesystem>
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 using namespace replicated_test;
 using namespace std::chrono_literals;
@@ -43,12 +45,15 @@ struct keyed_cluster : cluster {
         o.id = no_node;
         o.join = join;
         if (!listen.empty()) o.listen = listen;
+        if (adjust) std::exchange(adjust, {})(o);
         return *start(machine, std::move(o)).started;
     }
     std::string invite(std::uint64_t machine, node_id replaces = no_node) {
         REQUIRE(rt.run_until([&] { return at(machine).node->leader() != no_node; }));
         return at(machine).node->invite(replaces).invitation;
     }
+
+    std::function<void(replicated_options&)> adjust;  ///< changes the options of the next start
 };
 
 change_result change(cluster& c, std::uint64_t machine, member_change::what kind, std::uint64_t node) {
@@ -262,4 +267,68 @@ TEST_CASE("an open cluster removes a member, and then starts with its old or its
     CHECK(roles(c, 2) == "1 2");
     REQUIRE_FALSE(c.start(3).started->code);
     CHECK(c.rt.run_until([&] { return c.at(3).node->failed(); }));
+}
+
+TEST_CASE("a learner stops if the only voter returns with an older state") {
+    keyed_cluster c(2);
+    REQUIRE(commits(c, 2));
+    c.rt.advance(1s);
+    c.members.erase(1);
+    c.copy(1, "backup");
+    REQUIRE_FALSE(c.run(1).code);
+    REQUIRE(commits(c, 2));
+    c.members.erase(1);
+    c.put_back(1, "backup");
+    c.adjust = [](replicated_options& o) { o.state_moved = true; };
+    REQUIRE_FALSE(c.run(1).code);
+    REQUIRE(c.rt.run_until([&] { return c.at(2).node->failed(); }, 1min));
+    CHECK(c.at(2).observer.tell("node 1 was restored from a backup, and lacks edits that this node has"));
+}
+
+TEST_CASE("the only voter can move with its state") {
+    keyed_cluster c(2);
+    REQUIRE(commits(c, 2));
+    c.members.erase(1);
+    c.copy(1, "moved");
+    c.put_back(1, "moved");
+    c.adjust = [](replicated_options& o) { o.state_moved = true; };
+    REQUIRE_FALSE(c.run(1).code);
+    CHECK(commits(c, 2));
+}
+
+TEST_CASE("a restored learner that became a voter keeps its vote when its state is declared up to date") {
+    keyed_cluster c(2);
+    REQUIRE(commits(c, 2));
+    c.members.erase(2);
+    c.copy(2, "backup");
+    c.put_back(2, "backup");
+    REQUIRE_FALSE(c.run(2).code);
+    REQUIRE_FALSE(c.run(3, c.invite(1)).code);
+    REQUIRE(becomes(c, 2, "1 2 3"));
+    c.rt.advance(1s);
+    c.adjust = [](replicated_options& o) { o.state_moved = true; };
+    REQUIRE_FALSE(c.run(2).code);
+    c.members.erase(3);
+    CHECK(commits(c, 2));
+}
+
+TEST_CASE("members that have all moved find each other if each is told one address") {
+    keyed_cluster c(3);
+    c.members.clear();
+    REQUIRE_FALSE(c.run(1, {}, "moved1").code);
+    for (const std::uint64_t machine : {2u, 3u}) {
+        c.adjust = [](replicated_options& o) { o.peers = {{node_id(1), "moved1"}}; };
+        REQUIRE_FALSE(c.run(machine, {}, "moved" + std::to_string(machine)).code);
+    }
+    c.rt.advance(10s);
+    c.members.erase(1);
+    CHECK(commits(c, 2));
+}
+
+TEST_CASE("a member that starts without an address uses its stored one, and can invite") {
+    keyed_cluster c(2);
+    c.rt.advance(1s);
+    c.adjust = [](replicated_options& o) { o.listen.clear(); };
+    REQUIRE_FALSE(c.run(1).code);
+    CHECK_FALSE(c.run(3, c.invite(1)).code);
 }

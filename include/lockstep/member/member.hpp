@@ -328,6 +328,8 @@ public:
     static std::string text_of(const storage_error& error) { return error.detail + " (" + error.code.message() + ")"; }
 
 private:
+    static constexpr std::uint64_t terms_skipped = 100'000;
+
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
     // --- starting ----------------------------------------------------------------------------------------------------
@@ -370,6 +372,9 @@ private:
     }
 
     start_result open_membership() {
+        if (options_.listen.empty() && with_.files.members)
+            if (const auto& all = with_.files.members->value.members; all.size() > 1 && all.contains(options_.id))
+                options_.listen = all.at(options_.id).address;
         membership::stored stored{own_address(), {}, {}, logged_};
         if constexpr (can_have_keys)
             if (with_.files.key) stored.key = streams_.set_key(*with_.files.key);
@@ -385,8 +390,6 @@ private:
         if (known.is_keyed() && !with_.files.key)
             return {errc::corrupt, options_.directory + "/key is missing" + new_state_advice};
         linked_ = membership_.peers();
-        if (options_.listen.empty() && known.has_changed() && !linked_.empty())
-            options_.listen = known.committed().value.members.at(options_.id).address;
         if (options_.listen.empty() && !linked_.empty())
             return {errc::address_invalid, "a node with peers needs an address to listen on", start_option::listen};
         if constexpr (can_change_members)
@@ -481,8 +484,12 @@ private:
             fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")");
         };
         callbacks.reconfigured = [this] { reconfigured(); };
-        const raft::initial_state initial =
+        raft::initial_state initial =
             membership_.initial(recovered_, with_.snapshot, rt_.random(), with_.configuration, std::move(logged_));
+        // The only voter may have used later terms after this copy was made. If it used one again, its learners could
+        // not tell its new entries from the lost ones.
+        if (with_.copy_reported && membership_.is_quorum({options_.id}) && !linked_.empty())
+            initial.hard = {initial.hard.term + terms_skipped + rt_.random() % terms_skipped, no_node};
         replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft, initial, std::move(callbacks));
         membership_.tell_all();
         callbacks_.begun();
@@ -578,6 +585,11 @@ private:
         if (!replica_ || m.from != from) return;
         if (!records_.is_configured() && raft::carries_configuration(m) && !may_store_configurations())
             return;  // it is sent again
+        if (contradicts_committed(replica_->core(), m))
+            return fail(node_text(from) +
+                        " was restored from a backup, and lacks edits that this node has: this node "
+                        "stops, and keeps its files. Joining again merges them" +
+                        new_state_advice);
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(from, m.term, *answer);
         if (callbacks_.intercept) callbacks_.intercept(std::move(m));
         else step(std::move(m));

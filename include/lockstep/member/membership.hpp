@@ -158,7 +158,10 @@ public:
         return "a voting majority: no leader can be elected, because " + nodes_text(non_voting) +
                " cannot vote with a new or restored state directory. If no node has newer data, start each restored "
                "node once with " +
-               std::string(option);
+               std::string(option) +
+               (known_.newest().members.size() > voter_count()
+                    ? ". A learner may have newer files, so compare them first"
+                    : "");
     }
 
     /// The newest log format that every member can read. `own` is the newest that this node can read. A peer that has

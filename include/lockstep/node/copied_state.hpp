@@ -84,6 +84,7 @@ enum class copied_state : std::uint8_t {
     none,    ///< not a copy, or a copy that was handled before
     older,   ///< possibly outdated: the node gets a new disk id and does not vote
     newest,  ///< up to date: the node keeps the disk id that the cluster knows, and with it its vote
+    alone,   ///< it lists no other member: the node keeps its vote, in a new cluster
 };
 
 struct state_origin {
@@ -98,18 +99,24 @@ struct state_origin {
 /// `moved` is set, or its stored cluster has only this node. Unless the result is `none`, the caller must write the
 /// identity file.
 inline copied_state adopt_copied_state(node_identity& identity, const state_origin& origin, disk_id fresh) {
-    const bool returns = !origin.is_copy && origin.moved && !identity.copied_from.empty();
+    // A learner that was restored may have become a voter with its new disk id.
+    const auto& members = origin.files.members;
+    const bool had_vote =
+        !identity.copied_from.empty() && (!members || members->value.is_voter(identity.node, identity.copied_from));
+    const bool returns = !origin.is_copy && origin.moved && had_vote;
     if (!origin.is_copy && !returns) return copied_state::none;
     const bool is_alone = identity.founding && lists_only_itself(identity, origin.files);
     // The copy may be older than the first invitation. Under its old id, it would lead a second cluster of that name.
-    if (is_alone && identity.configured && !origin.moved) identity.founding->cluster = cluster_id{fresh.bytes};
+    const bool founds = is_alone && identity.configured && !origin.moved;
+    if (founds) identity.founding->cluster = cluster_id{fresh.bytes};
     if (origin.moved || is_alone) {
-        if (!identity.copied_from.empty()) identity.disk = std::exchange(identity.copied_from, {});
-        return copied_state::newest;
+        if (had_vote) identity.disk = identity.copied_from;
+        identity.copied_from = {};
+        return founds ? copied_state::alone : copied_state::newest;
     }
     // Save the old disk id, so that a later start with `moved` can restore it. A node that never joined a cluster has
     // no vote to regain.
-    if (identity.founding && identity.copied_from.empty()) identity.copied_from = identity.disk;
+    if (identity.founding && !had_vote) identity.copied_from = identity.disk;
     identity.disk = fresh;
     return copied_state::older;
 }
@@ -119,6 +126,9 @@ inline copied_state adopt_copied_state(node_identity& identity, const state_orig
 inline std::string copied_state_text(copied_state what, const std::string& where, node_id node,
                                      std::string_view option) {
     const std::string id = "node " + std::to_string(node.value);
+    if (what == copied_state::alone)
+        return where + " was restored from a backup or copied, and lists no other member: " + id +
+               " is a cluster of its own. Members that joined after the copy was made are refused";
     if (what == copied_state::newest)
         return where + " was moved or restored: " + id +
                " treats this state directory as up to date, not as an old backup. Later starts do not need " +

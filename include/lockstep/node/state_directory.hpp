@@ -286,7 +286,7 @@ private:
         node_identity& identity = rescued.identity;
         if (identity.node != options.id) return wrong_node(identity.node, options.id);
         if (!rescued.has_log &&
-            adopt_copied_state(identity, {.is_copy = true, .files = rescued.files}, fresh) == copied_state::newest)
+            adopt_copied_state(identity, {.is_copy = true, .files = rescued.files}, fresh) != copied_state::older)
             return locks_.state_refused(
                 errc::corrupt, std::string(": another program removed or replaced the Raft log") + lost_state_advice);
         identity.unmatched = true;
