@@ -3,12 +3,15 @@
 // simulate folders (simulation.cpp) and state machines (replicated/replicated_cluster.hpp).
 #pragma once
 
+#include <sim/checkers/admitted_keys.hpp>
+#include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/consensus_checkers.hpp>
 #include <sim/checkers/idle_cluster.hpp>
 #include <sim/expectation.hpp>
 #include <sim/faults/attendant.hpp>
 #include <sim/faults/next_leader.hpp>
 #include <sim/machine/machine.hpp>
+#include <sim/members/unfinished_change.hpp>
 #include <sim/run_result.hpp>
 #include <sim/scenario.hpp>
 #include <sim/trace/state_trace.hpp>
@@ -41,7 +44,12 @@ public:
     cluster(scenario what, run_hooks hooks)
         : what_(std::move(what)), hooks_(std::move(hooks)), w_(what_.seed), links_(w_, links_of(what_.tuned)),
           network_(w_, links_, what_.tuned.network), messages_(w_, links_, what_.tuned.frames),
-          consensus_(w_, members_of(what_), what_.tuned.node.raft),
+          consensus_(w_, founders_of(what_), what_.tuned.node.raft, spares_of(what_)),
+          census_(consensus_.record(), founders_of(what_)), in_force_(consensus_.record(),
+                                                                      [this](node_id id) {
+                                                                          const Program* p = program_of(id);
+                                                                          return p ? p->core() : nullptr;
+                                                                      }),
           idle_(w_, consensus_.record(), what_.tuned.node.raft, what_.tuned.transport.ping_interval,
                 what_.tuned.network.split_one_in) {
         message_network* messages = what_.tuned.messages ? &messages_ : nullptr;
@@ -54,6 +62,10 @@ public:
         leave_some_out();
         consensus_.seen().add(idle_);
         faults_->disks().set_founded([this] { return consensus_.record().committed().index != log_index{}; });
+        faults_->disks().set_voters([this] { return census_.voters(); });
+        w_.add_checker(in_force_);
+        consensus_.seen().add(admitted_);
+        if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });
         attendant_ = std::make_unique<attendant>(w_, *faults_);
         if (hooks_.after_event) w_.set_after_event(hooks_.after_event);
         if (hooks_.prepare) hooks_.prepare(w_);
@@ -96,11 +108,12 @@ public:
         return machines_[i]->running() ? programs_[i] : nullptr;
     }
     const std::vector<std::unique_ptr<machine>>& machines() const noexcept { return machines_; }
-    /// Returns any node that considers itself the leader, or no_node.
+    /// Returns any member that considers itself the leader, or no_node.
     node_id leader() const {
         for (const auto& m : machines_) {
             const Program* p = program_of(m->id());
-            if (p && p->core() && p->core()->state_role() == raft::role::leader) return m->id();
+            if (p && p->core() && p->core()->state_role() == raft::role::leader && !census_.is_removed(m->id()))
+                return m->id();
         }
         return no_node;
     }
@@ -130,6 +143,8 @@ protected:
         const Program* p = program_of(id);
         return {p ? p->core() : nullptr, 0, 0};
     }
+    /// Whether a node that stops itself for this reason is right to do so, and must stay down.
+    virtual bool is_meant_to_stop(machine&, const std::string& /*why*/) { return false; }
     /// Whether a client received the answer to the operation with this number.
     virtual bool is_answered(std::uint64_t) const { return false; }
 
@@ -141,6 +156,10 @@ protected:
         for (const auto& m : machines_) consensus_.watch(*m, state);
     }
     const raft_record& record() const noexcept { return consensus_.record(); }
+    census& members() noexcept { return census_; }
+    const census& members() const noexcept { return census_; }
+    /// `w` must outlive the run.
+    void add_witness(witness& w) { consensus_.seen().add(w); }
     /// Sets the observers of sent and received messages other than Raft messages.
     void watch_messages(observations::other_function said, observations::other_function heard) {
         consensus_.seen().on_other_said = std::move(said);
@@ -149,6 +168,9 @@ protected:
 
     /// Whether the majority currently has to settle without this node.
     bool is_left_out(node_id id) const { return left_out_.contains(id); }
+    bool are_some_left_out() const noexcept { return !left_out_.empty(); }
+    /// Whether the cluster has to settle with this node now.
+    bool takes_part(node_id id) const { return census_.is_present(id) && !is_left_out(id); }
     /// Lists, as text, the nodes that `from` cannot reach.
     std::string out_of_reach(node_id from) const {
         std::string text;
@@ -187,7 +209,7 @@ protected:
             hooks_.log(std::to_string(w_.now().time_since_epoch().count() / 1'000'000) + " ms, node " +
                        std::to_string(m.id().value) + ": " + r.text);
         if (hooks_.trace) hooks_.trace->record(trace_lane::of(m.id()), traced::report, r.text);
-        if (r.severity == report::level::fatal) stopped(m, r.text);
+        if (r.severity == report::level::fatal && !is_meant_to_stop(m, r.text)) stopped(m, r.text);
     }
 
     /// Handles a node that stopped itself. If an injected fault explains the stop, the attendant restarts the node.
@@ -213,12 +235,6 @@ protected:
     std::unique_ptr<fault_plan> faults_;
 
 private:
-    static std::vector<node_id> members_of(const scenario& what) {
-        std::vector<node_id> members;
-        for (std::uint64_t id = 1; id <= what.nodes; ++id) members.push_back(node_id(id));
-        return members;
-    }
-
     void settle(const std::string& when) {
         const time_point end = w_.now() + what_.calm;
         quiet_since_ = w_.now();
@@ -244,16 +260,14 @@ private:
     }
     /// Arranges for the nodes in `without` to be left out after the faults, provided that the others form a majority.
     /// Wiped disks do not count towards it, nor do damaged disks, which may still be wiped. No node is left out before
-    /// the cluster is founded, because founding needs all nodes.
+    /// the cluster is founded, because founding needs all nodes, or while a member has not heard of the last change.
     void leave_some_out() {
         if (what_.without.empty()) return;
         faults_->leave_out(what_.without_power, [this] {
-            std::size_t others = 0;
-            for (const auto& m : machines_)
-                others += !what_.without.contains(m->id()) && consensus_.record().counts(m->id()) &&
-                          !faults_->atlas().is_damaged(m->id());
-            const bool founded = consensus_.record().committed().index.value != 0;
-            if (founded && consensus_.record().is_majority(others)) left_out_ = what_.without;
+            const bool founded = record().committed().index.value != 0;
+            const bool informed =
+                std::ranges::all_of(census_.present(), [this](node_id id) { return census_.knows_members(id); });
+            if (founded && informed && faults_->atlas().can_spare(what_.without)) left_out_ = what_.without;
             return left_out_;
         });
     }
@@ -334,6 +348,8 @@ private:
     void check(const expectation& e) {
         if (e.of_operation()) {
             if (is_answered(e.number) != (e.kind == expectation::what::answered)) missed(e, {});
+        } else if (e.of_members()) {
+            if (!holds(e, census_.committed())) missed(e, "; " + members_in_words(census_));
         } else if (e.kind == expectation::what::has) {
             if (!machines_[e.node.value - 1]->disk().find(std::string(root_path) + "/" + e.path)) missed(e, {});
         } else if (const standing now = standing_of(e.node); !holds(e, now.core, now.synced)) {
@@ -399,6 +415,12 @@ private:
     static constexpr duration quiet_for = std::chrono::seconds(3);
 
     consensus_checkers consensus_;
+    census census_;
+    configuration_in_force in_force_;
+    admitted_keys admitted_{w_, consensus_.record(), [this](node_id id) {
+                                machine& m = *machines_[id.value - 1];
+                                return members_on(m.disk(), m.options().state);
+                            }};
     idle_cluster idle_;
     std::set<node_id> left_out_;
     probe_counter probes_;

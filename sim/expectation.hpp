@@ -5,6 +5,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <algorithm>
@@ -27,6 +28,9 @@ struct expectation {
         down,  ///< the node is not running
         leads,
         follows,    ///< the node is a follower or a candidate
+        votes,      ///< the committed configuration lists the node as a voter, and is not joint
+        learns,     ///< it lists the node as a learner
+        removed,    ///< it has dropped the node
         has,        ///< the node's directory has something at `path`
         term,       ///< the node's current term is `number`
         last_term,  ///< the node's last log entry has term `number`
@@ -45,13 +49,14 @@ struct expectation {
     bool of_run() const noexcept { return of_probe() || kind == what::events; }
     bool of_probe() const noexcept { return kind == what::reached || kind == what::not_reached; }
     bool of_operation() const noexcept { return kind == what::answered || kind == what::unanswered; }
+    bool of_members() const noexcept { return kind >= what::votes && kind <= what::removed; }
     bool has_number() const noexcept { return kind >= what::term; }
 };
 
 /// The keywords used in scenario files, indexed by expectation::what.
 inline constexpr std::string_view expectation_names[] = {
-    "reached", "not-reached", "answered",  "unanswered", "down",   "leads", "follows",
-    "has",     "term",        "last-term", "committed",  "synced", "events"};
+    "reached", "not-reached", "answered", "unanswered", "down",      "leads",     "follows", "votes",
+    "learns",  "removed",     "has",      "term",       "last-term", "committed", "synced",  "events"};
 
 inline std::string to_text(const expectation& e) {
     const std::string what(expectation_names[static_cast<std::size_t>(e.kind)]);
@@ -76,6 +81,13 @@ inline bool holds(const expectation& e, const raft::core* core, std::uint64_t sy
         case expectation::what::synced: return synced >= e.number;
         default: return false;
     }
+}
+
+/// Whether the committed configuration meets `e`. Precondition: e.of_members().
+inline bool holds(const expectation& e, const raft::configuration& committed) {
+    if (e.kind == expectation::what::removed) return committed.has_removed(e.node);
+    if (e.kind == expectation::what::votes) return !committed.is_joint() && committed.is_voter(e.node);
+    return committed.members.contains(e.node) && !committed.is_voter(e.node);
 }
 
 /// Describes a node's actual state, for the report of a failed expectation.

@@ -60,6 +60,7 @@ void for_each_kind(const scenario& s, F f) {
     std::array<std::uint64_t, fault_kind_count> planned{};
     for (const fault& fault : s.faults) ++planned[static_cast<std::size_t>(fault.kind)];
     for (std::size_t k = 0; k < fault_kind_count; ++k) f(fault_grammars[k].name, planned[k], true);
+    f("keys", s.keys, false);
     f("left-out", s.without.size(), true);
     f("idle", s.idle != duration::zero(), false);
     for_each_feature(s.tuned, [&](std::string_view name, std::uint64_t value) { f(name, value, false); });

@@ -22,7 +22,9 @@ enum class workload_kind : std::uint8_t {
 struct scenario {
     workload_kind workload = workload_kind::folder;
     std::uint64_t seed = 0;
-    std::uint64_t nodes = 3;
+    std::uint64_t nodes = 3;  ///< machines
+    bool keys =
+        false;  ///< the first machine founds a cluster with keys, and the others are spare; else all found an open one
     duration faulty = std::chrono::seconds(20);  ///< length of the phase with workload and faults
     duration calm = std::chrono::seconds(120);   ///< time limit for settling after that phase
     std::set<node_id> without;                   ///< nodes left out until the remaining majority has settled
@@ -46,7 +48,21 @@ struct drawing {
     /// faults such as crashes, partitions and full disks; consensus runs also have the other process, network and clock
     /// faults.
     bool swarm = false;
+    /// Change the members of a folder run. If false, one swarm run in three does.
+    bool members = false;
 };
+
+/// The nodes that vote from the beginning, and those that may join later.
+inline std::vector<node_id> founders_of(const scenario& s) {
+    std::vector<node_id> nodes;
+    for (std::uint64_t id = 1; id <= (s.keys ? 1 : s.nodes); ++id) nodes.push_back(node_id(id));
+    return nodes;
+}
+inline std::vector<node_id> spares_of(const scenario& s) {
+    std::vector<node_id> nodes;
+    for (std::uint64_t id = founders_of(s).size() + 1; id <= s.nodes; ++id) nodes.push_back(node_id(id));
+    return nodes;
+}
 
 /// A pure function of its arguments.
 LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how);

@@ -5,18 +5,17 @@
 #include <sim/checkers/barrier_promise.hpp>
 #include <sim/checkers/chunks_before_apply.hpp>
 #include <sim/checkers/content_checker.hpp>
+#include <sim/checkers/final_tree.hpp>
 #include <sim/checkers/folder_checkers.hpp>
 #include <sim/checkers/log_file_checker.hpp>
-#include <sim/checkers/nothing_lost.hpp>
 #include <sim/checkers/stood_somewhere.hpp>
-#include <sim/checkers/successive_saves.hpp>
 #include <sim/checkers/taken_names.hpp>
 #include <sim/checkers/trees_equal.hpp>
-#include <sim/checkers/users_modes.hpp>
 #include <sim/cluster.hpp>
 #include <sim/faults/mount_keeper.hpp>
 #include <sim/faults/wrong_options.hpp>
 #include <sim/folder_program.hpp>
+#include <sim/members/administrator.hpp>
 #include <sim/replicated/consensus.hpp>
 #include <sim/workload/lost_state.hpp>
 #include <sim/workload/machine_users.hpp>
@@ -30,7 +29,7 @@ namespace {
 class folder_cluster final : public cluster<folder_program> {
 public:
     folder_cluster(const scenario& what, const run_hooks& hooks)
-        : cluster(what, hooks), contents_([this] { return content_views(); }),
+        : cluster(what, hooks), contents_([this] { return content_views(); }, founders_of(what)),
           folders_(w_, root_path, history_, what.tuned,
                    [this](node_id id) -> const node_type* { return node_of(*machines()[id.value - 1]); }) {
         std::map<node_id, const sim_disk*> disks;
@@ -55,18 +54,8 @@ public:
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());
         trees_->committed_path = [this](node_id id, const std::string& path) { return committed_path(id, path); };
-        // Check the last machine. The first ones may have case-insensitive disks, on which some file names differ.
-        const sim_disk& whole = machines().back()->disk();
-        modes_ = std::make_unique<users_modes>(whole, root_path, history_,
-                                               [this] { return faults_->atlas().damaged() != 0; });
-        kept_ = std::make_unique<nothing_lost>(whole, root_path, history_);
         for (const auto& u : users_)
             if (u->log) log_files_->add(*u->log);
-        saves_ = std::make_unique<successive_saves>(whole, root_path, [this](node_id id) {
-            return faults_->atlas().is_damaged(id) || machines()[id.value - 1]->disk().refused_for_room() != 0;
-        });
-        for (const auto& u : users_)
-            if (u->saves) saves_->add(*u->saves);
         faults_->set_directory(directories_);
         faults_->set_mounts(mounts_);
         faults_->set_restores(restores_);
@@ -86,11 +75,13 @@ public:
             const folder_program* p = program_of(id);
             roots_missed_ += p && p->node.sync() && p->node.sync()->root_missing();
         };
+        faults_->disks().set_wiped([this](machine& m) { admin_.wiped(m.id()); });
+        admin_.on_departure = [this](node_id id) { users_[id.value - 1]->leave(); };
+        admin_.holds_back = [this] { return are_some_left_out(); };
+        add_witness(admin_.watcher());
         add_checker(*trees_);
-        add_checker(*kept_);
-        add_checker(*modes_);
+        add_checker(final_);
         add_checker(contents_);
-        add_checker(*saves_);
         if (what.tuned.user.logs != 0) add_checker(*log_files_);
     }
 
@@ -139,7 +130,7 @@ private:
     /// Whether the run is free of faults that could make a node unreachable from the leader.
     bool reaches_all() const {
         const tunables& t = what_.tuned;
-        return what_.faults.empty() && t.links.lost_one_in == 0 && t.frames.lost_one_in == 0 &&
+        return what_.faults.empty() && !what_.keys && t.links.lost_one_in == 0 && t.frames.lost_one_in == 0 &&
                t.runtime.stall_one_in == 0 && t.network.corrupted_one_in == 0;
     }
     std::vector<const sim_disk*> all_disks() const {
@@ -191,6 +182,7 @@ private:
     }
     void end_workload() override {
         workload_ended_ = w_.now();
+        admin_.calm();
         for (auto& u : users_) u->asker.stop();
         for (auto& u : users_) u->user.stop();
         for (auto& u : users_) u->racer.stop();
@@ -205,7 +197,7 @@ private:
             const node_id id = machines()[i]->id();
             planned_edit last{{}, id, ~std::uint64_t{0}, 0, {}};
             last.what = {edit_verb::write, "last of " + std::to_string(id.value), {}, 100};
-            if (!is_left_out(id)) users_[i]->user.start({last});
+            if (takes_part(id)) users_[i]->user.start({last});
         }
     }
 
@@ -222,6 +214,7 @@ private:
         if (w_.now() < upgrades_.at(id)) o.log_format = first_log_format;
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
+        admin_.configure(o);
         const bool is_mistaken = mistakes_.spoil(m, o);
         folders_.started(id, faults_->atlas().is_damaged(id));
         const auto tell = [this, &m, who = s.who](const report& r) { reported(m, who, r); };
@@ -243,11 +236,17 @@ private:
             folders_.installed(id, tree);
         };
         p->node.start([this, &m, who = s.who, began = w_.now(), is_mistaken](start_result what) {
-            if (what.code && who->alive && directories_.lacked_root(m.id(), began)) without_root(m);
-            else if (is_mistaken && who->alive && what.code == errc::wrong_cluster) begin_anew(m);
-            else started(m, who, what);
+            if (!who->alive) return;
+            if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
+            if (what.code && directories_.lacked_root(m.id(), began)) without_root(m);
+            else if (is_mistaken && what.code == errc::wrong_cluster) begin_anew(m);
+            else if (!admin_.started(m.id(), what)) started(m, who, what);
         });
         return p;
+    }
+
+    bool is_meant_to_stop(machine& m, const std::string& why) override {
+        return admin_.is_told_of_removal(m.id(), why);
     }
 
     /// Retries the start of a node that refused to start because its root directory was missing.
@@ -278,7 +277,7 @@ private:
     /// Called before a backup replaces a machine's files or state. Returns false to postpone the restore, for example
     /// while one of the files is open.
     bool restoring(machine& m, restored what) {
-        if (directories_.lacked_root(m.id(), w_.now())) return false;
+        if (directories_.lacked_root(m.id(), w_.now()) || members().is_lost(m.id())) return false;
         std::vector<const disk_inode*> files;
         for (const auto& [name, inode] : m.disk().find(root_path)->entries)
             if (name != ".lockstep") for_each_file(*inode, [&](const disk_inode& file) { files.push_back(&file); });
@@ -298,9 +297,7 @@ private:
 
     void before_end() override {
         for (auto& m : machines()) {
-            if (!faults_->atlas().is_damaged(m->id())) continue;
-            if (const inode_ptr root = m->disk().find(root_path)) note_kept_for_person(*root, history_);
-            note_covered_edits(m->disk(), history_);
+            if (!members().is_present(m->id())) trees_->leave_out(m->id());
         }
     }
 
@@ -339,14 +336,17 @@ private:
     }
 
     /// Returns the state that the node's status must show once it has settled.
-    std::string state_wanted(node_id id) const { return faults_->atlas().is_wiped(id) ? "following" : "ready"; }
+    std::string state_wanted(node_id id) const {
+        const bool is_listed_voter = members().committed().is_voter(id);
+        return is_listed_voter && faults_->atlas().is_wiped(id) && !record().votes_anew(id) ? "following" : "ready";
+    }
 
     /// An edit of a large file does not count as a proposal while its chunks are still being sent.
     static bool is_sent(const transfer_status& t) { return t.what == "sending"; }
     std::string difference() const {
         std::set<node_id> present;
         for (const auto& m : machines())
-            if (!is_left_out(m->id())) present.insert(m->id());
+            if (takes_part(m->id())) present.insert(m->id());
         std::string what = trees_->difference(present);
         return what.empty() ? trees_->temporary_name(present) : what;
     }
@@ -360,7 +360,10 @@ private:
 
     std::string standings() override {
         std::string text;
+        if (record().committed_configuration().index != log_index{} || !site_.last_refusal.empty())
+            text = members_in_words(members()) + "last refusal: " + site_.last_refusal + "; ";
         for (auto& m : machines()) {
+            if (!m->in_service()) continue;
             node_type* node = node_of(*m);
             text += "node " + std::to_string(m->id().value) + " ";
             if (is_left_out(m->id())) text += "left out ";
@@ -390,10 +393,11 @@ private:
     /// Returns an empty string once every edit has been detected, decided and written on all nodes.
     std::string stuck() override {
         if (leader() == no_node) return "no leader";
+        if (std::string why = admin_.stuck(); !why.empty() && !are_some_left_out()) return why;
         std::vector<node_status> all;
         std::string state;
         for (auto& m : machines()) {
-            if (is_left_out(m->id())) continue;
+            if (!takes_part(m->id())) continue;
             node_type* node = node_of(*m);
             if (!node) return "a node is down";
             all.push_back(node->status());
@@ -418,7 +422,7 @@ private:
             return "a transfer is in progress";
         for (std::size_t i = 0; i < machines().size(); ++i) {
             const node_id id = machines()[i]->id();
-            if (is_left_out(id)) continue;
+            if (!takes_part(id)) continue;
             if (!users_[i]->user.idle()) return "a user is not done";
             if (!users_[i]->racer.idle()) return "a racing user is not done";
             if (!users_[i]->asker.idle() && !faults_->atlas().is_wiped(id)) return "no barrier passes";
@@ -456,6 +460,8 @@ private:
             if (u->log) r.log_lines += u->log->writes(), r.logs_open += u->log->has_it_open();
             if (u->saves) r.saves += u->saves->saves();
         }
+        r.faults[static_cast<std::size_t>(fault_kind::crash_changing)] = admin_.aimed_crashes();
+        r.configurations = record().configurations().size();
         r.denials_named = denials_named_;
         r.roots_missed = roots_missed_;
         r.absent_looks = absent_.looks();
@@ -498,8 +504,6 @@ private:
         }};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;
-    std::unique_ptr<nothing_lost> kept_;
-    std::unique_ptr<users_modes> modes_;
     std::unique_ptr<log_file_checker> log_files_;
     barrier_promise promises_{w_, root_path, history_,
                               [this](std::uint64_t key) { return folders_.entries_with(key); }};
@@ -509,7 +513,9 @@ private:
     restore_faults restores_{w_, root_path};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
-    std::unique_ptr<successive_saves> saves_;
+    final_tree final_{machines(), users_, members(), faults_->atlas(), root_path, history_};
+    site site_{w_, members(), machines(), [this](node_id id) { return node_of(*machines()[id.value - 1]); }};
+    administrator admin_{site_, *faults_, what_};
     std::uint64_t installed_ = 0;
     std::uint64_t denials_named_ = 0;
     std::uint64_t roots_missed_ = 0;

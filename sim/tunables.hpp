@@ -225,6 +225,7 @@ void for_each_tunable(T& t, F f) {
     number("unused-bytes", t.node.unused_bytes_max, 8 << 10, 192 << 20);
     number("reserve-bytes", t.node.reserve_bytes, 4 << 10, 256 << 10);
     flag("state-apart", t.state_apart);
+    time("invitation-lifetime", t.node.invitation_lifetime, seconds(2), std::chrono::hours(1));
 }
 
 /// Disables random faults.

@@ -16,7 +16,7 @@ namespace lockstep::sim {
 
 class commit_order final : public witness {
 public:
-    commit_order(world& w, const raft_record&) : witness(w) {}
+    commit_order(world& w, const raft_record& record) : witness(w), record_(record) {}
 
     void started(node_id node, log_position snapshot) override {
         committed_[node] = snapshot.index;
@@ -28,12 +28,20 @@ public:
     /// Exempts heartbeats to a wiped node, because a leader may reset that node's progress at any time.
     void wiped(node_id node) override { wiped_.insert(node); }
 
+    /// Likewise for a learner that has rejected an append (match_progress.hpp).
+    void heard(const seen_message& m) override {
+        const auto* reply = m.get<raft::append_reply>();
+        if (reply && reply->rejected && record_.may_be_learner(m.what.from, m.what.term))
+            rejections_.insert({m.what.from, m.what.term});
+    }
+
     void said(const seen_message& m) override {
         if (const auto* append = m.get<raft::append_request>()) {
             const log_index known = committed_[m.what.from];
             if (append->commit < known) return fell(m.what.from, append->commit, known, "");
             committed_[m.what.from] = append->commit;
         } else if (const auto* beat = m.get<raft::heartbeat>(); beat && !wiped_.contains(m.what.to)) {
+            if (rejections_.contains({m.what.to, m.what.term})) return;
             told_so_far& told = told_[{m.what.from, m.what.to}];
             if (told.term == m.what.term && beat->commit < told.index)
                 return fell(m.what.from, beat->commit, told.index, " to node " + std::to_string(m.what.to.value));
@@ -53,9 +61,11 @@ private:
               "sends commit index " + std::to_string(now.value) + to + ", down from " + std::to_string(before.value));
     }
 
+    const raft_record& record_;
     std::map<node_id, log_index> committed_;                   ///< commit index of each running process
     std::map<std::pair<node_id, node_id>, told_so_far> told_;  ///< by (sender, receiver)
     std::set<node_id> wiped_;
+    std::set<std::pair<node_id, lockstep::term>> rejections_;
 };
 
 }  // namespace lockstep::sim

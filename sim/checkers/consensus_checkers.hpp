@@ -18,11 +18,14 @@
 #include <sim/checkers/match_progress.hpp>
 #include <sim/checkers/observations.hpp>
 #include <sim/checkers/observed_log.hpp>
+#include <sim/checkers/one_change.hpp>
 #include <sim/checkers/pre_vote.hpp>
 #include <sim/checkers/probe_economy.hpp>
 #include <sim/checkers/quorum_contact.hpp>
 #include <sim/checkers/read_freshness.hpp>
 #include <sim/checkers/snapshot_image.hpp>
+#include <sim/checkers/snapshot_members.hpp>
+#include <sim/checkers/state_files.hpp>
 #include <sim/checkers/state_machine_safety.hpp>
 #include <sim/checkers/term_order.hpp>
 #include <sim/checkers/vote_durability.hpp>
@@ -32,6 +35,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,23 +44,26 @@ namespace lockstep::sim {
 /// Must live until the world's last event. It and the machines may then be destroyed in any order.
 class consensus_checkers {
 public:
-    /// All members of the cluster vote; `options` are those that its nodes run with.
-    consensus_checkers(world& w, const std::vector<node_id>& members, const raft::options& options)
-        : seen_(w, members), election_safety_(w, seen_.record()), vote_durability_(w, seen_.record()),
+    /// `members` found the cluster and vote; `spares` may join it. `options` are those that the nodes run with.
+    consensus_checkers(world& w, const std::vector<node_id>& members, const raft::options& options,
+                       const std::vector<node_id>& spares = {})
+        : seen_(w, members, spares), election_safety_(w, seen_.record()), vote_durability_(w, seen_.record()),
           term_order_(w, seen_.record()), pre_vote_(w, seen_.record()),
           election_timer_(w, seen_.record(), options, clock()), quorum_contact_(w, seen_.record(), options, clock()),
           leader_completeness_(w, seen_.record()), log_matching_(w), entry_provenance_(w, seen_.record()),
           append_shape_(w, seen_.record()), append_window_(w, options), match_progress_(w, seen_.record()),
           probe_economy_(w, seen_.record()), ack_durability_(w, seen_.record()), committed_stays_(w, seen_.record()),
           commit_on_majority_(w, seen_.record()), follower_commit_(w, seen_.record()), commit_order_(w, seen_.record()),
-          apply_order_(w, seen_.record()), state_machine_safety_(w), read_freshness_(w) {
+          apply_order_(w, seen_.record()), state_machine_safety_(w), read_freshness_(w), one_change_(w, seen_.record()),
+          snapshot_members_(w, seen_.record()) {
         witness* const all[] = {&election_safety_,  &vote_durability_, &term_order_,          &pre_vote_,
                                 &election_timer_,   &quorum_contact_,  &leader_completeness_, &log_matching_,
                                 &entry_provenance_, &append_shape_,    &append_window_,       &match_progress_,
                                 &probe_economy_,    &ack_durability_,  &committed_stays_,     &commit_on_majority_,
                                 &follower_commit_,  &commit_order_,    &apply_order_,         &state_machine_safety_,
-                                &read_freshness_};
+                                &read_freshness_,   &one_change_,      &snapshot_members_};
         for (witness* one : all) seen_.add(*one);
+        seen_.set_new_disks([this](node_id id) { return new_disk_of(id); });
     }
 
     observations& seen() noexcept { return seen_; }
@@ -67,6 +74,7 @@ public:
         const node_id id = m.id();
         watched& w = machines_[id];
         w.box = &m;
+        w.state = state;
         w.log = std::make_unique<wal_image>(m.disk(), state + "/wal",
                                             [this, id](const durable_write& what) { seen_.persisted(id, what); });
         w.snapshot = std::make_unique<snapshot_image>(m.disk(), state,
@@ -83,6 +91,9 @@ public:
 private:
     struct watched {
         machine* box = nullptr;
+        std::string state;
+        std::set<disk_id> disks;  ///< the disk ids with which its processes ended
+        std::set<disk_id> wiped;  ///< those of them from before the last wipe; a backup may bring one back
         std::unique_ptr<wal_image> log;
         std::unique_ptr<log_ledger> ledger;  ///< for a custom log, whose files the checkers cannot parse
         std::unique_ptr<snapshot_image> snapshot;
@@ -92,13 +103,23 @@ private:
         return [this](node_id id) { return machines_.at(id).box->clock().now(); };
     }
 
+    disk_id disk_of(const watched& w) const {
+        return identity_on(w.box->disk(), w.state).value_or(node_identity{}).disk;
+    }
+    disk_id new_disk_of(node_id id) const {
+        const watched& w = machines_.at(id);
+        const disk_id disk = disk_of(w);
+        return w.wiped.contains(disk) ? disk_id{} : disk;
+    }
+
     void befell(node_id id, machine_event e) {
         watched& w = machines_.at(id);
         switch (e) {
             case machine_event::starts: return seen_.started(id, w.snapshot->found());
-            case machine_event::ended: return seen_.ended(id);
+            case machine_event::ended: w.disks.insert(disk_of(w)); return seen_.ended(id);
             case machine_event::power_lost: w.log->power_lost(); return w.snapshot->power_lost();
             case machine_event::wiped:
+                w.wiped = w.disks;
                 w.log->wiped();
                 w.ledger->wiped();
                 return seen_.wiped(id);
@@ -128,6 +149,8 @@ private:
     apply_order apply_order_;
     state_machine_safety state_machine_safety_;
     read_freshness read_freshness_;
+    one_change one_change_;
+    snapshot_members snapshot_members_;
 };
 
 }  // namespace lockstep::sim

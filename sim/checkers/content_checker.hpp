@@ -1,6 +1,7 @@
 // Checks that every content in the committed tree is always on a majority of disks, in the log or
 // completely in the chunk store. A damaged disk counts as a holder, since it may have lost the content.
-// The rest of the majority must still have it.
+// The rest of the majority must still have it. After a change of the voters, a majority of the earlier voters is
+// enough until a member is dropped: a demoted member still serves its chunks.
 // Source: docs/decisions/0015 and 0016.
 #pragma once
 
@@ -9,10 +10,12 @@
 #include <lockstep/codec/command.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/apply.hpp>
+#include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,12 +34,18 @@ class content_checker final : public checker {
 public:
     using look = std::function<std::vector<content_view>()>;
 
-    explicit content_checker(look l) : look_(std::move(l)) {}
+    /// Without `founders`, all machines vote from the beginning.
+    explicit content_checker(look l, const std::vector<node_id>& founders = {})
+        : look_(std::move(l)), members_(founders.begin(), founders.end()) {
+        voter_sets_.insert(members_);
+    }
 
     /// Call for each entry that any node applies. Only the first call for an index has an effect.
     void applied(const raft::entry& e) {
         if (e.index != at_ + 1) return;
         at_ = e.index;
+        if (e.kind == raft::entry_kind::configuration)
+            return configured(raft::decode_configuration(e.data.view()).value());
         if (e.kind != raft::entry_kind::command) return;
         const auto command = decode_command(e.data);
         if (!command) return;
@@ -62,18 +71,33 @@ public:
 private:
     static constexpr std::uint64_t every = 512;
 
+    void configured(const raft::configuration& c) {
+        if (std::erase_if(members_, [&](node_id id) { return !c.members.contains(id); }) != 0) voter_sets_.clear();
+        for (const auto& [id, member] : c.members) members_.insert(id);
+        std::set<node_id> voters;
+        for (const auto& [id, disk] : c.voters) voters.insert(id);
+        voter_sets_.insert(std::move(voters));
+    }
+
     void check(world& w) {
         const auto views = look_();
         committed_.for_each([&](const folder::entry& e) {
             if (e.type == folder::entry_type::directory || e.size == 0 || w.failed()) return;
-            std::size_t holders = 0;
-            for (const content_view& v : views) holders += v.damaged || holds(v, e);
             ++looks_;
-            if (2 * holders > views.size()) return;
+            std::size_t holders = 0, voters = 0;
+            for (const std::set<node_id>& set : voter_sets_) {
+                holders = voters = 0;
+                for (const content_view& v : views) {
+                    if (!set.empty() && !set.contains(v.node)) continue;
+                    ++voters;
+                    holders += v.damaged || holds(v, e);
+                }
+                if (2 * holders > voters) return;
+            }
             w.fail(exit_class::correctness, "the content of " + committed_.path_of(e.id).value_or("?") +
                                                 ", committed at index " + std::to_string(e.content_version.value) +
-                                                ", is on " + std::to_string(holders) + " of " +
-                                                std::to_string(views.size()) + " nodes");
+                                                ", is on " + std::to_string(holders) + " of " + std::to_string(voters) +
+                                                " nodes");
         });
     }
 
@@ -90,6 +114,9 @@ private:
     }
 
     look look_;
+    std::set<node_id> members_;
+    std::set<std::set<node_id>>
+        voter_sets_;  ///< each set of voters since the last drop; an empty one means all machines
     folder::tree committed_;
     log_index at_;
     std::map<content_hash, std::vector<content_hash>> chunks_;  ///< by manifest: its own hash and those of its chunks

@@ -4,12 +4,14 @@
 
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/checksum.hpp>
+#include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -35,8 +37,9 @@ struct durable_write {
     node_id voted_for;
     log_index first;  ///< index of the first of `entries`; old entries from here on are truncated
     std::vector<entry_mark> entries;
-    std::optional<log_position> base;  ///< the log starts after this position
-    bool anew = false;                 ///< with `base`: all entries are discarded
+    std::optional<log_position> base;                              ///< the log starts after this position
+    bool anew = false;                                             ///< with `base`: all entries are discarded
+    std::map<log_index, raft::configuration> configurations = {};  ///< the values of the entries of that kind
 };
 
 class durable_log {

@@ -17,7 +17,9 @@ public:
     void said(const seen_message& m) override {
         const node_id node = m.what.from;
         if (node == no_node || m.what.to == no_node) return wrong(node, "sends a message from or to the empty id");
-        if (!m.get<raft::append_request>() && !m.get<raft::heartbeat>() && !m.get<raft::snapshot_offer>()) return;
+        if (!m.get<raft::append_request>() && !m.get<raft::heartbeat>() && !m.get<raft::snapshot_offer>() &&
+            !m.get<raft::timeout_now>())
+            return;
         lockstep::term& known = leads_[node];
         if (known == m.what.term) return;
         const node_id elected = record_.winner(m.what.term);

@@ -37,6 +37,7 @@ public:
         // A granted pre-vote counts as raising the term: the node may already be a candidate in it.
         const bool pre = m.get<raft::vote_request>() || (reply && reply->pre && !reply->granted);
         if (!pre) node.term = std::max(node.term, m.what.term);
+        if (m.get<raft::timeout_now>()) node.term = std::max(node.term, m.what.term + 1);
         const lockstep::term own = std::max(node.term, record_.log(m.what.to).term());
         if (m.what.term != own || !record_.won(m.what.from, own)) return;
         if (node.led != own) node.follows_in(own);

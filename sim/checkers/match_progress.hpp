@@ -1,5 +1,6 @@
 // Checks that a leader's match index for a follower never decreases within a term. Even after stale rejections, the
-// leader must not resend acknowledged entries, unless the follower's disk was replaced.
+// leader must not resend acknowledged entries, unless the follower's disk was replaced. A learner's rejection is
+// believed even if it is stale, since its match index commits nothing.
 // Source: Ongaro 3.5; docs/traps.md 17 (etcd #1207).
 #pragma once
 
@@ -22,6 +23,8 @@ public:
 
     void heard(const seen_message& m) override {
         const auto* reply = m.get<raft::append_reply>();
+        if (reply && reply->rejected && record_.may_be_learner(m.what.from, m.what.term))
+            rejections_.insert({m.what.from, m.what.term});
         if (!reply || reply->rejected || !record_.won(m.what.to, m.what.term)) return;
         acknowledged& known = acks_[{m.what.to, m.what.from}];
         if (m.what.term < known.term) return;  // a late reply from an earlier term
@@ -30,7 +33,7 @@ public:
     }
     void said(const seen_message& m) override {
         const auto* append = m.get<raft::append_request>();
-        if (!append || wiped_.contains(m.what.to)) return;
+        if (!append || wiped_.contains(m.what.to) || rejections_.contains({m.what.to, m.what.term})) return;
         const acknowledged& known = acks_[{m.what.from, m.what.to}];
         if (known.term == m.what.term && append->prev_index < known.index)
             wrong(m.what.from, "sends an append after index " + std::to_string(append->prev_index.value) + " to node " +
@@ -45,6 +48,7 @@ private:
     };
     const raft_record& record_;
     std::set<node_id> wiped_;
+    std::set<std::pair<node_id, lockstep::term>> rejections_;   ///< by learners
     std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 

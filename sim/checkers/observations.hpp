@@ -17,13 +17,16 @@ namespace lockstep::sim {
 
 class observations {
 public:
-    observations(world& w, const std::vector<node_id>& voters) : world_(w), record_(voters) {}
+    observations(world& w, const std::vector<node_id>& founders, const std::vector<node_id>& spares = {})
+        : world_(w), record_(founders, spares) {}
     observations(const observations&) = delete;
     observations& operator=(const observations&) = delete;
 
     /// Witnesses are notified in the order in which they were added. `w` must outlive this object.
     void add(witness& w) { witnesses_.push_back(&w); }
     const raft_record& record() const noexcept { return record_; }
+
+    void set_new_disks(std::function<disk_id(node_id)> disk) { record_.set_new_disks(std::move(disk)); }
 
     /// Fails the run with a violation that the caller detected.
     void wrong(node_id node, const std::string& what) {

@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace lockstep::sim {
@@ -34,14 +35,17 @@ public:
         leader& l = leaders_[m.what.from];
         if (l.term != m.what.term) l = {m.what.term, now, {}, {}};
         if (now - l.since <= patience_) return;
-        std::size_t near = 1;
-        for (const auto& [node, at] : l.heard) near += now - at <= patience_;
-        if (record_.is_majority(near)) l.alone_since.reset();
+        std::set<node_id> near{m.what.from};
+        for (const auto& [node, at] : l.heard)
+            if (now - at <= patience_) near.insert(node);
+        const configuration_record& history = record_.configurations();
+        const auto& c = history.knows(l.term) ? history.newest_in(l.term) : record_.configuration_of(m.what.from);
+        if (record_.decides(c, [&](node_id node) { return near.contains(node); })) l.alone_since.reset();
         else if (!l.alone_since) l.alone_since = now;  // a paused leader may send before it checks its quorum
         else if (now - *l.alone_since > grace_)
             wrong(m.what.from, "remains leader" + in_term(m.what.term) + ", but heard from only " +
-                                   std::to_string(near - 1) + " of " + std::to_string(record_.size() - 1) +
-                                   " peers within an election timeout");
+                                   std::to_string(near.size() - 1) + " of " +
+                                   std::to_string(c.value.members.size() - 1) + " peers within an election timeout");
     }
 
 private:

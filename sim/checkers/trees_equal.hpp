@@ -52,6 +52,9 @@ public:
     /// reports that its disk cannot have the committed name.
     std::function<std::string(node_id, const std::string& path)> committed_path;
 
+    /// Stops comparing the disk of a machine that is no member.
+    void leave_out(node_id node) { disks_.erase(node); }
+
     /// Describes the first path that differs between the disks of `among`, or all disks by default. Empty if none does.
     std::string difference(const std::set<node_id>& among = {}) const {
         std::map<std::string, std::string> first;

@@ -1,6 +1,7 @@
 // Checks that a node votes once per term. A durable vote never changes within its term, despite role changes and
 // restarts. Term and vote form one record, which must be durable before the node grants a vote or requests votes. A
-// node whose disk was wiped never votes again.
+// founder whose disk was wiped does not vote until the members change. After that it cannot know whether its vote
+// counts, and election_safety checks that no candidate counts it.
 // Source: Ongaro 3.4, 3.8; docs/traps.md 1, 2, 3, 31.
 #pragma once
 
@@ -30,7 +31,7 @@ public:
         if (request && !request->pre) voted(m.what.from, m.what.from, m.what.term);
         if (reply && reply->granted && !reply->pre) voted(m.what.from, m.what.to, m.what.term);
         const bool takes_part = request || (reply && reply->granted);
-        if (takes_part && !record_.counts(m.what.from))
+        if (takes_part && record_.configurations().size() == 0 && !record_.counts(m.what.from))
             wrong(m.what.from, "takes part in an election" + in_term(m.what.term) + ", although its disk was wiped");
     }
 

@@ -44,6 +44,7 @@ void for_each_count(Result& r, F f) {
     f("contents_in_chunks", r.chunked);
     f("compactions", r.compactions);
     f("states_installed", r.installed);
+    f("configurations", r.configurations);
     f("stops_for_room", r.stops.stops_for_room);
     f("stops_for_io", r.stops.stops_for_io);
     f("stops_for_damage", r.stops.stops_for_damage);
@@ -214,6 +215,7 @@ std::string details_of(const totals& all, double seconds) {
         add(s.conflicts, "conflicts"), add(s.chunked, "contents applied in chunks"), add(s.compactions, "compactions");
         add(s.installed, "snapshots installed"), add(s.collections, "collections"),
             add(s.content_looks, "content checks");
+        add(s.configurations, "configurations");
         add(s.barriers, "barriers passed"), add(s.barriers_late, "barriers not in time");
     });
     out += "faults: " + counts([&](auto add) {

@@ -34,6 +34,7 @@ struct run_request {
         if (faulty_s != 20) text += " --faulty " + std::to_string(faulty_s);
         if (no_faults) text += " --no-faults";
         if (how.swarm) text += " --swarm";
+        if (how.members) text += " --members";
         return text + (twice ? " --check-determinism" : "");
     }
     std::string command_of(const std::string& file) const {
@@ -51,6 +52,7 @@ struct run_request {
         if (faulty_s != 20) text += ", " + std::to_string(faulty_s) + " s of faults";
         if (no_faults) text += ", without faults";
         if (how.swarm) text += ", swarm";
+        if (how.members) text += ", changing members";
         if (shards != 1) text += ", shard " + std::to_string(shard) + "/" + std::to_string(shards);
         if (!swarm_range.empty()) text += ", swarm seeds " + swarm_range;
         if (!more_scenarios.empty()) text += ", " + std::to_string(more_scenarios.size()) + " scenarios";

@@ -83,7 +83,7 @@ private:
 
     void start_again(machine& m, bool wipes) {
         world_.after(std::chrono::milliseconds(500), trace_kind::fault, nullptr, m.id().value, [this, &m, wipes] {
-            if (m.running()) return;  // already restarted
+            if (m.running() || !m.in_service()) return;  // already restarted, or switched off
             if (wipes) {
                 refusals_[m.id()] = 0;
                 plan_.disks().wipe(m);

@@ -22,6 +22,10 @@ public:
 
     /// Sets a callback that runs before a node's state is wiped. It returns false to postpone the wipe.
     void set_wiping(std::function<bool(machine&)> wiping) { wiping_ = std::move(wiping); }
+    /// Sets a callback that runs after a node's state was wiped, before the node starts again.
+    void set_wiped(std::function<void(machine&)> wiped) { on_wiped_ = std::move(wiped); }
+    /// Tells the atlas who may vote, in a cluster whose members can change.
+    void set_voters(std::function<voter_bounds()> voters) { atlas_.set_voters(std::move(voters)); }
     /// Sets the test for whether the cluster is founded. No disk is damaged earlier, because founding happens once and
     /// needs every disk.
     void set_founded(std::function<bool()> founded) { founded_ = std::move(founded); }
@@ -78,6 +82,7 @@ public:
         atlas_.wiped(m.id());
         ++wiped_;
         if (count) ++*count;
+        if (on_wiped_) on_wiped_(m);
         m.start();
     }
 
@@ -121,7 +126,8 @@ private:
     }
 
     void make_older(machine& m, std::uint64_t& count) {
-        if (m.running() || world_.now() >= end_) return;  // already restarted, or the faults are over
+        if (m.running() || !m.in_service() || world_.now() >= end_)
+            return;  // already restarted, or the faults are over
         count += make_log_older(m.disk(), m.options().state + "/wal");
         if (!m.start()) later(std::chrono::milliseconds(5), m, [this, &count](machine& x) { make_older(x, count); });
     }
@@ -130,6 +136,7 @@ private:
     fault_atlas atlas_;
     time_point end_{};
     std::function<bool(machine&)> wiping_;
+    std::function<void(machine&)> on_wiped_;
     std::function<bool()> founded_;
     std::map<std::pair<node_id, fault_kind>, time_point> until_;
     std::uint64_t wiped_ = 0;

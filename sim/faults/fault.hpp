@@ -51,7 +51,22 @@ enum class fault_kind : std::uint8_t {
     stop_proposing,  ///< a process crashes at its `by`-th file-system call with an undecided edit; down for `lasts`
     restore,         ///< a node is restored from a backup of age `lasts`; `by` selects the parts (restore_faults.hpp)
     remove_control,  ///< a user removes `.lockstep` from the directory of a node whose state is elsewhere
+    invite,          ///< a member invites the next spare machine
+    replace,         ///< the next spare machine is invited to replace a member
+    remove,          ///< a member is removed
+    transfer,        ///< the leader is asked to give its role to this node, or to any
+    hand_over,       ///< a node stops as on SIGTERM, and is down for `lasts`
+    destroy,         ///< a machine is lost for good, with its disks
+    intrude,         ///< a spare machine tries a bad invitation; `by` selects the kind (members/strangers.hpp)
+    come_back,       ///< the removed nodes start again
+    crash_changing,  ///< power fails when the `by`-th new configuration first reaches any disk; down for `lasts`
 };
+
+/// Whether the administrator carries out this kind of fault (members/administrator.hpp).
+inline bool is_of_members(fault_kind kind) noexcept { return kind >= fault_kind::invite; }
+inline bool needs_keys(fault_kind kind) noexcept {
+    return kind == fault_kind::invite || kind == fault_kind::replace || kind == fault_kind::intrude;
+}
 
 inline bool is_of_disks(fault_kind kind) noexcept { return kind >= fault_kind::rot && kind <= fault_kind::older; }
 /// Whether this kind of fault destroys or corrupts a node's state.
@@ -63,7 +78,8 @@ inline bool damages(fault_kind kind) noexcept {
 inline bool is_of_folders(fault_kind kind) noexcept {
     return damages(kind) || kind == fault_kind::older || kind == fault_kind::lose_events || kind == fault_kind::deny ||
            kind == fault_kind::root_gone || kind == fault_kind::unmount || kind == fault_kind::cover ||
-           kind == fault_kind::stop_proposing || kind == fault_kind::restore || kind == fault_kind::remove_control;
+           kind == fault_kind::stop_proposing || kind == fault_kind::restore || kind == fault_kind::remove_control ||
+           is_of_members(kind);
 }
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
@@ -111,6 +127,15 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "stop-proposing", .by = true, .lasts = true, .low = 1, .high = 1'000'000},
     {.name = "restore", .by = true, .lasts = true, .low = 0, .high = 2},
     {.name = "remove-control"},
+    {.name = "invite", .anybody = true},
+    {.name = "replace"},
+    {.name = "remove"},
+    {.name = "transfer", .anybody = true},
+    {.name = "hand-over", .lasts = true},
+    {.name = "destroy"},
+    {.name = "intrude", .by = true, .anybody = true, .low = 0, .high = 3},
+    {.name = "come-back", .anybody = true},
+    {.name = "crash-changing", .by = true, .lasts = true, .low = 1, .high = 100},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

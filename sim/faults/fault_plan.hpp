@@ -50,6 +50,8 @@ public:
         restores_ = &restores;
         restores.on_old_state = [this](machine& m) { disks_.replaced(m); };
     }
+    /// Enables changes of members. `carry_out` gets the target or no_node, and returns whether to count the fault.
+    void set_members(std::function<bool(const fault&, node_id)> carry_out) { members_ = std::move(carry_out); }
     /// Sets the test for whether a node has an undecided proposal.
     void set_proposing(std::function<bool(const machine&)> proposing) { proposing_ = std::move(proposing); }
     /// Sets the function that returns the time until a node's election timeout, or nullopt if it leads or is down.
@@ -106,9 +108,11 @@ private:
             case fault_kind::stall: count += network_.stall_one(anybody(f), f.lasts); return;
             default: break;
         }
+        if (is_of_members(f.kind) && f.who == some_nodes{}) count += members_ && members_(f, no_node);
         for (const node_id id : resolve(f.who, f.from_whom)) {
             const cause_scope own(world_, world_.cause());  // one node's trace records do not cause the next node's
             if (is_of_disks(f.kind)) disks_.befall(f, at(id), count, end_);
+            else if (is_of_members(f.kind)) count += members_ && members_(f, id);
             else count += befall(f, at(id));
         }
     }
@@ -319,7 +323,7 @@ private:
 
     /// Starts the machine. Retries if its crashed process has not been destroyed yet.
     void revive(machine& m) {
-        if (m.running() || m.start()) return;
+        if (!m.in_service() || m.running() || m.start()) return;
         world_.after(std::chrono::milliseconds(1), trace_kind::fault, nullptr, m.id().value, [this, &m] { revive(m); });
     }
 
@@ -342,6 +346,7 @@ private:
     std::set<node_id> left_out_;
     std::function<node_id()> next_leader_;
     std::function<bool(const machine&)> proposing_;
+    std::function<bool(const fault&, node_id)> members_;
     directory_faults* directory_ = nullptr;
     mount_faults* mounts_ = nullptr;
     restore_faults* restores_ = nullptr;

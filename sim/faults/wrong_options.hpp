@@ -2,11 +2,10 @@
 // and must not vote after the next one.
 #pragma once
 
+#include <sim/checkers/state_files.hpp>
 #include <sim/machine/machine.hpp>
 
-#include <lockstep/codec/state.hpp>
 #include <lockstep/node/options.hpp>
-#include <lockstep/storage/durable_file.hpp>
 
 #include <set>
 
@@ -26,10 +25,7 @@ public:
 private:
     /// A node without a founding record cannot notice the mistake: it would found a cluster of its own.
     static bool knows_members(machine& m) {
-        constexpr std::size_t header_size = storage::durable_file_format::header_size;
-        const inode_ptr file = m.disk().find(m.options().state + "/identity");
-        if (!file || file->content.size() < header_size) return false;
-        const auto identity = decode_identity(shared_bytes::copy_of(byte_view(file->content).subspan(header_size)));
+        const auto identity = identity_on(m.disk(), m.options().state);
         return identity && identity->founding;
     }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <sim/faults/draw_changes.hpp>
 #include <sim/scenario.hpp>
 
 #include <algorithm>
@@ -72,11 +73,17 @@ inline void draw_passes(const world& w, const drawing& how, tunables& t) {
 
 /// Whether this tunable is drawn by a dedicated function instead of draw_tunables().
 inline bool is_drawn_apart(std::string_view name) {
-    constexpr std::string_view apart[] = {"mounts",        "savers",
-                                          "coarse-disks",  "disks-without-exchange",
-                                          "stamp-grain",   "closed-directories",
-                                          "listed-chunks", "disks-without-case",
-                                          "capitals",      "state-apart"};
+    constexpr std::string_view apart[] = {"mounts",
+                                          "savers",
+                                          "coarse-disks",
+                                          "disks-without-exchange",
+                                          "stamp-grain",
+                                          "closed-directories",
+                                          "listed-chunks",
+                                          "disks-without-case",
+                                          "capitals",
+                                          "state-apart",
+                                          "invitation-lifetime"};
     return std::ranges::find(apart, name) != std::end(apart);
 }
 
@@ -258,6 +265,32 @@ inline void draw_savers(const world& w, std::uint64_t nodes, tunables& t, fault_
     rates.stop_proposing_every = std::chrono::seconds(random.between(1, 8));
 }
 
+/// Draws changes of members for some runs, and adds the spare machines that they need.
+inline std::optional<drawn_changes> draw_members(const world& w, const drawing& how, scenario& s) {
+    random_generator random = w.fork("members");
+    const bool by_chance = random.one_in(3) && how.swarm && how.faults;
+    if (how.workload != workload_kind::folder || !(how.members || by_chance)) return std::nullopt;
+    s.keys = !random.one_in(5);
+    if (s.keys) s.tuned.node.invitation_lifetime = std::chrono::seconds(random.between(2, 10));
+    drawn_changes changes = change_drawer(w, s.nodes, s.keys, s.faulty).draw();
+    s.nodes = changes.machines;
+    return changes;
+}
+
+/// Adds the changes to a scenario. A newcomer's user begins shortly before its invitation, or in some runs at once.
+inline void add_changes(const world& w, const drawn_changes& changes, scenario& s) {
+    s.faults.insert(s.faults.end(), changes.faults.begin(), changes.faults.end());
+    order_by_time(s.faults);
+    for (fault& f : s.faults)
+        if (f.kind == fault_kind::wipe && s.tuned.state_apart) f.kind = fault_kind::crash;  // see draw_state_apart()
+    if (!s.keys) return;
+    const duration early = w.fork("early users").one_in(4) ? s.faulty : std::chrono::milliseconds(500);
+    std::erase_if(s.edits, [&](const planned_edit& e) {
+        const auto arrival = changes.arrivals.find(e.node);
+        return e.node.value != 1 && (arrival == changes.arrivals.end() || e.at + early < arrival->second);
+    });
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
@@ -269,6 +302,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     s.nodes = detail::draw_nodes(w, how);
     s.faulty = how.faulty;
     s.calm = how.calm;
+    const auto changes = detail::draw_members(w, how, s);
     fault_rates rates;
     detail::draw_sizes(random, s.tuned);
     if (how.swarm && !random.one_in(4)) {
@@ -282,7 +316,9 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     if (how.swarm) rates.aimed_one_in = 5;
     if (how.swarm && how.workload != workload_kind::consensus) {
         detail::draw_disks(w, s.nodes, s.tuned);
-        detail::draw_mounts(w, s.nodes, s.tuned, rates);
+        // The last member must keep case, and the disks that are mounted on a node must stay in the cluster.
+        if (changes) s.tuned.disks_without_case = 0;
+        else detail::draw_mounts(w, s.nodes, s.tuned, rates);
         detail::draw_savers(w, s.nodes, s.tuned, rates);
         // Restored files count as edits, which could conflict with another node's saver or remove its mount point. On a
         // network file system, a node does not recognise a restored state.
@@ -295,6 +331,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         std::max<duration>(s.tuned.user.pause_max, s.nodes * s.nodes * std::chrono::milliseconds(2));
     detail::draw_passes(w, how, s.tuned);
     detail::draw_limits(w, s.tuned);
+    if (s.keys) s.tuned.upgraded_max = duration::zero();  // the released programs have no keys
     make_legal(s.tuned);
     s.tuned.user.pause_max =
         std::max<duration>(s.tuned.user.pause_max, s.nodes * detail::time_of_an_entry(s.tuned) / 2);
@@ -302,6 +339,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     else make_quiet(s.tuned);
     detail::keep_to_claimed_drift(s);
     detail::draw_workload(w, s);
+    if (changes) detail::add_changes(w, *changes, s);
     detail::draw_end(w, s);
     return s;
 }

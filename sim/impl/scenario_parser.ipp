@@ -105,6 +105,9 @@ private:
             ok = parse_whole(next(), s.seed);
         } else if (what == "nodes") {
             ok = parse_whole(next(), s.nodes) && s.nodes >= 1 && s.nodes <= 9;
+        } else if (what == "keys") {
+            s.keys = true;
+            check_later([this] { return is_consensus() ? "keys: not available with \"workload consensus\"" : ""; });
         } else if (what == "faulty") {
             ok = parse_duration(next(), s.faulty);
         } else if (what == "calm") {
@@ -371,6 +374,7 @@ private:
             if (g.lasts && (next() != "for" || !parse_duration(next(), f.lasts) || !may_last(f)))
                 return std::string(g.name) + ": want \"for\" and a time";
         }
+        if (f.kind == fault_kind::come_back && f.who != some_nodes{}) return "come-back takes no target";
         if (!fault_grammars[static_cast<std::size_t>(f.kind)].anybody && f.who == some_nodes{})
             return "the fault needs a target, such as a node id or \"leader\"";
         check_later([this, f] {
@@ -380,6 +384,7 @@ private:
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
             if (is_consensus() && is_of_folders(f.kind))
                 return "this fault is not available with \"workload consensus\"";
+            if (needs_keys(f.kind) && !out_.what.keys) return "this fault needs the line \"keys\"";
             return f.at < out_.what.faulty ? "" : after_the_end;
         });
         out_.what.faults.push_back(std::move(f));

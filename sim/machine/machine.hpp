@@ -111,9 +111,10 @@ public:
     /// Sets a callback that lets users act before each file-system call of the node. It runs before any armed fault.
     void set_before_call(unique_function<void(fs_call)> f) { before_call_ = std::move(f); }
 
-    /// Starts the program. Returns false if the previous incarnation still exists, or if starts are held.
+    /// Starts the program. Returns false if the previous incarnation still exists, if starts are held, or if the
+    /// machine is out of service.
     bool start() {
-        if (system_ || starts_held_) return false;
+        if (system_ || starts_held_ || !in_service_) return false;
         links_.set_down(id_, false);
         world_.trace(trace_kind::fault, id_, 1);
         auto who = std::make_shared<incarnation>(incarnation{id_, ++last_incarnation_, true});
@@ -133,6 +134,10 @@ public:
 
     /// Makes start() fail while `held`, to model a systemd unit that waits for its mount.
     void hold_starts(bool held) noexcept { starts_held_ = held; }
+
+    /// A machine that is out of service is not started, whatever faults happen to it. A running program goes on.
+    void set_in_service(bool yes) noexcept { in_service_ = yes; }
+    bool in_service() const noexcept { return in_service_; }
 
     /// Kills the running program immediately, even from inside one of its calls. A later event destroys it.
     void crash(crash_kind how) {
@@ -338,6 +343,7 @@ private:
     std::function<void(machine_event)> watch_;
     unique_function<void(fs_call)> before_call_;
     bool starts_held_ = false;
+    bool in_service_ = true;
     std::uint64_t last_incarnation_ = 0;
     std::uint64_t crash_loops_ended_ = 0;
     std::uint64_t calls_ = 0;

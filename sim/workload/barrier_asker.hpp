@@ -32,6 +32,8 @@ public:
     void stop() {
         if (std::exchange(goes_on_, false)) ask_last();
     }
+    /// Ends all requests, because the machine has left the cluster.
+    void give_up() noexcept { goes_on_ = waits_ = false; }
     /// Whether the final barrier has passed, or the asker never started.
     bool idle() const noexcept { return !goes_on_ && !waits_; }
     std::uint64_t passed() const noexcept { return passed_; }

@@ -77,6 +77,7 @@ public:
     void moved(node_id node, byte_view content, const std::string& from, time_point at) {
         const std::uint64_t k = key(content);
         moves_[node][k].insert(from);
+        ever_moved_[node].insert(k);
         if (const auto found = contents_.find(k); found != contents_.end()) found->second.moved_at = at;
     }
     /// Records a power failure on `node`. `standing` maps each surviving path to its content key. A move counts as lost
@@ -92,6 +93,15 @@ public:
         moves_.erase(node);
     }
 
+    /// Records that a machine is no member in the end. Its uncommitted edits stay behind, and so may the new path of a
+    /// file whose old path it has already reported as gone.
+    void out_of_reach(node_id node) {
+        for (auto& [k, c] : contents_) {
+            c.maybe_lost = c.maybe_lost || c.node == node;
+            c.move_lost = c.move_lost || ever_moved_[node].contains(k);
+        }
+    }
+
     const std::map<std::uint64_t, closed_content>& contents() const noexcept { return contents_; }
     const closed_content* find(byte_view content) const {
         const auto found = contents_.find(key(content));
@@ -102,6 +112,7 @@ private:
     std::map<std::uint64_t, closed_content> contents_;
     /// Source paths of the moves since the last power failure, by node and content key.
     std::map<node_id, std::map<std::uint64_t, std::set<std::string>>> moves_;
+    std::map<node_id, std::set<std::uint64_t>> ever_moved_;
     std::set<std::uint64_t> given_up_;
     std::set<std::uint64_t> stood_;
     std::set<std::uint32_t> modes_{0755};  ///< users create directories with mode 0755

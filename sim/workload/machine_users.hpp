@@ -44,6 +44,15 @@ public:
     machine_users(const machine_users&) = delete;
     machine_users& operator=(const machine_users&) = delete;
 
+    /// Ends all editing, because the machine has left the cluster.
+    void leave() {
+        user.leave();
+        racer.stop();
+        asker.give_up();
+        if (log) log->stop();
+        if (saves) saves->stop();
+    }
+
     sim_user user;
     racing_user racer;
     barrier_asker asker;

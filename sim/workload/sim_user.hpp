@@ -60,6 +60,11 @@ public:
     LOCKSTEP_DECL void start(const std::vector<planned_edit>& edits);
     /// Drops the edits that are waiting to start. An edit in progress runs to completion.
     void stop() { due_.clear(), at_calls_due_.clear(); }
+    /// Like stop(), and also drops the edits that are scheduled for later.
+    void leave() {
+        stop();
+        has_left_ = true;
+    }
     /// Called before each file-system call of the node.
     LOCKSTEP_DECL void before_call();
     /// Runs the next call of the current edit, though only rarely if it is pausing. Called from within a node's call.
@@ -141,6 +146,7 @@ private:
     std::deque<planned_edit> due_;
     std::vector<planned_edit> at_calls_due_;  ///< each `call` counts down the node's remaining calls
     bool awake_ = false;
+    bool has_left_ = false;
     std::uint64_t edits_ = 0;
     std::uint64_t told_ = 0;  ///< id of the current edit's last trace record; 0 if none
     std::uint64_t root_ = 0;  ///< serial of the root; another directory at its path is not edited

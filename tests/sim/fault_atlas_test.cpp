@@ -22,6 +22,22 @@ TEST_CASE("damage is limited to a fixed minority of the voters") {
     }
 }
 
+TEST_CASE("a voter that may leave does not count as intact, and a dropped member not as damaged") {
+    const node_id n1(1), n2(2), n3(3), n4(4);
+    voter_bounds now{{n1, n2}, {n1, n2, n3}};  // node 3 is leaving, or is a learner
+    fault_atlas atlas(4);
+    atlas.set_voters([&] { return now; });
+    CHECK_FALSE(atlas.take(n1));
+    CHECK_FALSE(atlas.take(n4));  // a spare machine
+    CHECK(atlas.take(n3));
+    CHECK_FALSE(atlas.can_demote(n1));
+    now = {{n1, n2, n4}, {n1, n2, n4}};
+    CHECK(atlas.can_demote(n1));
+    CHECK(atlas.take(n2));
+    CHECK(atlas.can_demote(n2));
+    CHECK_FALSE(atlas.can_spare({n4}));
+}
+
 TEST_CASE("a wiped disk counts as damaged for the rest of the run") {
     fault_atlas atlas(3);
     REQUIRE(atlas.take(node_id(2)));

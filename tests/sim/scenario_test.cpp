@@ -45,6 +45,21 @@ TEST_CASE("a random scenario survives a round trip through text, and gives the s
     }
 }
 
+TEST_CASE("drawn changes of members use every kind, and survive a round trip through text") {
+    std::set<fault_kind> kinds;
+    for (std::uint64_t seed = 0; seed < 20; ++seed) {
+        const scenario drawn = draw_scenario(seed, {.members = true});
+        const parsed_scenario read = parse_scenario(to_text(drawn));
+        INFO("seed " << seed);
+        REQUIRE(read.wrong == "");
+        CHECK(read.what.keys == drawn.keys);
+        CHECK(read.what.faults == drawn.faults);
+        for (const fault& f : drawn.faults) kinds.insert(f.kind);
+    }
+    for (auto k = static_cast<std::size_t>(fault_kind::invite); k < fault_kind_count; ++k)
+        CHECK(kinds.contains(static_cast<fault_kind>(k)));
+}
+
 TEST_CASE("disabling one kind of fault does not change the faults of other kinds") {
     const world w(3);
     fault_rates rates;
@@ -90,6 +105,10 @@ TEST_CASE("an invalid scenario is refused with the line number") {
         {"scenario 1\nquiet\nset depth 2\nset names 2\nset depth 3", "line 5: depth is set twice"},
         {"scenario 1\nat 1s crash 1 power call 0 down 1s", "line 2: crash: calls are counted from 1"},
         {"scenario 1\nat 1s cut 1 | 1 for 1s", "line 2: cut: both sides are the same node"},
+        {"scenario 1\nat 1s invite", "line 2: this fault needs the line \"keys\""},
+        {"scenario 1\nkeys\nat 1s come-back 2", "line 3: come-back takes no target"},
+        {"scenario 1\nkeys\nat 1s intrude by 4", "line 3: intrude: want a number from 0 to 3"},
+        {"scenario 1\nkeys\nworkload consensus", "line 2: keys: not available with \"workload consensus\""},
         {"scenario 1\nwithout", "line 2: without: want node ids"},
         {"scenario 1\nwithout 1 2", "line 2: without: the remaining nodes are not a majority"},
         {"scenario 1\nwithout 4 down", "line 2: there is no such node"},

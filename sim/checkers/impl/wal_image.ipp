@@ -77,6 +77,8 @@ LOCKSTEP_DECL std::optional<durable_write> wal_image::next_batch() {
             w.anew = base->anew;
         } else {
             w.entries.push_back(mark_of(record->term, record->kind, record->data));
+            if (record->kind == static_cast<std::uint32_t>(raft::entry_kind::configuration))
+                if (auto value = raft::decode_configuration(record->data)) w.configurations[record->index] = *value;
         }
         at += format::record_size(record->data.size());
     }

@@ -12,7 +12,7 @@
 
 namespace lockstep::sim {
 
-inline const node_id n1{1}, n2{2}, n3{3};
+inline const node_id n1{1}, n2{2}, n3{3}, n4{4};  // node 4 is spare
 
 inline raft::entry entry_at(std::uint64_t index, std::uint64_t t, std::string_view text = "x") {
     return {log_index(index), term(t), raft::entry_kind::command, shared_bytes::copy_of(text)};
@@ -21,7 +21,7 @@ inline raft::entry entry_at(std::uint64_t index, std::uint64_t t, std::string_vi
 template <class Checker>
 struct consensus_bench {
     explicit consensus_bench(auto&&... more)
-        : seen(w, {n1, n2, n3}), checker(make(std::forward<decltype(more)>(more)...)) {
+        : seen(w, {n1, n2, n3}, {n4}), checker(make(std::forward<decltype(more)>(more)...)) {
         seen.add(checker);
     }
 
@@ -46,7 +46,11 @@ struct consensus_bench {
     void write(node_id node, std::uint64_t t, node_id vote, const std::vector<raft::entry>& entries = {}) {
         durable_write what{term(t), vote,         entries.empty() ? log_index() : entries.front().index,
                            {},      std::nullopt, false};
-        for (const auto& e : entries) what.entries.push_back(mark_of(e));
+        for (const auto& e : entries) {
+            what.entries.push_back(mark_of(e));
+            if (e.kind == raft::entry_kind::configuration)
+                what.configurations[e.index] = raft::decode_configuration(e.data.view()).value();
+        }
         seen.persisted(node, what);
     }
     /// Makes a vote for `node` durable on two disks.

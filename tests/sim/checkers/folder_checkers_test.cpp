@@ -488,6 +488,23 @@ TEST_CASE("a chunked content is on a majority if one of three nodes lacks a chun
     }
 }
 
+TEST_CASE("a demoted member counts as a holder until it is dropped") {
+    content_bench b(chunked_create());
+    b.views[0].stored = [](const content_hash&) { return false; };
+    raft::configuration c;
+    c.highest = node_id(3);
+    const auto commit = [&](std::uint64_t index) {
+        b.checker.applied({log_index(index), term(1), raft::entry_kind::configuration, raft::encode_configuration(c)});
+    };
+    for (const node_id id : {node_id(1), node_id(2), node_id(3)}) c.members[id] = {};
+    for (const node_id id : {node_id(1), node_id(2)}) c.voters[id] = disk_id::from(1, id.value);
+    commit(3);
+    CHECK(b.verdict().empty());
+    c.members.erase(node_id(3));
+    commit(4);
+    CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 2 nodes");
+}
+
 TEST_CASE("a node holds an inline content while it is in the log or in the chunk store") {
     folder::command c = chunked_create();
     c.chunked = false;

@@ -1,0 +1,159 @@
+// The record of configurations, and the checkers of changes of members.
+#include <tests/sim/checkers/consensus_bench.hpp>
+
+#include <sim/checkers/admitted_keys.hpp>
+#include <sim/checkers/one_change.hpp>
+#include <sim/checkers/snapshot_members.hpp>
+
+using namespace lockstep;
+using namespace lockstep::sim;
+using Catch::Contains;
+
+namespace {
+
+disk_id disk_of(node_id id) { return disk_id::from(1, id.value); }
+
+/// Nodes 1 to 4 are members.
+raft::configuration voting(const std::vector<node_id>& voters, const std::vector<node_id>& outgoing = {}) {
+    raft::configuration c;
+    for (const node_id id : {n1, n2, n3, n4}) c.members[id] = {};
+    for (const node_id id : voters) c.voters[id] = disk_of(id);
+    for (const node_id id : outgoing) c.outgoing[id] = disk_of(id);
+    c.highest = n4;
+    return c;
+}
+const raft::configuration with_learner = voting({n1, n2, n3});
+const raft::configuration joint = voting({n1, n3, n4}, {n1, n2, n3});
+const raft::configuration swapped = voting({n1, n3, n4});
+
+raft::entry entry_of(std::uint64_t index, std::uint64_t t, const raft::configuration& c) {
+    return {log_index(index), term(t), raft::entry_kind::configuration, raft::encode_configuration(c)};
+}
+
+/// Node 1 leads term 1. All disks have its first entry, and the learner at index 2.
+template <class Checker>
+struct growing : consensus_bench<Checker> {
+    growing() {
+        this->elect(n1, 1);
+        this->replicate({n1, n2, n3, n4}, 1, 1, 1);
+        store({n1, n2, n3, n4}, entry_of(2, 1, with_learner));
+    }
+    void store(const std::vector<node_id>& nodes, const raft::entry& e) {
+        for (const node_id id : nodes) this->write(id, e.term.value, record().log(id).voted_for(), {e});
+    }
+    const raft_record& record() const { return this->seen.record(); }
+    std::uint64_t committed() const { return record().committed().index.value; }
+};
+
+}  // namespace
+
+TEST_CASE("a learner's disk commits nothing") {
+    growing<one_change> b;
+    b.store({n1, n4}, entry_at(3, 1));
+    CHECK(b.committed() == 2);
+}
+
+TEST_CASE("a joint configuration is committed by a majority of each set, and later entries by the new voters") {
+    growing<one_change> b;
+    b.store({n1, n4}, entry_of(3, 1, joint));
+    b.store({n1, n4}, entry_at(4, 1));
+    CHECK(b.committed() == 2);
+    b.store({n2}, entry_of(3, 1, joint));
+    CHECK(b.committed() == 4);
+    b.store({n1, n4}, entry_of(5, 1, swapped));
+    CHECK(b.record().committed_configuration().value == swapped);
+    CHECK(b.verdict().empty());
+}
+
+TEST_CASE("the old voters commit the entries before a joint configuration") {
+    growing<one_change> b;
+    for (const node_id id : {n1, n2}) b.write(id, 1, n1, {entry_at(3, 1), entry_of(4, 1, joint)});
+    CHECK(b.committed() == 3);
+}
+
+TEST_CASE("a candidate needs a majority of each set of its own configuration") {
+    growing<one_change> b;
+    b.store({n1}, entry_of(3, 1, joint));
+    b.write(n1, 2, n1);
+    b.write(n4, 2, n1);
+    CHECK(b.record().winner(term(2)) == no_node);
+    b.write(n2, 2, n1);
+    CHECK(b.record().winner(term(2)) == n1);
+    b.write(n2, 3, n2);
+    b.write(n3, 3, n2);
+    CHECK(b.record().winner(term(3)) == n2);
+    b.store({n1}, entry_at(3, 3));
+    CHECK(b.record().configuration_of(n1).value == with_learner);  // the joint one is truncated
+}
+
+TEST_CASE("a wiped learner counts once a configuration lists its new disk") {
+    const bool is_listed = GENERATE(false, true);
+    growing<one_change> b;
+    b.seen.wiped(n4);
+    b.seen.set_new_disks([&](node_id) { return is_listed ? disk_of(n4) : disk_id::from(9, 9); });
+    b.write(n4, 1, no_node, {entry_at(1, 1), entry_of(2, 1, with_learner)});
+    b.store({n1, n2, n4}, entry_of(3, 1, joint));
+    CHECK(b.committed() == (is_listed ? 3 : 2));
+}
+
+TEST_CASE("a configuration that is written too early or changes too much is caught") {
+    growing<one_change> b;
+    SECTION("before the previous one is committed") {
+        b.store({n1}, entry_of(3, 1, joint));
+        b.store({n1}, entry_of(4, 1, swapped));
+        CHECK_THAT(b.verdict(), Contains("before the previous one is committed"));
+    }
+    SECTION("before an entry of the leader's term is committed") {
+        b.elect(n1, 2);
+        b.write(n1, 2, n1, {entry_at(3, 2), entry_of(4, 2, joint)});
+        CHECK_THAT(b.verdict(), Contains("before its leader has committed an entry"));
+    }
+    SECTION("without a joint step") {
+        b.store({n1}, entry_of(3, 1, swapped));
+        CHECK_THAT(b.verdict(), Contains("without a joint step"));
+    }
+    SECTION("with an id that was removed") {
+        raft::configuration dropped = with_learner;
+        dropped.members.erase(n4);
+        b.store({n1, n2}, entry_of(3, 1, dropped));
+        b.store({n1}, entry_of(4, 1, with_learner));
+        CHECK_THAT(b.verdict(), Contains("used up"));
+    }
+}
+
+TEST_CASE("a stranger gets only a refusal, and a removed member nothing from a node that knows") {
+    std::optional<raft::configuration_at> stored;
+    consensus_bench<admitted_keys> b([&](node_id) { return stored; });
+    const public_key member{{4}}, stranger{{5}};
+    raft::configuration c = with_learner;
+    c.members[n4].key = member;
+    b.elect(n1, 1);
+    for (const node_id id : {n1, n2}) b.write(id, 1, n1, {entry_of(1, 1, c)});
+    c.members.erase(n4);
+    for (const node_id id : {n1, n2}) b.write(id, 1, n1, {entry_of(2, 1, c)});
+    const framing::header refusal = framing::make_header(framing::frame_type::refusal, {});
+    const framing::header welcome = framing::make_header(framing::frame_type::welcome, {});
+    b.checker.wrote({n3, stranger, refusal});
+    b.checker.wrote({n3, member, welcome});
+    CHECK(b.verdict().empty());
+    SECTION("a stranger") {
+        b.checker.wrote({n3, stranger, welcome});
+        CHECK_THAT(b.verdict(), Contains("no configuration lists"));
+    }
+    SECTION("a removed member") {
+        stored = {log_index(2), c};
+        b.checker.wrote({n3, member, welcome});
+        CHECK_THAT(b.verdict(), Contains("knows of its removal"));
+    }
+}
+
+TEST_CASE("a snapshot must carry the configuration at its own index") {
+    growing<snapshot_members> b;
+    b.store({n1}, entry_of(3, 1, joint));
+    const log_position at{log_index(2), term(1)};
+    b.say(n1, n4, 1, raft::snapshot_offer{{log_index(1), term(1)}, std::nullopt});
+    b.say(n1, n4, 1, raft::snapshot_offer{at, raft::configuration_at{log_index(2), with_learner}});
+    CHECK(b.verdict().empty());
+    b.say(n1, n4, 1, raft::snapshot_offer{at, raft::configuration_at{log_index(3), joint}});
+    CHECK_THAT(b.verdict(), Contains("the configuration of index 3 instead of that of index 2"));
+}
