@@ -195,7 +195,7 @@ std::string place_state(const std::string& directory, lockstep::node_options& no
         return wrong;
     if (!is_given && found.kind == found_state::what::apart) node.state_directory = found.state;
     // Without --id, any address is allowed. That must not open the links of a cluster without keys.
-    if (!holds_state(state) || is_there(state / "key")) return {};
+    if (!holds_state(state) || is_there(state / "key") || is_there(state / "rescued/key")) return {};
     return "the state in " + state.string() +
            " has no key. Start a node of an open cluster with its --id and --peer, or "
            "first run " +

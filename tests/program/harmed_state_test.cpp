@@ -1,5 +1,5 @@
 // Tests commands that remove or replace the files of a running node's state.
-#include <tests/program/cluster.hpp>
+#include <tests/program/machine.hpp>
 
 using namespace program_test;
 namespace fs = std::filesystem;
@@ -73,4 +73,20 @@ TEST_CASE("a node acknowledges no entry in a log that was replaced, and can get 
     nodes.more[1] = {"--state-moved"};
     nodes.start(1);
     CHECK(within(seconds(20), [&] { return nodes.is(1, "state", "ready"); }));
+}
+
+TEST_CASE("a node that was invited keeps its key and its members when its state is removed") {
+    scratch host;
+    machine founder(host, "founder"), second(host, "second"), third(host, "third");
+    founder.write("page", "the old page");
+    founder.found();
+    for (machine* other : {&second, &third}) other->join(founder.invitation());
+    for (const machine* each : {&second, &third, &founder}) each->barrier();
+    std::error_code ignored;
+    fs::remove_all(third.states().at(0), ignored);
+    CHECK(third.node->wait(seconds(20)).code == 1);
+    third.write("page", "the new page");
+    third.start({"--listen", third.listen});
+    third.barrier();
+    CHECK(text_of(founder.dir / "page") == "the new page");
 }

@@ -355,6 +355,7 @@ private:
     void start_mirror(sync::recovered_disk recovered) {
         mirror_running_ = true;
         renewal_.begin(directory_);
+        guard_.check_now();  // recovery has replaced the journal, which the guard keeps open
         if (node_identity identity = member_.identity(); std::exchange(identity.unmatched, false))
             member_.write_identity(std::move(identity), [] {});
         mirror_->start(session_.id(), std::move(recovered), directory_->proposals());
