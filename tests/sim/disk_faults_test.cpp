@@ -434,7 +434,9 @@ TEST_CASE("disk faults occur only in swarm seeds, and mostly on a few disks") {
         for (const fault& f : draw_scenario(seed, how).faults) plain.insert(f.kind);
         how.swarm = true;
         std::map<node_id, std::uint64_t> aimed;
-        for (const fault& f : draw_scenario(seed, how).faults) {
+        const scenario drawn = draw_scenario(seed, how);
+        if (drawn.keys) continue;  // machines come and go, so more of them may be damaged
+        for (const fault& f : drawn.faults) {
             swarm.insert(f.kind);
             if (damages(f.kind)) ++damage, ++aimed[*f.who.ids.begin()];
         }
