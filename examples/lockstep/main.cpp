@@ -3,6 +3,7 @@
 #include "commands.hpp"
 #include "option_names.hpp"
 #include "printable.hpp"
+#include "state_place.hpp"
 
 #include <cstdio>
 #include <optional>
@@ -50,6 +51,10 @@ int removals_command(const command_line& line, const node_target& node, lockstep
     if (line.operand && path.empty())
         return misused("PATH is " + (line.operand->empty() ? std::string("empty") : *line.operand) +
                        ": expected a path as `lockstep status` prints it, or none for all paths");
+    // Below the top, the user may mean another file of that name.
+    if (const auto here = real_directory("."); here && line.operand && !node.admin && !node.directory)
+        if (const found_state found = find_state_upwards(*here); found.is_usable() && found.directory != *here)
+            return misused("PATH starts at " + found.directory + ": run the command there, or name it with -C");
     return decide_removals(node, path, choice);
 }
 

@@ -25,10 +25,11 @@ namespace fs = std::filesystem;
 fs::path control_of(const fs::path& directory) { return directory / lockstep::sync::control_directory; }
 
 bool is_there(const fs::path& path) { return ::access(path.c_str(), F_OK) == 0; }
-bool is_forbidden(const fs::path& path) { return ::access(path.c_str(), X_OK) != 0 && errno == EACCES; }
-bool holds_state(const fs::path& place) {
-    return !place.empty() && (is_there(place / "identity") || is_there(place / "rescued/identity"));
+bool is_forbidden(const fs::path& path) { return ::access((path / ".").c_str(), F_OK) != 0 && errno == EACCES; }
+bool holds_file(const fs::path& place, const char* name) {
+    return !place.empty() && (is_there(place / name) || is_there(place / "rescued" / name));
 }
+bool holds_state(const fs::path& place) { return holds_file(place, "identity"); }
 
 bool is_same(const fs::path& a, const fs::path& b) {
     std::error_code ignored;
@@ -188,14 +189,14 @@ std::string place_state(const std::string& directory, lockstep::node_options& no
     const bool is_given = !node.state_directory.empty();
     if (node.id != lockstep::no_node) return is_given ? "" : check_start_with_id(found);
     const fs::path state = is_given ? node.state_directory : found.state;
-    if (!node.peers.empty() && (state.empty() || !is_there(state / "members")))
+    if (!node.peers.empty() && !holds_file(state, "members"))
         return "--id is required with --peer, unless the node is a member of a cluster with keys";
     if (!is_given && found.kind == found_state::what::none) return place_new_state(directory, node);
     if (auto wrong = is_given ? check_given_state(found, node.state_directory) : found.problem(); !wrong.empty())
         return wrong;
     if (!is_given && found.kind == found_state::what::apart) node.state_directory = found.state;
     // Without --id, any address is allowed. That must not open the links of a cluster without keys.
-    if (!holds_state(state) || is_there(state / "key") || is_there(state / "rescued/key")) return {};
+    if (!holds_state(state) || holds_file(state, "key") || is_there(state / "rescued/key")) return {};
     return "the state in " + state.string() +
            " has no key. Start a node of an open cluster with its --id and --peer, or "
            "first run " +

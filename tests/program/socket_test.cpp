@@ -16,6 +16,7 @@ TEST_CASE("commands find their node from DIR, from -C and from any directory bel
          {arguments{"status", "shared"}, {"-C", "shared/a", "status"}, {"status", "-C", below}})
         CHECK(m.command(given).out.starts_with("In sync: the only node holds 1 file\n"));
     check_refused(m.command({"accept-removals"}, below), {"no missing files"});
+    check_refused(m.command({"accept-removals", "./file"}, below), {"PATH starts at " + m.dir.string()});
     check_refused(m.command({"status"}), {m.home, "not in a replicated directory"});
     check_refused(m.command({"barrier", "nowhere"}), {"nowhere", "not found"});
     check_refused(m.command({"-C", "shared", "status", "shared/a"}), {"two directories"});
