@@ -496,3 +496,16 @@ TEST_CASE("a state directory on a disk that is mounted inside the replicated dir
     CHECK(refused.code != 0);
     CHECK(refused.err.find("inside the replicated directory") != std::string::npos);
 }
+
+TEST_CASE("removals are held if the marker and all files vanish, and only a mounted disk is left") {
+    nodes n;
+    n.state[1] = n.host.path / "state1";
+    n.write(1, "page", "a page\n");
+    disk media(n.host.path / "media.image");
+    if (!n.start_with_photo(media)) return;
+    REQUIRE(n.node[1]->end(SIGTERM).code == 0);
+    for (const char* name : {".lockstep", "page", "full"}) fs::remove_all(n.dir[1] / name);
+    n.start(1);
+    CHECK(n.barrier(1).code == 3);
+    CHECK(text_of(n.dir[2] / "page") == "a page\n");
+}

@@ -69,6 +69,19 @@ TEST_CASE("removals are held if every file vanishes together with the marker") {
     CHECK_FALSE(fs::exists(nodes.dir[3] / "old"));
 }
 
+TEST_CASE("a copy that took the directory's place is known without its marker, too") {
+    with_state_apart nodes;
+    const fs::path copy = nodes.host.path / "copy";
+    const std::string known = text_of(nodes.state[1] / "root");
+    REQUIRE(process(nodes.host, {"-a", nodes.dir[1], copy}, {}, "cp").wait().code == 0);
+    fs::rename(nodes.dir[1], nodes.host.path / "old");
+    fs::rename(copy, nodes.dir[1]);
+    REQUIRE(within(seconds(20), [&] { return text_of(nodes.state[1] / "root") != known; }));
+    nodes.node[1]->end(SIGTERM);
+    fs::remove_all(nodes.control);
+    nodes.start_again();
+}
+
 TEST_CASE("another directory at the root's path gets no marker") {
     with_state_apart nodes;
     fs::rename(nodes.dir[1], nodes.host.path / "away");

@@ -32,6 +32,7 @@ public:
         auto found = open();
         if (!found) return std::nullopt;
         if (found->is_marked) {
+            remember(found->root);
             hide_new_volumes(found->root, local);
             const bool is_whole = is_locked(*found->control) && has_control_files(fs_, *found->control, state_path());
             return is_whole ? std::nullopt : std::optional(control_damage{});
@@ -92,6 +93,13 @@ private:
         return found;
     }
 
+    /// Users may put a copy of the directory, marker included, in its place. It must be known without the marker, too.
+    void remember(directory& root) {
+        if (!locks().is_apart()) return;
+        std::string described = describe_root(fs_, root);
+        if (described != remembered_ && remember_root(fs_, *locks().home(), root)) remembered_ = std::move(described);
+    }
+
     /// Keeps git away from the `.lockstep` of each mounted disk, too. Visits a disk once.
     void hide_new_volumes(directory& root, const sync::local_tree& local) {
         local.for_each_mount_or_held([&](const sync::local_record& record, const std::string& path) {
@@ -114,6 +122,7 @@ private:
     FileSystem& fs_;
     std::shared_ptr<state_directory<FileSystem>> state_;
     sync::root_location where_;
+    std::string remembered_;
     std::set<std::uint64_t> hidden_;  ///< numbers of the volumes that hide_new_volumes() has visited
 };
 

@@ -18,7 +18,7 @@ struct root_survey {
     std::vector<entry_id> emptied;
 };
 
-/// Leaves out entries that are already held or in staging.
+/// Leaves out entries that are already held or in staging, and those on other disks, which `rsync -x` spares.
 template <file_system FileSystem>
 root_survey survey_root(FileSystem& fs, typename FileSystem::directory& root, const local_tree& local) {
     struct place {
@@ -37,6 +37,7 @@ root_survey survey_root(FileSystem& fs, typename FileSystem::directory& root, co
             if (record.held != hold::none) continue;
             std::string path = folder::join(above.path, record.where.name);
             const bool exists = above.exists && paths.find(path).has_value();
+            if (exists && record.disk.mount == mount_point::yes) continue;
             if (exists) ++out.present;
             else if (above.exists) out.emptied.push_back(id);
             if (record.type == folder::entry_type::directory) {
