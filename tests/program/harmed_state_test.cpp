@@ -43,6 +43,8 @@ TEST_CASE("a node stops when its state is harmed, and the newest files keep thei
     CHECK(ended.err.find("this node stops. Start it again") != std::string::npos);
 
     nodes.write(1, "page", "the new page");
+    // A deployment keeps the time of the build.
+    fs::last_write_time(nodes.dir[1] / "page", fs::file_time_type::clock::now() - std::chrono::hours(1));
     fs::remove(nodes.dir[1] / "large");
     nodes.start(1);
     REQUIRE(within(seconds(20), [&] { return nodes.is(1, "state", keeps_vote ? "ready" : "following"); }));

@@ -155,13 +155,12 @@ public:
         for (const node_id node : voters())
             if (!counts(node)) non_voting.insert(node);
         if (voter_count() - non_voting.size() > voter_count() / 2) return {};
+        const bool has_learners = known_.newest().members.size() > voter_count();
         return "a voting majority: no leader can be elected, because " + nodes_text(non_voting) +
                " cannot vote with a new or restored state directory. If no node has newer data, start each restored "
                "node once with " +
-               std::string(option) +
-               (known_.newest().members.size() > voter_count()
-                    ? ". A learner may have newer files, so compare them first"
-                    : "");
+               std::string(option) + (has_learners ? ", but a learner may have newer files" : "") +
+               ". If a log was lost, form a new cluster from the directories instead";
     }
 
     /// The newest log format that every member can read. `own` is the newest that this node can read. A peer that has

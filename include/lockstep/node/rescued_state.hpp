@@ -25,6 +25,8 @@ struct rescued_state {
     node_identity identity;
     member_files files;
     bool has_log = false;  ///< the log is still the one that the node wrote
+    /// The other program has put a copy of an identity in place, so it has probably restored a backup.
+    bool under_backup = false;
 };
 
 namespace detail {
@@ -99,7 +101,10 @@ result<rescued_state> find_rescued_state(FileSystem& fs, typename FileSystem::di
     const auto log = list_segments(fs, state);
     if (!log) return log.error();
     const bool has_log = known && as_text(byte_view(*known)) == describe_files(*log);
-    return rescued_state{std::move(*identity), std::move(files), has_log};
+    auto in_place = storage::read_file(fs, state, identity_file_name);
+    const auto other = in_place ? decode_identity(shared_bytes(std::move(*in_place))) : in_place.error();
+    const bool under_backup = other && is_copied_state(fs, state, *other);
+    return rescued_state{std::move(*identity), std::move(files), has_log, under_backup};
 }
 
 /// Puts the rescued files in place. Without `has_log`, discards log, snapshot and chunks. After a crash, the next start

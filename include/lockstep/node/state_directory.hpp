@@ -84,7 +84,8 @@ public:
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
         const bool same_boot = s.check_same_boot(out.disk);
         const bool put_back = s.locks_.is_apart() && was_put_back(fs, s.control());
-        if (s.identity_.unmatched || put_back) s.relocate(*root, out.disk);
+        if (s.identity_.unmatched || put_back)
+            s.relocate(*root, out.disk, /*may_be_backup=*/put_back || !s.rescued_ || s.rescued_->under_backup);
         if (put_back) {
             // The restored files are older than the journal, and must not be mistaken for new edits. Files that differ
             // from the cluster's version become conflict copies, and missing files are written again.
@@ -341,9 +342,10 @@ private:
         return journal ? std::optional(journal->mtime_ns) : std::nullopt;
     }
 
-    void relocate(directory& root, sync::journal_state& disk) {
+    void relocate(directory& root, sync::journal_state& disk, bool may_be_backup) {
         auto staging = fs_.open_directory_at(control(), sync::staging_name);
-        if (staging) disk = sync::relocated_records<FileSystem>(fs_, root, *staging).run(std::move(disk));
+        if (staging)
+            disk = sync::relocated_records<FileSystem>(fs_, root, *staging, may_be_backup).run(std::move(disk));
     }
 
     /// Preserves files in staging that the journal does not list, since they may contain users' edits. Such files occur

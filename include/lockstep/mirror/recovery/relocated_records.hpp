@@ -21,8 +21,9 @@ class relocated_records {
 public:
     using directory = typename FileSystem::directory;
 
-    relocated_records(FileSystem& fs, directory& root, directory& staging)
-        : fs_(fs), staging_(staging), paths_(fs, root) {}
+    /// Without `may_be_backup`, a file with an earlier mtime than its record is an edit like any other.
+    relocated_records(FileSystem& fs, directory& root, directory& staging, bool may_be_backup = true)
+        : fs_(fs), staging_(staging), paths_(fs, root), may_be_backup_(may_be_backup) {}
 
     journal_state run(journal_state state) {
         for (auto& [name, intent] : state.intents) relocate(intent);
@@ -75,7 +76,7 @@ private:
 
     /// Updates `record` with `now`, the stat result of the copied file. Copying may have changed mtime and permissions.
     /// The record takes these values, so that a scan sees no edit, and the node then restores the committed values.
-    static void adapt(local_record& record, const std::optional<file_status>& now) {
+    void adapt(local_record& record, const std::optional<file_status>& now) const {
         record.listed_ns = 0;
         if (!now || entry_type_of(now->type) != record.type || now->type == file_type::other) {
             record.disk = {};
@@ -84,7 +85,8 @@ private:
         }
         const bool directory = record.type == folder::entry_type::directory;
         // A file with an earlier mtime than its record comes from an older backup. It must not count as a new edit.
-        if (record.type == folder::entry_type::file && now->mtime_ns < record.disk.mtime_ns) record.doubted = true;
+        if (may_be_backup_ && record.type == folder::entry_type::file && now->mtime_ns < record.disk.mtime_ns)
+            record.doubted = true;
         const bool same_times = now->mtime_ns == record.disk.mtime_ns;
         record.stamps_trusted = record.stamps_trusted && same_times && now->size == record.disk.size;
         if (record.type == folder::entry_type::file || (directory && !same_times)) record.mode = now->mode & 0777;
@@ -119,6 +121,7 @@ private:
     FileSystem& fs_;
     directory& staging_;
     path_statuses<FileSystem> paths_;
+    bool may_be_backup_;
 };
 
 }  // namespace lockstep::sync
