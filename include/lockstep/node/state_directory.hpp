@@ -269,6 +269,9 @@ private:
             return locks_.state_refused(
                 errc::corrupt, std::string("/identity is missing, but the state directory contains a node's journal") +
                                    lost_state_advice);
+        // The enrolment has just read or written this state. Without a key, the path now leads somewhere else.
+        if (enrolled_ && !(locks_.home() && fs_.status_at(home(), key_file_name)))
+            return locks_.state_refused(errc::not_found, " vanished during the start: is its disk mounted?");
         identity_ = {};
         identity_.node = options.id;
         identity_.disk = fresh;
