@@ -83,17 +83,17 @@ private:
             record.stamps_trusted = false;
             return;
         }
-        const bool directory = record.type == folder::entry_type::directory;
+        const bool is_directory = record.type == folder::entry_type::directory;
         // A file with an earlier mtime than its record comes from an older backup. It must not count as a new edit.
         if (may_be_backup_ && record.type == folder::entry_type::file && now->mtime_ns < record.disk.mtime_ns)
             record.doubted = true;
         const bool same_times = now->mtime_ns == record.disk.mtime_ns;
         record.stamps_trusted = record.stamps_trusted && same_times && now->size == record.disk.size;
-        if (record.type == folder::entry_type::file || (directory && !same_times)) record.mode = now->mode & 0777;
-        if (!same_times && !directory) record.mtime_ns = record.type == folder::entry_type::file ? now->mtime_ns : 0;
+        if (record.type == folder::entry_type::file || (is_directory && !same_times)) record.mode = now->mode & 0777;
+        if (!same_times && !is_directory) record.mtime_ns = record.type == folder::entry_type::file ? now->mtime_ns : 0;
         // If the copy preserved a directory's mtime, a different mode is a user's chmod. Keep the old mode in the
         // record, so that the next scan finds the difference.
-        const std::uint32_t mode = directory && same_times ? record.disk.mode : now->mode;
+        const std::uint32_t mode = is_directory && same_times ? record.disk.mode : now->mode;
         record.disk = *now;
         record.disk.mode = mode;
     }
