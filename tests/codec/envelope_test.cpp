@@ -97,6 +97,10 @@ std::vector<golden> one_of_each() {
         {snapshot_answer{{log_index(7), term(2)}, shared_bytes::copy_of("m")},
          "0e 0700000000000000 0200000000000000 01000000 6d", "02"},
         {barrier_verdict{3, barrier_state::unwritable, "a"}, "0f 0300000000000000 02 01000000 61", "03"},
+        {member_message{change_answer{3, change_answer::what::refused, "a"}}, "10 02 0300000000000000 01 01000000 61",
+         "04"},
+        {member_message{readiness_query{log_index(7), true, false}}, "10 03 0700000000000000 01 00", "04"},
+        {member_message{join_answer{join_verdict::expired}}, "10 06 03 00000000", "04"},
     };
 }
 
@@ -169,7 +173,8 @@ TEST_CASE("the message decoder survives random bytes") {
 }
 
 TEST_CASE("unknown messages are rejected as corrupt") {
-    CHECK(decode_envelope(from_hex("03 0100000000000000 10")).error() == errc::corrupt);
+    CHECK(decode_envelope(from_hex("04 0100000000000000 11")).error() == errc::corrupt);
+    CHECK(decode_envelope(from_hex("04 0100000000000000 10 07")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("01 0100000000000000 ff")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("04 0100000000000000" LOCKSTEP_TEST_RAFT "0d")).error() == errc::corrupt);
 }
