@@ -194,14 +194,16 @@ private:
     }
 
     void both_channels() {
+        constexpr std::size_t count = 600;
+        const auto size = [](std::size_t i) { return i == 300 ? std::size_t(20u << 20) : i * i % 200'000; };
+        std::vector<shared_bytes> frames;  // made first, since that is slow with a sanitizer
+        for (std::size_t i = 0; i < count; ++i) frames.push_back(numbered(i, size(i)));
         machine& a = start(1, {2});
         machine& b = start(2, {1});
         if (!connected(1, 2)) return;
-        constexpr std::size_t count = 600;
-        const auto size = [](std::size_t i) { return i == 300 ? std::size_t(20u << 20) : i * i % 200'000; };
         std::size_t sent = 0;
         const auto produce = [&] {
-            while (sent < count && a.link->send(node_id(2), bulk, numbered(sent, size(sent)))) ++sent;
+            while (sent < count && a.link->send(node_id(2), bulk, frames[sent])) ++sent;
         };
         a.on_drained = [&](node_id to) {
             expect(to == node_id(2), "a callback named the wrong node");
@@ -217,7 +219,7 @@ private:
         if (!expect(wait(done), "not all frames arrived")) return;
         bool right = b.bulk.size() == count && b.frames.size() == 200;
         for (std::size_t i = 0; right && i < count; ++i)
-            right = b.bulk[i].first == node_id(1) && b.bulk[i].second == numbered(i, size(i));
+            right = b.bulk[i].first == node_id(1) && b.bulk[i].second == frames[i];
         for (std::size_t i = 0; right && i < 200; ++i) right = b.frames[i].second == numbered(i, i);
         expect(right, "different frames arrived");
         expect(wait([&] { return a.link->queued_bytes(node_id(2), bulk) == 0; }), "the queue does not become empty");
