@@ -209,7 +209,8 @@ struct asio_streams::attempt {
         : resolver(context), deadline(context), alive(std::move(a)) {}
     boost::asio::ip::tcp::resolver resolver;
     boost::asio::steady_timer deadline;
-    std::shared_ptr<connect_to_any> connecting;  ///< set once the addresses are resolved
+    /// Set once the addresses are resolved. It is owned by its pending operations, and owns this attempt.
+    std::weak_ptr<connect_to_any> connecting;
     std::shared_ptr<bool> alive;
     duration unacknowledged_max{};
     unique_function<void(result<std::shared_ptr<stream>>)> connected;  ///< empty once it was called
@@ -256,7 +257,7 @@ LOCKSTEP_DECL void asio_streams::finish(const std::shared_ptr<attempt>& a,
     const auto connected = std::exchange(a->connected, nullptr);
     a->deadline.cancel();
     a->resolver.cancel();
-    if (const auto connecting = std::exchange(a->connecting, nullptr)) connecting->cancel();
+    if (const auto connecting = a->connecting.lock()) connecting->cancel();
     if (!*a->alive) return;
     if (!socket) return connected(socket.error());
     tune_socket(socket->native_handle(), a->unacknowledged_max);
