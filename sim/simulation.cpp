@@ -239,7 +239,7 @@ private:
             if (!who->alive) return;
             if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
             if (what.code && directories_.lacked_root(m.id(), began)) without_root(m);
-            else if (is_mistaken && what.code == errc::wrong_cluster) begin_anew(m);
+            else if (is_mistaken && (what.code == errc::wrong_cluster || what.code == errc::removed)) begin_anew(m);
             else if (!admin_.started(m.id(), what)) started(m, who, what);
         });
         return p;

@@ -2,8 +2,8 @@
 
 #include "describe_entry.hpp"
 
+#include <lockstep/default_tls_policies.hpp>
 #include <lockstep/node/folder_node.hpp>
-#include <lockstep/tls_policies.hpp>
 
 #include <utility>
 
@@ -15,7 +15,7 @@ struct observer {
     void observe(const lockstep::report& r) { tell(r); }
 };
 
-using policies = lockstep::tls_policies<observer>;
+using policies = lockstep::default_tls_policies<observer>;
 static_assert(lockstep::policies<policies>, "see docs/concepts");
 
 }  // namespace

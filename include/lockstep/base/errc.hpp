@@ -60,7 +60,15 @@ enum class errc {
     newer_format,  ///< written by a newer version of this library
     wrong_cluster,
     wrong_node,
-    other
+    other,
+    // calls of a cluster or a shared_folder. New values come last, so that the numbers stay.
+    outcome_unknown,  ///< the command may have been applied, or may still be
+    session_expired,  ///< the cluster does not know the client's session
+    stale_request,    ///< the client has already used a higher request number
+    refused,          ///< a change of members is not possible
+    removed,          ///< this node is no longer a member
+    machine_failed,   ///< the user's code threw an exception
+    needs_person,     ///< a barrier cannot pass until a user acts
 };
 
 /// The error category of `errc`. message() returns a short lower-case phrase without a full stop.
@@ -127,6 +135,13 @@ public:
             case errc::newer_format: return "written by a newer version";
             case errc::wrong_cluster: return "belongs to another cluster";
             case errc::wrong_node: return "belongs to another node";
+            case errc::outcome_unknown: return "the command may or may not have been applied";
+            case errc::session_expired: return "the session has expired";
+            case errc::stale_request: return "the session has used a higher request number";
+            case errc::refused: return "the change of members was refused";
+            case errc::removed: return "this node was removed from the cluster";
+            case errc::machine_failed: return "the state machine threw an exception";
+            case errc::needs_person: return "a user must act first";
             case errc::other: break;
         }
         return "other error";

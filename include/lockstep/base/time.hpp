@@ -1,6 +1,7 @@
 // Time points of a monotonic clock. Only a `runtime` can read the clock.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 
@@ -21,5 +22,10 @@ using time_point = runtime_clock::time_point;
 
 /// Later than any deadline.
 inline constexpr time_point never = time_point::max();
+
+/// The time at which `timeout` ends. duration::max() never ends.
+constexpr time_point deadline_after(time_point now, duration timeout) noexcept {
+    return timeout >= never - std::max(now, time_point{}) ? never : now + timeout;
+}
 
 }  // namespace lockstep

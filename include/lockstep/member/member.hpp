@@ -148,7 +148,7 @@ public:
     }
 
     void refuse_start(start_result why) {
-        failed_ = true;
+        failure_ = why.code;
         auto started = std::move(started_);
         callbacks_.failed();
         started(std::move(why));
@@ -171,9 +171,9 @@ public:
 
     /// Stops the node after a fatal error, so that it answers no peer. One such error is a failed fsync, which leaves
     /// it unknown which log entries are durable.
-    void fail(std::string why) {
+    void fail(std::string why, error_code code = errc::other) {
         if (stopped_) return;
-        failed_ = true;
+        failure_ = code;
         callbacks_.failed();
         std::string cause = callbacks_.cause_of_failure ? callbacks_.cause_of_failure() : std::string();
         observe(report::level::fatal, cause.empty() ? std::move(why) : std::move(cause));
@@ -183,12 +183,13 @@ public:
     void fail_writing(const std::string& file, const error_code& why) {
         const std::string path = options_.directory + "/" + file;
         if (started_) refuse_start({why, path + ": " + why.message()});
-        else fail("writing " + path + " failed, this node stops (" + why.message() + ")");
+        else fail("writing " + path + " failed, this node stops (" + why.message() + ")", why);
     }
 
     bool stopped() const noexcept { return stopped_; }
     /// Whether the member stopped because of an error. The observer has received the reason.
-    bool failed() const noexcept { return failed_; }
+    bool failed() const noexcept { return failure_.failed(); }
+    error_code failure() const noexcept { return failure_; }
 
     // --- the consensus core, which does not exist until `begun` is called --------------------------------------------
 
@@ -209,6 +210,14 @@ public:
     /// Calls `done(true, …)` once everything that any member had committed before this call is applied here. Calls
     /// `done(false, …)` if no leader confirmed the commit index: try again. Precondition: `begun` was called.
     void read_barrier(unique_function<void(bool ok, log_index)> done) { replica_->read_barrier(std::move(done)); }
+
+    void confirm_applied(log_index index) { step(raft::input::applied{index}); }
+    /// Compares the digest of this node's state with those of the other members.
+    void share_digest(const digest_report& mine) {
+        digests_.say(options_.id, mine);
+        for (const peer_address& peer : membership_.known().peers()) send(peer.node, mine);
+        compare_digests();
+    }
 
     // --- the log ----------------------------------------------------------------------------------------------------
 
@@ -383,7 +392,7 @@ private:
         if (auto wrong = membership_.open(identity(), recovered_, stored); !wrong.empty())
             return {errc::wrong_cluster, std::move(wrong), start_option::peers};
         const roster& known = membership_.known();
-        if (known.is_removed()) return {errc::wrong_cluster, removed_text()};
+        if (known.is_removed()) return {errc::removed, removed_text()};
         if ((known.is_keyed() || with_.files.key) && !can_have_keys)
             return {errc::unsupported,
                     options_.directory + " belongs to a cluster with keys, which needs secure streams"};
@@ -433,7 +442,7 @@ private:
         else store({});
     }
     void fail_writing_log(const storage_error& e) {
-        fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")");
+        fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
     }
 
     transport_callbacks callbacks_for_transport() {
@@ -472,6 +481,7 @@ private:
                                                 nodes_text(std::set{options_.id}) + " replicates but does not vote");
         replica_callbacks callbacks;
         callbacks.numbered = true;
+        callbacks.applies_later = callbacks_.applies_later;
         callbacks.send = [this](const raft::message& m) { send(m.to, m); };
         callbacks.apply = [this](const raft::entry& e) { apply(e); };
         if (callbacks_.install)
@@ -481,7 +491,7 @@ private:
         };
         callbacks.fatal = [this](const storage_error& e) { fail_writing_log(e); };
         callbacks.damaged = [this](const storage_error& e) {
-            fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")");
+            fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
         };
         callbacks.reconfigured = [this] { reconfigured(); };
         raft::initial_state initial =
@@ -527,7 +537,7 @@ private:
     /// Stops a node that was removed. If it asked for that itself, it first gets its answer.
     void leave() {
         changes_.requests().removed();
-        rt_.post(alive_.guard([this] { fail(removed_text()); }));
+        rt_.post(alive_.guard([this] { fail(removed_text(), errc::removed); }));
     }
     std::string removed_text() const {
         return node_text(options_.id) + " was removed from the cluster: it stops, and keeps its files" +
@@ -540,12 +550,9 @@ private:
         if (stopped_) return;
         const result<> read = callbacks_.apply(e);
         if (stopped_) return;
-        if (!read) return fail(unreadable_entry_text(e.index, read.error()));
-        if (e.index.value % options_.digest_interval != 0) return;
-        const digest_report mine{e.index, callbacks_.digest()};
-        digests_.say(options_.id, mine);
-        for (const peer_address& peer : membership_.known().peers()) send(peer.node, mine);
-        compare_digests();
+        if (!read) return fail(unreadable_entry_text(e.index, read.error()), read.error());
+        if (!callbacks_.applies_later && e.index.value % options_.digest_interval == 0)
+            share_digest({e.index, callbacks_.digest()});
     }
 
     void on(const raft::role_changed&) {}
@@ -663,7 +670,7 @@ private:
     bool told_no_majority_ = false;
     std::uint64_t malformed_frames_ = 0;
     bool stopped_ = false;
-    bool failed_ = false;
+    error_code failure_;
     lifetime alive_;
 };
 

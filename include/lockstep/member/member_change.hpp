@@ -16,10 +16,16 @@ struct member_change {
     enum class what : std::uint8_t {
         remove,    ///< demote the member, wait until the others hold every content, and drop it
         transfer,  ///< make the member the leader; with `no_node`, any voter but the present leader
+        add,       ///< make the node at `address` a member of an open cluster, and wait until it has caught up
+        replace,   ///< like `add`; the newcomer then takes the place of the member `replaces`
+        promote,   ///< make the member a voter
+        demote,    ///< make the member a learner
     };
     what kind = what::remove;
     node_id node;
     bool force = false;  ///< for `remove`: drop the member although contents or edits may exist only there
+    std::string address{};
+    node_id replaces{};
 };
 
 struct change_result {

@@ -39,12 +39,14 @@ public:
           requests_(member), inviter_(member) {}
     void stop() noexcept { alive_.end(); }
 
-    /// Calls `done` once the change is committed or refused, or after `timeout`.
-    void change(const member_change& wanted, duration timeout, unique_function<void(change_result)> done) {
+    /// Calls `done` once the change is committed or refused, or after `timeout`. Returns a number for give_up().
+    std::uint64_t change(const member_change& wanted, duration timeout, unique_function<void(change_result)> done) {
         const auto kind =
             wanted.kind == member_change::what::remove ? change_request::what::remove : change_request::what::transfer;
-        request({.kind = kind, .node = wanted.node, .force = wanted.force}, timeout, std::move(done));
+        return request({.kind = kind, .node = wanted.node, .force = wanted.force}, timeout, std::move(done));
     }
+    /// Stops asking for a change. One that has begun goes on. `done` is not called, unless the change has just ended.
+    void give_up(std::uint64_t number) { requests_.give_up(number); }
     /// Lets another voter lead, if this member leads and one can. Calls `done` within about an election timeout.
     void hand_over(unique_function<void()> done) {
         if (!member_.is_leader()) return rt_.post(alive_.guard(std::move(done)));
@@ -52,12 +54,14 @@ public:
                 [done = std::move(done)](const change_result&) { done(); });
     }
 
-    void request(change_request wanted, duration timeout, unique_function<void(change_result)> done) {
-        wanted.id = rt_.random();
+    std::uint64_t request(change_request wanted, duration timeout, unique_function<void(change_result)> done) {
+        const std::uint64_t number = rt_.random();
+        wanted.id = number;
         auto later = [this, done = std::move(done)](change_result outcome) mutable {
             rt_.post(alive_.guard([done = std::move(done), outcome = std::move(outcome)] { done(outcome); }));
         };
-        requests_.add(std::move(wanted), rt_.now() + timeout, std::move(later));
+        requests_.add(std::move(wanted), deadline_after(rt_.now(), timeout), std::move(later));
+        return number;
     }
     /// Sends a message to a member, which may be this one.
     void tell(node_id to, member_message_body body) {

@@ -49,6 +49,11 @@ struct member_options {
     /// For messages: the name of the option that declares a restored state directory up to date.
     std::string state_moved_option;
     std::string advertise{};  ///< the address at which the others reach this member; if empty: `listen`
+    /// In place of `peers`: all founders, the same list on every node. It counts only for an empty state directory. A
+    /// node that it omits waits to be added.
+    std::vector<peer_address> founders{};
+    /// A name for a new cluster, which this node founds alone from its stored state. Each name acts once.
+    std::string found_anew{};
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
@@ -82,6 +87,9 @@ struct member_callbacks {
     /// Answers the leader, who waits with a change of members. Called once the query's index is applied. If this
     /// callback is empty, that is all that a node needs.
     unique_function<readiness_report(const readiness_query&)> readiness;
+    /// Whether `apply` only queues the entry. The node then calls confirm_applied() and share_digest() itself, and
+    /// `digest` may be empty.
+    bool applies_later = false;
 };
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.

@@ -33,6 +33,8 @@ public:
         send(open_[id] = {std::move(request), deadline, std::move(done), {}});
     }
 
+    void give_up(std::uint64_t id) { open_.erase(id); }
+
     void handle(const change_answer& answer) {
         const auto at = open_.find(answer.id);
         if (at == open_.end()) return;

@@ -37,6 +37,8 @@ struct replica_callbacks {
     /// Optional. The core's newest or committed configuration changed. Called before messages are sent under the new
     /// configuration, and before its entry is applied.
     unique_function<void()> reconfigured{};
+    /// Whether `apply` only queues the entry. The owner then steps raft::input::applied once the entry is applied.
+    bool applies_later = false;
 };
 
 inline log_record to_record(const raft::entry& e) {
@@ -133,7 +135,7 @@ private:
             // Check each time: the apply callback may install a snapshot that covers the following log entries.
             if (e.index > core_.applied_index()) callbacks_.apply(e);
         }
-        if (!out.commit.empty()) step(raft::input::applied{out.commit.back().index});
+        if (!out.commit.empty() && !callbacks_.applies_later) step(raft::input::applied{out.commit.back().index});
         undecided_.applied(core_.applied_index());
         for (const auto& r : out.reads) answer(r);
         serve_reads();

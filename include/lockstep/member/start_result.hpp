@@ -13,7 +13,17 @@
 namespace lockstep {
 
 /// The option that caused a start to fail. A program can map it to the name of its own command-line option.
-enum class start_option : std::uint8_t { none, directory, state_directory, listen, peers, watcher, join, advertise };
+enum class start_option : std::uint8_t {
+    none,
+    directory,
+    state_directory,
+    listen,
+    peers,
+    watcher,
+    join,
+    advertise,
+    found_anew
+};
 
 /// Advice appended to the message when a start fails because part of the state directory is missing.
 inline constexpr const char* lost_state_advice =

@@ -6,9 +6,9 @@
 
 namespace lockstep {
 
-/// `folder_node<tls_policies<my_observer>>`. Such a node runs in clusters with keys, and in open ones.
+/// `folder_node<default_tls_policies<my_observer>>`. Such a node runs in clusters with keys, and in open ones.
 template <class Observer>
-struct tls_policies : default_policies<Observer> {
+struct default_tls_policies : default_policies<Observer> {
     using byte_streams = tls_streams;
     using transport = stream_transport<asio_runtime, tls_streams>;
 };
