@@ -110,7 +110,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
     static const names mirror =
         with(barrier, {"mirror/scan", "mirror/write", "mirror/displaced", "mirror/large", "mirror/recovery"});
     static const names below_node =
-        with(mirror, {"raft", "storage", "transport", "watch", "member", "transfer", "snapshot", "mirror"});
+        with(mirror, {"raft", "storage", "transport", "watch", "member", "transfer", "snapshot", "machine", "mirror"});
     static const names simulated = with(below_node, {"node", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
         {"base", {{}, {"boost/smart_ptr", "boost/system", "xxhash.h"}}},
@@ -125,6 +125,8 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"member", {{"base", "concepts", "raft", "codec"}, {}}},
         {"transfer", {with(below_mirror, {"raft", "storage", "member"}), {}}},
         {"snapshot", {with(local, {"raft", "storage", "member", "transfer"}), {}}},
+        {"machine",
+         {{"base", "concepts", "raft", "content", "codec", "storage", "member", "transfer", "snapshot"}, {"cereal/"}}},
         {"mirror/local", {below_mirror, {}}},
         {"mirror/recovery", {local, {}}},
         {"mirror/large", {local, {}}},
@@ -136,11 +138,12 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"mirror", {mirror, {}}},
         {"node", {below_node, {}}},
         {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},
+        {"embed", {with(below_node, {"node", "os"}), {"boost/asio"}, false}},
         {"http", {{"base", "concepts", "node", "os"}, {"boost/"}, false}},
         {"testing", {{"base", "concepts"}, {}, false}},
         {"sim", {simulated, {}}},
         {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
-        {"", {with(simulated, {"os", "http"}), {"boost/system"}, false}},
+        {"", {with(simulated, {"os", "embed", "http"}), {"boost/system", "boost/asio"}, false}},
     };
     return table;
 }

@@ -1,0 +1,55 @@
+// A node behind virtual calls, so that the code which uses it need not compile it.
+#pragma once
+
+#include <lockstep/base/errc.hpp>
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/member/member_change.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+namespace lockstep {
+
+/// Receives the messages of a node, on the node's own thread. It must not block. Its exceptions are ignored.
+using report_handler = std::function<void(const report&)>;
+
+class asio_runtime;
+struct standard_policies;
+
+namespace embed {
+
+/// All functions run on the node's thread.
+class hosted_node {
+public:
+    hosted_node() = default;
+    hosted_node(const hosted_node&) = delete;
+    hosted_node& operator=(const hosted_node&) = delete;
+    virtual ~hosted_node() = default;
+
+    /// If an option caused the error, the text begins with its name.
+    virtual void start(unique_function<void(error_code, std::string)> started) = 0;
+    virtual void hand_over(unique_function<void()> done) = 0;
+    virtual void stop() = 0;
+    /// Called after stop(), once no background job runs. Completes the calls for which errc::halted would be wrong.
+    virtual void abandon_calls() {}
+    /// The cause of a fatal report.
+    virtual error_code failure() const = 0;
+
+    /// Has no time limit. Returns a number for give_up_change().
+    virtual std::uint64_t change_members(const member_change& change, unique_function<void(change_result)> done) = 0;
+    virtual void give_up_change(std::uint64_t number) = 0;
+    virtual invite_result invite(node_id replaces) = 0;
+};
+
+struct made_node {
+    std::unique_ptr<hosted_node> node;
+    std::string wrong_option{};  ///< without a node: one line that begins with the option's name
+};
+
+using node_factory = unique_function<made_node(asio_runtime&, report_handler)>;
+
+}  // namespace embed
+}  // namespace lockstep

@@ -1,0 +1,179 @@
+#pragma once
+
+#include <lockstep/embed/node_host.hpp>
+
+#include <lockstep/os/asio_runtime.hpp>
+
+#include <boost/asio/error.hpp>
+#include <boost/asio/post.hpp>
+
+#include <chrono>
+#include <exception>
+#include <utility>
+
+namespace lockstep::embed {
+
+inline constexpr duration watch_interval = std::chrono::milliseconds(20);
+
+LOCKSTEP_DECL std::shared_ptr<node_host> node_host::launch(node_factory make, report_handler reports) {
+    auto host = std::make_shared<node_host>(std::move(make), std::move(reports));
+    host->thread_ = std::thread([host] { host->run(); });
+    return host;
+}
+
+LOCKSTEP_DECL node_host::node_host(node_factory make, report_handler reports)
+    : make_(std::move(make)), reports_(std::move(reports)), runtime_(std::make_unique<asio_runtime>()) {}
+
+LOCKSTEP_DECL node_host::~node_host() = default;
+
+LOCKSTEP_DECL void node_host::post(task_type task) {
+    std::unique_lock hold(mutex_);
+    if (is_finished_) {
+        hold.unlock();
+        return task();
+    }
+    inbox_.push_back(std::move(task));
+    if (inbox_.size() == 1 && runtime_) boost::asio::post(runtime_->context(), [this] { run_inbox(); });
+}
+
+LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which) {
+    post([which = std::move(which)] {
+        const auto pending = which.lock();
+        if (!pending || pending->is_done()) return;
+        if (const auto undo = std::move(pending->on_cancel)) undo();
+        pending->fail(boost::asio::error::operation_aborted);
+    });
+}
+
+LOCKSTEP_DECL void node_host::close() {
+    post([this] { end(); });
+    // The node's thread gets here if it drops a function of the user that held the last reference to the handle.
+    if (thread_.get_id() == std::this_thread::get_id()) thread_.detach();
+    else thread_.join();
+}
+
+LOCKSTEP_DECL std::string node_host::failure() const {
+    const std::lock_guard hold(mutex_);
+    return failure_;
+}
+
+LOCKSTEP_DECL void node_host::start(call_ptr<> started) {
+    if (phase_ == phase::running) return started->fail(boost::asio::error::already_started);
+    if (phase_ != phase::idle) return started->fail(errc::halted);
+    starter_ = std::move(started);
+    starter_->on_cancel = [this] { end(); };
+    made_node made = make_(*runtime_, [this](const report& r) { observe(r); });
+    if (!made.node) return end(errc::invalid_argument, std::move(made.wrong_option));
+    node_ = std::move(made.node);
+    phase_ = phase::running;
+    node_->start([this](error_code error, std::string text) {
+        // After an error, the call completes once port and lock are free, so that the user can try again.
+        if (error) end(error, std::move(text));
+        else std::exchange(starter_, {})->complete({});
+    });
+}
+
+LOCKSTEP_DECL void node_host::stop(call_ptr<> stopped) {
+    if (phase_ == phase::ended) return stopped->complete({});
+    stoppers_.push_back(std::move(stopped));
+    if (phase_ == phase::idle) return end();
+    if (phase_ != phase::running) return;
+    phase_ = phase::handing_over;
+    node_->hand_over([this] { end(); });
+}
+
+LOCKSTEP_DECL void node_host::await_end(call_ptr<> ended) {
+    if (phase_ == phase::ended) return ended->complete(cause_);
+    std::erase_if(awaiting_end_, [](const call_ptr<>& cancelled) { return cancelled->is_done(); });
+    awaiting_end_.push_back(std::move(ended));
+}
+
+LOCKSTEP_DECL void node_host::change_members(const member_change& change, call_ptr<> changed) {
+    call& pending = *changed;
+    const auto number = node_->change_members(change, [this, changed = std::move(changed)](const change_result& r) {
+        if (r.outcome == change_result::what::done) return changed->complete({});
+        observe({report::level::warning, "a change of members is refused: " + r.text});
+        changed->fail(errc::refused);
+    });
+    pending.on_cancel = [this, number] { node_->give_up_change(number); };
+}
+
+LOCKSTEP_DECL void node_host::invite(node_id replaces, const call_ptr<std::string>& invited) {
+    invite_result given = node_->invite(replaces);
+    if (given.refusal.empty()) return invited->complete({}, std::move(given.invitation));
+    observe({report::level::warning, "an invitation is refused: " + given.refusal});
+    invited->fail(errc::refused);
+}
+
+LOCKSTEP_DECL void node_host::watch(std::shared_ptr<call> waiting, task_type look) {
+    look();
+    if (waiting->is_done()) return;
+    if (watchers_.size() >= watches_max) return waiting->fail(errc::would_block);
+    if (watchers_.empty()) runtime_->schedule(runtime_->now() + watch_interval, [this] { look_again(); });
+    watchers_.push_back({std::move(waiting), std::move(look)});
+}
+
+LOCKSTEP_DECL void node_host::look_again() {
+    for (watcher& w : std::exchange(watchers_, {}))
+        if (!w.waiting->is_done()) watch(std::move(w.waiting), std::move(w.look));
+}
+
+LOCKSTEP_DECL void node_host::observe(const report& r) {
+    if (r.severity == report::level::fatal) end(node_->failure(), r.text);
+    try {
+        if (reports_) reports_(r);
+    } catch (...) {  // NOLINT(bugprone-empty-catch): a message that cannot be logged must not stop the node
+    }
+}
+
+LOCKSTEP_DECL void node_host::end(error_code cause, std::string text) {
+    if (phase_ >= phase::ending) return;
+    phase_ = phase::ending;
+    cause_ = cause;
+    runtime_->context().stop();
+    const std::lock_guard hold(mutex_);
+    failure_ = std::move(text);
+}
+
+LOCKSTEP_DECL void node_host::run_inbox() {
+    std::unique_lock hold(mutex_);
+    const std::vector<task_type> tasks = std::exchange(inbox_, {});
+    hold.unlock();
+    for (const task_type& task : tasks) task();
+}
+
+LOCKSTEP_DECL void node_host::run() {
+    try {
+        runtime_->run();
+    } catch (const std::exception& e) {
+        end(errc::other, std::string("this node stops after an exception: ") + e.what());
+    }
+    free_node();
+    finish();
+}
+
+LOCKSTEP_DECL void node_host::free_node() {
+    if (node_) node_->stop();
+    runtime_->stop();
+    if (node_) node_->abandon_calls();
+    watchers_.clear();
+    node_.reset();
+    std::unique_lock hold(mutex_);
+    const std::unique_ptr<asio_runtime> runtime = std::move(runtime_);
+    hold.unlock();  // the runtime's queue may hold the last references to calls
+}
+
+LOCKSTEP_DECL void node_host::finish() {
+    phase_ = phase::ended;
+    if (const auto starter = std::move(starter_)) starter->fail(cause_ ? cause_ : errc::halted);
+    for (const call_ptr<>& waiting : std::exchange(awaiting_end_, {})) waiting->complete(cause_);
+    for (const call_ptr<>& waiting : std::exchange(stoppers_, {})) waiting->complete({});
+    for (;;) {
+        run_inbox();
+        const std::lock_guard hold(mutex_);
+        is_finished_ = inbox_.empty();
+        if (is_finished_) return;
+    }
+}
+
+}  // namespace lockstep::embed

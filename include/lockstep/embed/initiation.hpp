@@ -1,0 +1,88 @@
+// Turns an Asio completion handler into a call, and hands the call to the node's thread.
+#pragma once
+
+#include <lockstep/embed/call.hpp>
+#include <lockstep/embed/node_host.hpp>
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/associated_cancellation_slot.hpp>
+#include <boost/asio/associated_executor.hpp>
+#include <boost/asio/cancellation_type.hpp>
+#include <boost/asio/dispatch.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+
+#include <memory>
+#include <type_traits>
+#include <utility>
+
+namespace lockstep::embed {
+
+/// A `Finish` that passes the node's result to the handler as it is.
+struct pass_on {
+    template <class Handler, class... Values>
+    void operator()(Handler&& handler, error_code error, Values&&... values) const {
+        std::forward<Handler>(handler)(error, std::forward<Values>(values)...);
+    }
+};
+
+/// `finish(handler, error, values...)` runs on the handler's executor, and calls the handler.
+template <class Handler, class Finish, class... Values>
+class handler_call final : public completion<Values...> {
+    using executor_type = boost::asio::associated_executor_t<Handler, boost::asio::any_io_executor>;
+    static constexpr bool can_post =
+        boost::asio::is_executor<executor_type>::value ||
+        boost::asio::can_require<executor_type, boost::asio::execution::blocking_t::never_t>::value;
+
+public:
+    handler_call(Handler handler, Finish finish, const boost::asio::any_io_executor& fallback)
+        : work_(boost::asio::get_associated_executor(handler, fallback)), handler_(std::move(handler)),
+          finish_(std::move(finish)), fallback_(can_post ? boost::asio::any_io_executor() : fallback) {}
+    handler_call(const handler_call&) = delete;
+    handler_call& operator=(const handler_call&) = delete;
+    ~handler_call() override { this->fail(errc::halted); }
+
+private:
+    void deliver(error_code error, Values... values) override {
+        const executor_type executor = work_.get_executor();
+        auto run = [work = std::move(work_), handler = std::move(handler_), finish = std::move(finish_), error,
+                    ... results = std::move(values)]() mutable {
+            boost::asio::get_associated_cancellation_slot(handler).clear();
+            finish(std::move(handler), error, std::move(results)...);
+        };
+        if constexpr (can_post) boost::asio::post(executor, std::move(run));
+        else  // the executor of an any_completion_handler may run the handler at once
+            boost::asio::post(fallback_, [executor, inner = std::move(run)]() mutable {
+                boost::asio::dispatch(executor, std::move(inner));
+            });
+    }
+
+    boost::asio::executor_work_guard<executor_type> work_;
+    Handler handler_;
+    Finish finish_;
+    boost::asio::any_io_executor fallback_;
+};
+
+/// The initiation of every call, for boost::asio::async_initiate(). `begin(host, call)` runs on the node's thread.
+template <class... Values>
+struct initiation {
+    using executor_type = boost::asio::any_io_executor;
+    executor_type get_executor() const noexcept { return executor; }
+
+    template <class Handler, class Begin, class Finish>
+    void operator()(Handler&& handler, Begin begin, Finish finish) const {
+        auto slot = boost::asio::get_associated_cancellation_slot(handler);
+        call_ptr<Values...> pending = std::make_shared<handler_call<std::decay_t<Handler>, Finish, Values...>>(
+            std::forward<Handler>(handler), std::move(finish), executor);
+        if (slot.is_connected())
+            slot.assign([to = host, which = std::weak_ptr<call>(pending)](boost::asio::cancellation_type type) {
+                if (type != boost::asio::cancellation_type::none) to->cancel(which);
+            });
+        host->post([&on = *host, run = std::move(begin), c = std::move(pending)]() mutable { run(on, std::move(c)); });
+    }
+
+    executor_type executor;
+    std::shared_ptr<node_host> host;
+};
+
+}  // namespace lockstep::embed

@@ -1,0 +1,91 @@
+// Runs one node on a thread of its own, from its start to its end, and takes tasks for it from any thread.
+#pragma once
+
+#include <lockstep/base/config.hpp>
+#include <lockstep/embed/call.hpp>
+#include <lockstep/embed/hosted_node.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace lockstep::embed {
+
+class node_host {
+public:
+    using task_type = unique_function<void()>;
+    static constexpr std::size_t watches_max = 4096;
+
+    /// Starts the threads. The node is made by start(). Throws std::system_error if the system cannot create a thread.
+    LOCKSTEP_DECL static std::shared_ptr<node_host> launch(node_factory make, report_handler reports);
+    LOCKSTEP_DECL node_host(node_factory make, report_handler reports);
+    LOCKSTEP_DECL ~node_host();
+    node_host(const node_host&) = delete;
+    node_host& operator=(const node_host&) = delete;
+
+    // --- for any thread ----------------------------------------------------------------------------------------------
+
+    /// Runs the tasks in order on the node's thread. Once that has ended, a task runs inside this call; the functions
+    /// below then change nothing.
+    LOCKSTEP_DECL void post(task_type task);
+    LOCKSTEP_DECL void cancel(std::weak_ptr<call> which);
+    /// Stops the node at once, and waits for its threads unless it is called on the node's own. Call exactly once.
+    LOCKSTEP_DECL void close();
+    LOCKSTEP_DECL std::string failure() const;
+
+    // --- for tasks ---------------------------------------------------------------------------------------------------
+
+    /// Null unless the node starts or runs.
+    hosted_node* node() const noexcept { return phase_ == phase::running ? node_.get() : nullptr; }
+
+    LOCKSTEP_DECL void start(call_ptr<> started);
+    LOCKSTEP_DECL void stop(call_ptr<> stopped);
+    LOCKSTEP_DECL void await_end(call_ptr<> ended);
+    // These three require node().
+    LOCKSTEP_DECL void change_members(const member_change& change, call_ptr<> changed);
+    LOCKSTEP_DECL void invite(node_id replaces, const call_ptr<std::string>& invited);
+    /// Runs `look` now and then regularly, until it has completed the call.
+    LOCKSTEP_DECL void watch(std::shared_ptr<call> waiting, task_type look);
+
+private:
+    enum class phase : std::uint8_t { idle, running, handing_over, ending, ended };
+    struct watcher {
+        std::shared_ptr<call> waiting;
+        task_type look;
+    };
+
+    LOCKSTEP_DECL void run();
+    LOCKSTEP_DECL void run_inbox();
+    LOCKSTEP_DECL void look_again();
+    LOCKSTEP_DECL void observe(const report& r);
+    LOCKSTEP_DECL void end(error_code cause = {}, std::string text = {});
+    LOCKSTEP_DECL void free_node();
+    LOCKSTEP_DECL void finish();
+
+    node_factory make_;
+    report_handler reports_;
+    std::unique_ptr<hosted_node> node_;
+    phase phase_ = phase::idle;
+    error_code cause_;
+    call_ptr<> starter_;
+    std::vector<call_ptr<>> stoppers_;
+    std::vector<call_ptr<>> awaiting_end_;
+    std::vector<watcher> watchers_;  ///< a timer is pending exactly if this is not empty
+
+    mutable std::mutex mutex_;
+    std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under mutex_
+    std::vector<task_type> inbox_;           ///< guarded by mutex_
+    bool is_finished_ = false;               ///< guarded by mutex_
+    std::string failure_;                    ///< guarded by mutex_
+    std::thread thread_;
+};
+
+}  // namespace lockstep::embed
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/embed/impl/node_host.ipp>
+#endif

@@ -1,0 +1,12 @@
+// The default policies of `cluster` and `shared_folder`: Linux, TCP, inotify, a write-ahead log on disk.
+#pragma once
+
+#include <lockstep/default_policies.hpp>
+#include <lockstep/embed/hosting.hpp>
+
+namespace lockstep {
+
+/// Derive from it to replace a part: `struct mine : standard_policies { using log_storage = my_log; };`
+struct standard_policies : default_policies<handler_observer> {};
+
+}  // namespace lockstep

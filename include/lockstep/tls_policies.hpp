@@ -1,0 +1,12 @@
+// The policies of a `cluster` or a `shared_folder` with encrypted links. A program that uses them links lockstep::tls.
+#pragma once
+
+#include <lockstep/default_tls_policies.hpp>
+#include <lockstep/standard_policies.hpp>
+
+namespace lockstep {
+
+/// Such a node runs in clusters with keys, and in open ones.
+struct tls_policies : default_tls_policies<handler_observer> {};
+
+}  // namespace lockstep
