@@ -127,10 +127,11 @@ public:
         switch (random_.below(std::variant_size_v<member_message_body>)) {
             case 0: return members_notice{members(), text(30)};
             case 1:
-                return change_request{number(),          static_cast<change_request::what>(random_.below(3)),
-                                      strong<node_id>(), flag(),
-                                      strong<node_id>(), {hash().bytes},
-                                      text(30)};
+                return change_request{number(),           static_cast<change_request::what>(random_.below(6)),
+                                      strong<node_id>(),  flag(),
+                                      strong<node_id>(),  {hash().bytes},
+                                      text(30),           strong<node_id>(),
+                                      strong<log_index>()};
             case 2: return change_answer{number(), static_cast<change_answer::what>(random_.below(3)), text(30)};
             case 3: return readiness_query{strong<log_index>(), flag(), flag()};
             case 4: return readiness_report{strong<log_index>(), flag(), flag(), flag(), flag()};

@@ -1,3 +1,4 @@
+#include <lockstep/member/grant.hpp>
 #include <lockstep/member/next_move.hpp>
 
 #include <tests/catch.hpp>

@@ -1,82 +1,10 @@
 // Members that join, are replaced and leave. The names of the machines are not their node ids.
-#include <tests/node/replicated_cluster.hpp>
+#include <tests/node/changing_cluster.hpp>
 
 #include <filesystem>
-#include <functional>
-#include <optional>
 #include <string>
-#include <utility>
 
 using namespace replicated_test;
-using namespace std::chrono_literals;
-
-namespace {
-
-/// The members as a machine sees them, with learners in brackets: "1 2 3 (4)".
-std::string roles(cluster& c, std::uint64_t machine) {
-    std::string text;
-    for (const member_status& m : c.at(machine).node->members().list) {
-        const std::string id = std::to_string(m.id.value);
-        text += (text.empty() ? "" : " ") + (m.voter ? id : "(" + id + ")");
-    }
-    return text;
-}
-
-bool becomes(cluster& c, std::uint64_t machine, const std::string& expected) {
-    const auto is_settled = [&] {
-        const raft::core* core = c.at(machine).node->core();
-        return core && !core->configuration().value.is_joint() && core->configuration().index <= core->commit_index();
-    };
-    c.rt.run_until([&] { return roles(c, machine) == expected && is_settled(); }, 1min);
-    UNSCOPED_INFO(roles(c, machine) + "\n" + c.at(machine).observer.text);
-    return roles(c, machine) == expected;
-}
-
-struct keyed_cluster : cluster {
-    /// Founds a cluster on machine 1, and lets the machines up to `size` join it.
-    explicit keyed_cluster(std::uint64_t size) : cluster(0) {
-        REQUIRE_FALSE(run(1).code);
-        for (std::uint64_t machine = 2; machine <= size; ++machine) REQUIRE_FALSE(run(machine, invite(1)).code);
-        if (size == 3) REQUIRE(becomes(*this, 1, "1 2 3"));
-    }
-
-    start_result run(std::uint64_t machine, const std::string& join = {}, const std::string& listen = {}) {
-        replicated_options o = options(machine);
-        o.id = no_node;
-        o.join = join;
-        if (!listen.empty()) o.listen = listen;
-        if (adjust) std::exchange(adjust, {})(o);
-        return *start(machine, std::move(o)).started;
-    }
-    std::string invite(std::uint64_t machine, node_id replaces = no_node) {
-        REQUIRE(rt.run_until([&] { return at(machine).node->leader() != no_node; }));
-        return at(machine).node->invite(replaces).invitation;
-    }
-
-    std::function<void(replicated_options&)> adjust;  ///< changes the options of the next start
-};
-
-change_result change(cluster& c, std::uint64_t machine, member_change::what kind, std::uint64_t node) {
-    std::optional<change_result> outcome;
-    c.at(machine).node->change_members({kind, node_id(node)}, 20s, [&](change_result r) { outcome = std::move(r); });
-    REQUIRE(c.rt.run_until([&] { return outcome.has_value(); }));
-    return *outcome;
-}
-change_result remove(cluster& c, std::uint64_t machine, std::uint64_t node) {
-    return change(c, machine, member_change::what::remove, node);
-}
-
-bool commits(cluster& c, std::uint64_t machine) {
-    const std::size_t before = c.applied;
-    return c.propose(machine, "command") && c.rt.run_until([&] { return c.applied > before; }, 1min);
-}
-
-bool says(const start_result& result, const std::string& text) {
-    UNSCOPED_INFO(result.text);
-    return result.code && result.text.find(text) != std::string::npos;
-}
-
-}  // namespace
 
 TEST_CASE("the second node is a learner, and the third makes three voters that survive the founder") {
     keyed_cluster c(1);
@@ -331,4 +259,137 @@ TEST_CASE("a member that starts without an address uses its stored one, and can 
     c.adjust = [](replicated_options& o) { o.listen.clear(); };
     REQUIRE_FALSE(c.run(1).code);
     CHECK_FALSE(c.run(3, c.invite(1)).code);
+}
+
+TEST_CASE("a node that the founders omit waits quietly, is added on any node, and votes after a promotion") {
+    founded_cluster c;
+    REQUIRE_FALSE(c.run(4).code);
+    c.rt.advance(1min);
+    CHECK(c.at(4).node->waiting_for() == "a member to add it, since the founders do not include node 4");
+    CHECK(c.at(4).observer.text.empty());
+    const std::uint64_t asker = GENERATE(1u, 2u, 4u);
+    REQUIRE(c.add(asker == 4 ? 3 : asker, 4) == "done");
+    CHECK(c.at(4).machine.commands.size() == 1);
+    CHECK(c.add(asker, 4) == "done");
+    CHECK(roles(c, asker) == "1 2 3 (4)");
+    REQUIRE(c.promote(asker, 4) == "done");
+    CHECK(roles(c, asker) == "1 2 3 4");
+    CHECK(c.promote(3, 4) == "done");
+    for (const auto& [id, m] : c.members)
+        for (const char* warning : {"refused", "does not"}) CHECK_FALSE(m->observer.tell(warning));
+
+    REQUIRE(remove(c, 4, 1).outcome == change_result::what::done);
+    REQUIRE(c.rt.run_until([&] { return c.at(1).node->failed(); }));
+    CHECK(c.at(1).node->failure() == errc::removed);
+    REQUIRE_FALSE(c.run(4).code);
+    c.members.erase(2);
+    CHECK(commits(c, 3));
+}
+
+TEST_CASE("a node is added after all founders have gone, and again finds its cluster after a wipe") {
+    founded_cluster c(1);
+    REQUIRE_FALSE(c.run(2).code);
+    REQUIRE(c.ask(1, {member_change::what::replace, node_id(2), false, "node2", node_id(1)}) == "done");
+    c.members.erase(1);
+    REQUIRE_FALSE(c.run(3).code);
+    REQUIRE(c.add(2, 3) == "done");
+    CHECK(roles(c, 2) == "2 (3)");
+    c.wipe(3);
+    REQUIRE_FALSE(c.run(3).code);
+    CHECK(commits(c, 3));
+}
+
+TEST_CASE("a dead member of an open cluster is replaced at its address") {
+    founded_cluster c;
+    c.members.erase(2);
+    REQUIRE_FALSE(c.run(4, [](replicated_options& o) { o.listen = "node2"; }).code);
+    CHECK(c.add(3, 4, "node2") == "node2 is the address of node 2");
+    const member_change swap{member_change::what::replace, node_id(4), false, "node2", node_id(2)};
+    REQUIRE(c.ask(3, swap) == "done");
+    CHECK(roles(c, 3) == "1 3 4");
+    CHECK(c.ask(4, swap) == "done");
+    c.members.erase(1);
+    CHECK(commits(c, 4));
+}
+
+TEST_CASE("a wrong addition is refused with its reason, and a waiting node goes on waiting") {
+    founded_cluster c;
+    for (const std::uint64_t id : {4u, 5u}) REQUIRE_FALSE(c.run(id).code);
+    REQUIRE(c.add(2, 5) == "done");
+    CHECK(c.add(2, 4) ==
+          "node 4 cannot be added: a new member needs an id above 5, the highest that this cluster has used");
+    CHECK(c.add(2, 0) == "0 is no node id");
+    CHECK(c.add(2, 5, "elsewhere") == "node 5 is already a member, at node5");
+    for (const std::string& address : {std::string("two\nlines"), std::string(100'000, 'a')})
+        CHECK(c.add(2, 6, address) == "the address of node 6 is not a HOST:PORT that other nodes can reach");
+    CHECK(c.ask(2, {member_change::what::replace, node_id(6), false, "node6", node_id(9)}) == "node 9 is not a member");
+    CHECK(roles(c, 2) == "1 2 3 (5)");
+    CHECK(c.at(4).observer.text.empty());
+
+    keyed_cluster keyed(1);
+    CHECK(change(keyed, 1, {member_change::what::add, node_id(2), false, "node2"}).text ==
+          "this cluster has keys: a new node joins it with an invitation");
+}
+
+TEST_CASE("a voter whose disk was wiped or restored votes again after a promotion") {
+    founded_cluster c;
+    c.members.erase(3);
+    c.copy(3, "backup");
+    if (GENERATE(true, false)) c.wipe(3);
+    else c.put_back(3, "backup");
+    REQUIRE_FALSE(c.run(3).code);
+    REQUIRE(c.promote(1, 3) == "done");
+    c.rt.advance(1s);
+    REQUIRE_FALSE(c.run(3).code);
+    c.members.erase(1);
+    CHECK(commits(c, 3));
+    CHECK(c.promote(3, 1) == "done");  // a voter that is merely down
+    // Only a node that has given up its vote may start without its log.
+    c.members.erase(3);
+    std::filesystem::remove_all(c.directory(3) + "/wal");
+    CHECK(says(c.run(3), "is missing"));
+}
+
+TEST_CASE("a demoted member stays a learner, also the leader of a cluster with keys") {
+    keyed_cluster c(3);
+    REQUIRE(change(c, 1, member_change::what::demote, 1).outcome == change_result::what::done);
+    c.rt.advance(10s);
+    CHECK(roles(c, 1) == "(1) 2 3");
+    CHECK(commits(c, 1));
+    REQUIRE(change(c, 1, member_change::what::promote, 1).outcome == change_result::what::done);
+    CHECK(roles(c, 1) == "1 2 3");
+}
+
+TEST_CASE("a demotion is refused if it loses the majority or the last voter") {
+    founded_cluster c;
+    c.members.erase(3);
+    c.rt.advance(5s);
+    CHECK(c.demote(1, 2) == "without node 2, the voters would need node 3 to answer and vote");
+    REQUIRE(c.demote(1, 3) == "done");
+    REQUIRE(c.demote(1, 2) == "done");
+    CHECK(c.demote(2, 1) == "node 1 is the last voter");
+    CHECK(c.demote(2, 7) == "node 7 is not a member");
+}
+
+TEST_CASE("the list of founders counts only for an empty state directory") {
+    founded_cluster c;
+    c.members.clear();
+    c.founders = {{node_id(1), "wrong"}, {node_id(7), "wrong"}};
+    REQUIRE_FALSE(c.run(2).code);
+    CHECK(says(c.run(4), "wrong is listed twice"));
+    c.founders.clear();
+    REQUIRE_FALSE(c.run(1).code);
+    CHECK(commits(c, 2));
+    CHECK(c.at(2).node->members().list.at(0).address == "node1");
+}
+
+TEST_CASE("a cluster that was formed from lists of peers takes a new member") {
+    cluster c;
+    c.start_all();
+    std::filesystem::create_directory(c.directory(4));
+    replicated_options o = c.options(4);
+    o.founders = std::exchange(o.peers, {});
+    REQUIRE_FALSE(c.start(4, o).started->code);
+    REQUIRE(change(c, 3, {member_change::what::add, node_id(4), false, "node4"}).outcome == change_result::what::done);
+    CHECK(commits(c, 4));
 }

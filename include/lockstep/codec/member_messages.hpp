@@ -20,16 +20,28 @@ struct members_notice {
 
 /// Asks the leader for a change. The leader remembers nothing, so the sender repeats it until it is done or refused.
 struct change_request {
-    enum class what : std::uint8_t { add = 0, remove = 1, transfer = 2 };
+    enum class what : std::uint8_t {
+        add = 0,  ///< a newcomer with a key, for which the leader chooses an id
+        remove = 1,
+        transfer = 2,
+        add_named = 3,  ///< a newcomer of an open cluster, with the id `node`
+        promote = 4,
+        demote = 5,
+    };
     std::uint64_t id = 0;
     what kind = what::add;
-    node_id node{};  ///< the member to remove, to make leader, or to replace by the newcomer
+    node_id node{};  ///< the member that the request is about; for `add`, the one that the newcomer replaces
+    /// For `remove`, as in member_change. For `promote`: a voter that does not answer is taken to have its listed disk.
     bool force = false;
     /// Keeps a late copy of the request from acting twice. For `add`, the highest id that the sender knows. For
     /// `transfer`, the leader at the first attempt.
     node_id seen{};
     public_key key{};  ///< of the newcomer
     std::string address{};
+    node_id replaces{};  ///< for `add_named`
+    /// The index of the sender's committed configuration. The request is done only once the sender knows the result.
+    /// `promote` and `demote` undo each other, so they act only on this configuration.
+    log_index known{};
     friend bool operator==(const change_request&, const change_request&) = default;
 };
 

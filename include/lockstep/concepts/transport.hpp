@@ -35,6 +35,9 @@ struct peer_list {
     /// listed is told that it was removed.
     node_id highest;
     std::uint8_t log_format_min = first_log_format;  ///< an older peer is refused
+    /// This node has no cluster, and waits to hear from the one that adds it. So it also admits unlisted nodes that
+    /// have a cluster. It sends them nothing, and the next list closes their connections unless it lists them.
+    bool admits_guests = false;
 };
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
+#include <lockstep/member/grant.hpp>
 #include <lockstep/member/next_move.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/raft/core.hpp>
@@ -36,17 +37,21 @@ public:
     /// Precondition: this node leads.
     change_answer decide(const change_request& request) {
         if (request.kind == change_request::what::transfer) return transfer(request);
-        if (is_fulfilled(core().committed_configuration().value, request) &&
-            (has_changed() || request.kind == change_request::what::add))
-            return {request.id, outcome::done, {}};
+        if (is_done(request)) {
+            if (request.known == core().committed_configuration().index) return {request.id, outcome::done, {}};
+            return {request.id, outcome::waiting, "this node and the leader to agree on the members"};
+        }
         if (!Member::can_change_members) return {request.id, outcome::refused, "the transport has fixed peers"};
         if (!has_changed() && !present().members.contains(request.node) && request.kind == change_request::what::remove)
             return {request.id, outcome::refused, node_text(request.node) + " is not a member"};
+        if (request.kind == change_request::what::add_named && !present().keyed && !member_.listens())
+            return {request.id, outcome::refused, node_text(member_.id()) + " listens on no address"};
         const progress_map known = progress();
         granted_request granted = grant(present(), request, known);
         if (!granted.refusal.empty()) return {request.id, outcome::refused, std::move(granted.refusal)};
         if (!granted.waits_for.empty()) return {request.id, outcome::waiting, std::move(granted.waits_for)};
         std::string waits = has_changed() ? std::string() : member_.members().waits_for_upgrade(member_.reachable());
+        if (may_be_late(request)) granted.next.reset();
         if (waits.empty() && granted.next) propose(std::move(*granted.next));
         else if (waits.empty() && core().may_change_configuration()) waits = next_move(present(), known).waits_for;
         return {request.id, outcome::waiting, waits.empty() ? "a majority of the voters" : std::move(waits)};
@@ -70,6 +75,23 @@ private:
     /// The founding configuration lacks addresses and keys, which the first entry takes from this node's roster.
     const raft::configuration& present() const {
         return has_changed() ? core().configuration().value : member_.members().known().committed().value;
+    }
+
+    bool is_done(const change_request& request) const {
+        if (!has_changed() && request.kind == change_request::what::remove) return false;  // no id was ever removed
+        if (!is_fulfilled(has_changed() ? core().committed_configuration().value : present(), request)) return false;
+        if (request.kind != change_request::what::promote) return true;
+        // A voter that has just started with a wiped disk may not have shown it yet.
+        const node_id node = request.node;
+        const bool is_there = member_.is_connected(node) && member_.reachable().contains(node);
+        return member_.members().counts(node) && (is_there || request.force);
+    }
+
+    /// Whether the request could undo one that was made after it. Its sender repeats it if it still wants it.
+    bool may_be_late(const change_request& request) const {
+        const bool is_role =
+            request.kind == change_request::what::promote || request.kind == change_request::what::demote;
+        return is_role && request.known != core().configuration().index;
     }
 
     progress_map progress() const {

@@ -4,9 +4,9 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/member/grant.hpp>
 #include <lockstep/member/invitations.hpp>
 #include <lockstep/member/member_change.hpp>
-#include <lockstep/member/next_move.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/roster.hpp>
 

@@ -18,6 +18,7 @@
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/member/replica.hpp>
 #include <lockstep/member/rollback_watch.hpp>
+#include <lockstep/member/start_checks.hpp>
 #include <lockstep/member/start_result.hpp>
 
 #include <algorithm>
@@ -26,6 +27,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -78,9 +80,11 @@ public:
     /// The checks to make before the state directory is written, so that a start with wrong options changes nothing:
     /// the stored members, the presence of the log, and the listening address. The result may outlive this object.
     start_check check_of_start(typename P::file_system& fs) {
-        return [&fs, directory = options_.directory, listed = membership_.listed(),
+        return [&fs, directory = options_.directory, listed = membership_.listed(), founders = options_.founders,
                 port = try_listen()](const node_identity& stored) -> start_result {
-            if (stored.founding && !stored.configured)
+            if (auto wrong = check_founders<typename P::byte_streams>(founders); wrong.code && !stored.founding)
+                return wrong;
+            if (stored.founding && !stored.configured && founders.empty())
                 if (auto wrong = wrong_members_text(listed, *stored.founding, directory); !wrong.empty())
                     return {errc::wrong_cluster, std::move(wrong), start_option::peers};
             if (auto lost = find_lost_log(fs, directory, stored); lost.code) return lost;
@@ -96,9 +100,13 @@ public:
         return {};
     }
 
+    static bool is_address(std::string_view text) { return is_member_address<typename P::byte_streams>(text); }
+    bool listens() const noexcept { return !options_.listen.empty(); }
+
     // --- before the start, for a node that has no id yet (node/enrolment.hpp) ----------------------------------------
 
     std::string own_address() const { return reachable_address(options_); }
+    bool lists_founders() const noexcept { return !options_.founders.empty(); }
     void ask_to_join(const invitation& to, const join_request& request,
                      unique_function<void(result<join_answer>)> done) {
         if constexpr (can_have_keys)
@@ -137,7 +145,7 @@ public:
         if (recovered_.torn_bytes > 0)
             observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
                                                 " bytes of an interrupted write at the end of the Raft log");
-        if (has_lost_votes()) return give_up_vote();
+        if (has_lost_votes(identity(), recovered_)) return give_up_vote();
         if (!records_.is_configured()) return join();
         scan_.find(with_.snapshot.index + 1, recovered_.last_index,
                    [this](start_result why, std::vector<raft::configuration_at> found) {
@@ -246,6 +254,8 @@ public:
     /// meeting peers of another cluster does not stop the node.
     void worked() noexcept { membership_.worked(); }
 
+    /// Whether this node can send to `node`, which may be itself.
+    bool is_connected(node_id node) const { return node == id() || transport_.is_connected(node, channel::control); }
     /// This node, and the peers that sent something within the last election timeout.
     std::set<node_id> reachable() const {
         std::set<node_id> nodes{options_.id};
@@ -285,8 +295,7 @@ public:
         return changes_.invitations().invite(secret, replaces, lifetime, rt_.now());
     }
     members_status status_of_members() const {
-        return lockstep::status_of_members(
-            membership_, [this](node_id peer) { return transport_.is_connected(peer, channel::control); });
+        return lockstep::status_of_members(membership_, [this](node_id peer) { return is_connected(peer); });
     }
     readiness_report readiness(const readiness_query& query) {
         if (applied_index() < query.index) return {query.index, false, false, false, false};
@@ -343,15 +352,6 @@ private:
 
     // --- starting ----------------------------------------------------------------------------------------------------
 
-    /// Whether the cluster counts on this node's log, but the log is blank. store_founding() rules out a blank log that
-    /// was merely never written.
-    bool has_lost_votes() const {
-        if (!identity().founding || !is_blank(recovered_)) return false;
-        if (identity().configured) return true;  // a node that joined later may have become a voter
-        const auto& listed = identity().founding->members;
-        return std::ranges::find(listed, std::pair(options_.id, identity().disk)) != listed.end();
-    }
-
     /// Takes a new disk id, as a restored backup does, so that no member counts this node. The id is durable before
     /// the log is written again.
     void give_up_vote() {
@@ -373,7 +373,8 @@ private:
         if (auto why = open_membership(); why.code) return refuse_start(std::move(why));
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
         const hello self{options_.id, identity().disk, cluster, options_.log_format};
-        if (auto up = transport_.start(self, options_.listen, options_.peers, callbacks_for_transport()); !up)
+        if (auto up = transport_.start(self, options_.listen, membership_.known().peers(), callbacks_for_transport());
+            !up)
             return refuse_start(cannot_listen(up.error()));
         tick();
         if (membership_.founded()) begin();
@@ -384,7 +385,8 @@ private:
         if (options_.listen.empty() && with_.files.members)
             if (const auto& all = with_.files.members->value.members; all.size() > 1 && all.contains(options_.id))
                 options_.listen = all.at(options_.id).address;
-        membership::stored stored{own_address(), {}, {}, logged_};
+        membership::stored stored{
+            own_address(), {}, {}, logged_, founders_at_start(options_.founders, identity(), with_.files)};
         if constexpr (can_have_keys)
             if (with_.files.key) stored.key = streams_.set_key(*with_.files.key);
         for (const auto* c : {&with_.files.members, &with_.configuration})
@@ -392,18 +394,15 @@ private:
         if (auto wrong = membership_.open(identity(), recovered_, stored); !wrong.empty())
             return {errc::wrong_cluster, std::move(wrong), start_option::peers};
         const roster& known = membership_.known();
-        if (known.is_removed()) return {errc::removed, removed_text()};
-        if ((known.is_keyed() || with_.files.key) && !can_have_keys)
-            return {errc::unsupported,
-                    options_.directory + " belongs to a cluster with keys, which needs secure streams"};
-        if (known.is_keyed() && !with_.files.key)
-            return {errc::corrupt, options_.directory + "/key is missing" + new_state_advice};
+        const member_means means{listens(), with_.files.key.has_value(), can_have_keys, can_change_members};
+        if (auto why = check_roster(known, means, options_.directory); why.code) return why;
         linked_ = membership_.peers();
-        if (options_.listen.empty() && !linked_.empty())
-            return {errc::address_invalid, "a node with peers needs an address to listen on", start_option::listen};
-        if constexpr (can_change_members)
-            if (records_.is_configured()) transport_.set_peers(known.links());
+        if (records_.is_configured() || known.has_founders()) set_links();
         return {};
+    }
+
+    void set_links() {
+        if constexpr (can_change_members) transport_.set_peers(membership_.known().links());
     }
 
     start_result cannot_listen(const error_code& why) const {
@@ -434,9 +433,16 @@ private:
     void store_founding(founding_record record, unique_function<void()> done) {
         auto store = [this, record = std::move(record), done = std::move(done)](const storage_error& error) mutable {
             if (error.code) return fail_writing_log(error);
-            node_identity changed = identity();
-            changed.founding = std::move(record);
-            write_identity(std::move(changed), std::move(done));
+            roster founded = membership_.known();
+            founded.found(record);
+            auto adopt = [this, record = std::move(record), done = std::move(done)]() mutable {
+                node_identity changed = identity();
+                changed.founding = std::move(record);
+                write_identity(std::move(changed), std::move(done));
+            };
+            // The record has no addresses, and the list of founders does not count at later starts.
+            if (founded.has_founders() && !founded.has_changed()) records_.write(founded.committed(), std::move(adopt));
+            else adopt();
         };
         if (is_blank(recovered_)) log_.append({term{}, options_.id, {}}, alive_.guard(std::move(store)));
         else store({});
@@ -450,6 +456,7 @@ private:
         callbacks.frame =
             alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
         callbacks.connected = alive_.guard([this](const hello& peer) {
+            if (membership_.is_guest(peer.node)) return;
             if (callbacks_.peer_up) callbacks_.peer_up(peer.node);
             changes_.forget(peer.node);
             membership_.connected(peer);
@@ -475,6 +482,7 @@ private:
     /// Starts the consensus core, once the cluster is known.
     void begin() {
         transport_.set_cluster(membership_.cluster());
+        if (membership_.known().has_founders()) set_links();  // no more guests
         if (membership_.follows_only() && !with_.copy_reported)
             observe(report::level::warning, options_.directory +
                                                 " was emptied or replaced after the cluster was formed: " +
@@ -516,11 +524,13 @@ private:
     void roster_changed(bool committed) {
         const roster& known = membership_.known();
         if (known.is_removed()) return leave();
-        if constexpr (can_change_members) transport_.set_peers(known.links());
+        set_links();
         for (const node_id peer : std::exchange(linked_, membership_.peers()))
             if (!linked_.contains(peer)) forget(peer);
+        if (known.committed().value.is_voter(options_.id, identity().disk)) records_.forget_copy();
         if (!committed) return;
         records_.write(known.committed());
+        if (!changes_.requests().empty()) changes_.turn_soon();
         for (const node_id peer : linked_) membership_.notify(peer);
         changes_.invitations().reconfigured();
         const std::string roles = roles_text(known.committed().value);
@@ -537,11 +547,7 @@ private:
     /// Stops a node that was removed. If it asked for that itself, it first gets its answer.
     void leave() {
         changes_.requests().removed();
-        rt_.post(alive_.guard([this] { fail(removed_text(), errc::removed); }));
-    }
-    std::string removed_text() const {
-        return node_text(options_.id) + " was removed from the cluster: it stops, and keeps its files" +
-               new_state_advice;
+        rt_.post(alive_.guard([this] { fail(removed_text(options_.id), errc::removed); }));
     }
 
     // --- output of the consensus core --------------------------------------------------------------------------------
@@ -577,6 +583,10 @@ private:
         auto envelope = decode_envelope(frame);
         if (!envelope || envelope->group != options_.group) {
             ++malformed_frames_;
+            return;
+        }
+        if (membership_.is_guest(from)) {
+            if (const auto notice = decode_member_message<members_notice>(frame)) membership_.handle(from, *notice);
             return;
         }
         heard_[from] = rt_.now();  // a peer whose messages cannot be read does not count as reachable

@@ -8,7 +8,9 @@
 #include <lockstep/member/change_desk.hpp>
 #include <lockstep/member/inviter.hpp>
 #include <lockstep/member/open_changes.hpp>
+#include <lockstep/member/start_checks.hpp>
 
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -41,9 +43,12 @@ public:
 
     /// Calls `done` once the change is committed or refused, or after `timeout`. Returns a number for give_up().
     std::uint64_t change(const member_change& wanted, duration timeout, unique_function<void(change_result)> done) {
-        const auto kind =
-            wanted.kind == member_change::what::remove ? change_request::what::remove : change_request::what::transfer;
-        return request({.kind = kind, .node = wanted.node, .force = wanted.force}, timeout, std::move(done));
+        std::string refusal = why_invalid(wanted);
+        if (refusal.empty()) return request(request_for(wanted), timeout, std::move(done));
+        rt_.post(alive_.guard([done = std::move(done), refusal = std::move(refusal)] {
+            done({change_result::what::refused, refusal});
+        }));
+        return 0;
     }
     /// Stops asking for a change. One that has begun goes on. `done` is not called, unless the change has just ended.
     void give_up(std::uint64_t number) { requests_.give_up(number); }
@@ -60,7 +65,7 @@ public:
         auto later = [this, done = std::move(done)](change_result outcome) mutable {
             rt_.post(alive_.guard([done = std::move(done), outcome = std::move(outcome)] { done(outcome); }));
         };
-        requests_.add(std::move(wanted), deadline_after(rt_.now(), timeout), std::move(later));
+        requests_.add(std::move(wanted), rt_.now(), timeout, std::move(later));
         return number;
     }
     /// Sends a message to a member, which may be this one.
@@ -107,6 +112,32 @@ public:
     }
 
 private:
+    /// The refusals that need no leader.
+    static std::string why_invalid(const member_change& wanted) {
+        const bool replaces = wanted.kind == member_change::what::replace;
+        if (!replaces && wanted.kind != member_change::what::add) return {};
+        if (wanted.node == no_node || (replaces && wanted.replaces == no_node)) return "0 is no node id";
+        return Member::is_address(wanted.address) ? std::string() : bad_address_text(wanted.node);
+    }
+
+    static change_request request_for(const member_change& wanted) {
+        using kind = change_request::what;
+        switch (wanted.kind) {
+            case member_change::what::remove: return {.kind = kind::remove, .node = wanted.node, .force = wanted.force};
+            case member_change::what::add:
+                return {.kind = kind::add_named, .node = wanted.node, .address = wanted.address};
+            case member_change::what::replace:
+                return {.kind = kind::add_named,
+                        .node = wanted.node,
+                        .address = wanted.address,
+                        .replaces = wanted.replaces};
+            case member_change::what::promote: return {.kind = kind::promote, .node = wanted.node};
+            case member_change::what::demote: return {.kind = kind::demote, .node = wanted.node};
+            case member_change::what::transfer: break;
+        }
+        return {.kind = kind::transfer, .node = wanted.node};
+    }
+
     Member& member_;
     Runtime& rt_;
     group_id group_;

@@ -44,11 +44,20 @@ public:
             done();
         });
     }
-    void write(const raft::configuration_at& committed) {
+    /// Durably replaces the file `members`, and then calls `done`, which may be empty.
+    void write(const raft::configuration_at& committed, unique_function<void()> done = {}) {
         configure();
-        members_.add(committed, [this](const result<>& written) {
+        members_.add(committed, [this, done = std::move(done)](const result<>& written) {
             if (!written) failed_("members", written.error());
+            else if (done) done();
         });
+    }
+    /// Call once the present disk is a voter. The disk that the state was copied from can then never vote again.
+    void forget_copy() {
+        node_identity changed = identities_.empty() ? identity_ : identities_.newest();
+        if (changed.copied_from.empty() || changed.unmatched) return;
+        changed.copied_from = {};
+        write(std::move(changed), [] {});
     }
 
     /// Whether the identity file keeps older programs away, which would ignore a configuration entry.

@@ -31,7 +31,9 @@ members_status status_of_members(const membership& members, IsUp is_up) {
     const std::vector<peer_address> peers = known.peers();
     for (const auto& [node, record] : c.members) {
         const auto peer = std::ranges::find(peers, node, &peer_address::node);
-        const std::string& given = peer != peers.end() ? peer->address : known.own().address;
+        // In an open cluster, the others dial this node at its listed address, wherever it listens.
+        const std::string& own = known.is_keyed() || record.address.empty() ? known.own().address : record.address;
+        const std::string& given = peer != peers.end() ? peer->address : own;
         status.list.push_back({.id = node,
                                .address = given.empty() ? record.address : given,
                                .key = record.key.empty() ? key_hash{} : hash_of(record.key),

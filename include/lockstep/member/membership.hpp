@@ -70,15 +70,17 @@ public:
         public_key key;
         std::vector<raft::configuration_at> committed;  ///< from the file `members` and from the snapshot
         std::vector<raft::configuration_at> logged;     ///< the entries behind the snapshot
+        std::vector<peer_address> founders{};           ///< from founders_at_start()
     };
     /// Call once the state directory and the log are open. Returns why the start must be refused, or an empty string.
     /// Until the members have changed, the configured ones must be those of the founding record.
     std::string open(const node_identity& identity, const recovered_log& log) { return open(identity, log, stored{}); }
     std::string open(const node_identity& identity, const recovered_log& log, const stored& with) {
         const bool empty = log.last_index == log_index{} && log.term == term{} && !identity.founding;
+        known_.open({self_, with.address, with.key}, with.founders);
+        if (known_.has_founders()) peers_ = peers();
         formation_.emplace(self_, identity.disk, peers_, empty, identity.founding);
         disk_ = identity.disk;
-        known_.open({self_, with.address, with.key});
         for (const raft::configuration_at& c : with.committed) known_.learn(c);
         known_.set_logged(with.logged);
         if (founded()) known_.found(record());
@@ -99,6 +101,8 @@ public:
             if (member.joining) nodes.insert(node);
         return nodes;
     }
+    /// Whether the transport has admitted `node` only to hear whether its cluster has added this node.
+    bool is_guest(node_id node) const { return known_.admits_guests() && !peers_.contains(node); }
     /// This node and its configured peers.
     std::set<node_id> listed() const {
         std::set<node_id> nodes = peers_;
@@ -111,6 +115,8 @@ public:
 
     // Requires is_open().
     std::string waiting_for() const {
+        if (known_.waits_to_be_added())
+            return "a member to add it, since the founders do not include " + node_text(self_);
         return "an answer from " + (known_.has_changed() ? nodes_text(peers()) : nodes_text(opened().missing()));
     }
 
@@ -264,6 +270,9 @@ public:
         found_if_possible();
     }
     void handle(node_id from, const members_notice& notice) {
+        // Until the entry that adds this node is committed, it may be lost, and the id may become unusable.
+        const raft::configuration& told = notice.committed.value;
+        if (is_guest(from) && (told.keyed || !told.members.contains(self_))) return;
         const std::string before = known_.address_told_by(from);
         const bool is_newer = known_.learn(notice.committed);
         known_.told_address(from, notice.address);
@@ -299,12 +308,16 @@ private:
     }
 
     void found_if_possible() {
-        if (adopting_ || known_.has_changed()) return;
+        if (adopting_ || known_.has_changed() || known_.waits_to_be_added()) return;
         if (auto record = opened().found(callbacks_.fresh_cluster())) adopt(std::move(*record));
     }
 
     void adopt(founding_record record) {
         adopting_ = true;
+        if (known_.has_founders() && !known_.has_changed() && ids_of(record.members) != listed())
+            return callbacks_.fail("this node lists " + nodes_text(listed()) + " as founders, but " +
+                                   nodes_text(ids_of(record.members)) +
+                                   " founded the cluster. Give each node the same list");
         callbacks_.persist(record, [this, record] {
             opened().adopt(record);
             known_.found(record);
@@ -315,14 +328,15 @@ private:
     }
 
     std::string wrong_members() const {
-        return founded() && !known_.has_changed() ? wrong_members_text(listed(), record(), state_) : "";
+        if (!founded() || known_.has_changed() || known_.has_founders()) return {};
+        return wrong_members_text(listed(), record(), state_);
     }
 
     membership_callbacks callbacks_;
     node_id self_;
     disk_id disk_;
     const std::string state_;
-    std::set<node_id> peers_;  ///< as configured
+    std::set<node_id> peers_;  ///< as configured, or the other founders
     roster known_;
     std::optional<formation> formation_;  ///< set by open()
     std::map<node_id, disk_id> disks_;

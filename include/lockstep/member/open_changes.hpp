@@ -7,6 +7,7 @@
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/member/member_change.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -20,6 +21,8 @@ template <class Member>
 class open_changes {
 public:
     static constexpr std::size_t open_max = 128;
+    /// How long a promotion waits for a voter that does not answer, and may be starting with a wiped disk.
+    static constexpr duration voter_patience = std::chrono::seconds(3);
     using handler = unique_function<void(change_result)>;
 
     explicit open_changes(Member& member) : member_(member) {}
@@ -27,10 +30,10 @@ public:
     bool empty() const noexcept { return open_.empty(); }
 
     /// `request.id` must be random. Calls `done` exactly once, unless the member stops first; perhaps inside this call.
-    void add(change_request request, time_point deadline, handler done) {
+    void add(change_request request, time_point now, duration timeout, handler done) {
         if (open_.size() >= open_max) return done({change_result::what::refused, "too many changes are waiting"});
         const std::uint64_t id = request.id;
-        send(open_[id] = {std::move(request), deadline, std::move(done), {}});
+        send(open_[id] = {std::move(request), now, deadline_after(now, timeout), std::move(done), {}});
     }
 
     void give_up(std::uint64_t id) { open_.erase(id); }
@@ -47,6 +50,9 @@ public:
     void turn(time_point now) {
         for (auto at = open_.begin(); at != open_.end();) {
             const auto each = at++;
+            change_request& request = each->second.request;
+            if (request.kind == change_request::what::promote)
+                request.force = now - each->second.asked_at >= voter_patience;
             if (each->second.deadline > now) send(each->second);
             else finish(each, {change_result::what::waiting, waiting_for(each->second)});
         }
@@ -57,14 +63,15 @@ public:
         for (auto at = open_.begin(); at != open_.end();) {
             const auto each = at++;
             const change_request& request = each->second.request;
-            if (request.kind == change_request::what::remove && request.node == member_.id())
-                finish(each, {change_result::what::done, {}});
+            const node_id leaves = request.kind == change_request::what::remove ? request.node : request.replaces;
+            if (leaves == member_.id()) finish(each, {change_result::what::done, {}});
         }
     }
 
 private:
     struct open_change {
         change_request request;
+        time_point asked_at;
         time_point deadline;
         handler done;
         std::string waits_for;  ///< as the leader last said
@@ -78,6 +85,7 @@ private:
         if (request.kind == change_request::what::add)
             request.seen = member_.members().known().committed().value.highest;
         else if (request.seen == no_node) request.seen = leader;
+        request.known = member_.members().known().committed().index;
         member_.changes().tell(leader, request);
     }
 

@@ -5,6 +5,7 @@
 
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/start_result.hpp>
 #include <lockstep/raft/configuration.hpp>
 
 #include <algorithm>
@@ -26,18 +27,40 @@ inline raft::configuration founding_configuration(const founding_record& record)
     return c;
 }
 
+/// The founders of a node that starts with the option `listed`. Once it has a cluster, its stored state decides.
+inline std::vector<peer_address> founders_at_start(const std::vector<peer_address>& listed,
+                                                   const node_identity& identity, const member_files& files) {
+    if (files.key) return {};
+    if (!identity.founding) return listed;
+    std::vector<peer_address> founders;
+    if (files.members && files.members->index == log_index{}) {
+        for (const auto& [node, member] : files.members->value.members) founders.push_back({node, member.address});
+    } else if (!listed.empty()) {
+        for (const auto& [node, disk] : identity.founding->members) {
+            const auto given = std::ranges::find(listed, node, &peer_address::node);
+            founders.push_back({node, given == listed.end() ? std::string() : given->address});
+        }
+    }
+    return founders;
+}
+
 class roster {
 public:
-    /// Until a configuration is committed, the members are this node and `configured`. After that, `configured` only
-    /// overrides addresses.
+    /// Until a configuration is committed, the members are this node and `configured`, unless open() gets founders.
+    /// Otherwise `configured` only overrides addresses.
     explicit roster(std::vector<peer_address> configured) : configured_(std::move(configured)) {}
 
-    /// `own` has this node's address and key, if it has them.
-    void open(peer_address own) {
+    /// `own` has this node's address and key, if it has them. `founders` may omit this node. Later, their addresses
+    /// count only for members that have none.
+    void open(peer_address own, std::vector<peer_address> founders = {}) {
         own_ = std::move(own);
+        founders_ = std::move(founders);
+        auto& members = committed_.value.members;
         committed_.value.keyed = !own_.key.empty();
-        committed_.value.members[own_.node] = {own_.address, own_.key, false, no_node, raft::member_goal::automatic};
-        for (const peer_address& peer : configured_) committed_.value.members[peer.node].address = peer.address;
+        for (const peer_address& founder : founders_) members[founder.node].address = founder.address;
+        if (has_founders()) return;
+        members[own_.node] = {own_.address, own_.key, false, no_node, raft::member_goal::automatic};
+        for (const peer_address& peer : configured_) members[peer.node].address = peer.address;
     }
     void found(const founding_record& record) {
         if (has_changed()) return;
@@ -74,6 +97,10 @@ public:
     }
     bool is_keyed() const noexcept { return newest().keyed; }
     bool is_removed() const { return has_changed() && committed_.value.has_removed(own_.node); }
+    bool has_founders() const noexcept { return !founders_.empty(); }
+    /// Whether the node takes a configuration from a stranger: it may be added by a member that is no founder.
+    bool admits_guests() const noexcept { return has_founders() && committed_.value.voters.empty(); }
+    bool waits_to_be_added() const { return admits_guests() && !committed_.value.members.contains(own_.node); }
     const peer_address& own() const noexcept { return own_; }
 
     /// The address that a member of a cluster with keys has given for itself; otherwise empty.
@@ -84,7 +111,8 @@ public:
 
     /// The other members.
     std::vector<peer_address> peers() const {
-        if (!has_changed() && later_.empty()) return configured_;
+        if (!has_changed() && later_.empty() && !has_founders()) return configured_;
+        if (waits_to_be_added()) return {};
         std::map<node_id, peer_address> by_id;
         const auto add = [&](const raft::configuration& c) {
             for (const auto& [node, member] : c.members) by_id[node] = {node, member.address, member.key};
@@ -94,6 +122,8 @@ public:
         by_id.erase(own_.node);
         std::vector<peer_address> list;
         for (auto& [node, peer] : by_id) {
+            const auto founder = std::ranges::find(founders_, node, &peer_address::node);
+            if (peer.address.empty() && founder != founders_.end()) peer.address = founder->address;
             if (told_.contains(node)) peer.address = told_.at(node);
             const auto given = std::ranges::find(configured_, node, &peer_address::node);
             if (given != configured_.end()) peer.address = given->address;
@@ -103,7 +133,7 @@ public:
     }
 
     peer_list links() const {
-        peer_list list{peers(), is_keyed(), no_node, first_log_format};
+        peer_list list{peers(), is_keyed(), no_node, first_log_format, admits_guests()};
         if (has_changed()) {
             list.highest = committed_.value.highest;
             list.log_format_min = members_log_format;
@@ -111,13 +141,22 @@ public:
         // A machine that was set up again has the address of the member that it replaces. That member is not dialled.
         for (auto peer = list.peers.begin(); peer != list.peers.end(); ++peer) {
             const auto has_it = [&](const peer_address& newer) { return newer.address == peer->address; };
-            if (is_keyed() && (has_it(own_) || std::any_of(peer + 1, list.peers.end(), has_it))) peer->address.clear();
+            const bool is_taken = has_it(own_) || std::any_of(peer + 1, list.peers.end(), has_it);
+            if (is_taken && (is_keyed() || is_replaced(peer->node))) peer->address.clear();
         }
         return list;
     }
 
 private:
+    /// Whether a newcomer is about to take the place of this member, or has taken it.
+    bool is_replaced(node_id node) const {
+        const auto& members = newest().members;
+        if (!members.contains(node) || members.at(node).goal == raft::member_goal::gone) return true;
+        return std::ranges::any_of(members, [node](const auto& member) { return member.second.replaces == node; });
+    }
+
     std::vector<peer_address> configured_;
+    std::vector<peer_address> founders_;
     peer_address own_;
     raft::configuration_at committed_;
     std::vector<raft::configuration_at> later_;

@@ -11,6 +11,7 @@
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
+#include <lockstep/member/grant.hpp>
 #include <lockstep/member/invitations.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/enrolment_files.hpp>
@@ -63,6 +64,9 @@ private:
             return refuse(errc::invalid_argument,
                           "expected HOST:PORT/ and 52 letters and digits, as the inviter printed them");
         if (files_->identity() && !invitation_) return finish(files_->identity()->node);
+        if (!invitation_ && member_.lists_founders())
+            return member_.refuse_start(
+                {errc::invalid_argument, "a new node with a list of founders needs an id", start_option::peers});
         if constexpr (member<P>::can_have_keys) {
             if (files_->identity()) return examine_established();
             if (files_->held().key) return enrol();

@@ -87,7 +87,7 @@ public:
     /// Gives an invitation for one new member of a cluster with keys. With `replaces`, the newcomer takes the place of
     /// that member once it is in sync. The invitation ends after `invitation_lifetime`, or when this member stops.
     invite_result invite(node_id replaces = no_node) { return member_.invite(replaces, options_.invitation_lifetime); }
-    /// Removes a member, or hands leadership over. Calls `done` once that is committed or refused, or after `timeout`.
+    /// Changes the members, or the leader. Calls `done` once that is committed or refused, or after `timeout`.
     void change_members(const member_change& change, duration timeout, unique_function<void(change_result)> done) {
         member_.changes().change(change, timeout, std::move(done));
     }
@@ -100,6 +100,8 @@ public:
     std::string waiting_for() const { return member_.stopped() ? "nothing: it has stopped" : member_.waiting_for(); }
     /// Whether the member stopped because of an error. The observer has received the reason.
     bool failed() const noexcept { return member_.failed(); }
+    /// That error: errc::removed if the cluster has removed this node.
+    error_code failure() const noexcept { return member_.failure(); }
 
     // For tests and the simulator's invariant checks.
     const raft::core* core() const noexcept { return member_.core(); }
@@ -115,6 +117,7 @@ private:
         m.listen = o.listen;
         m.advertise = o.advertise;
         m.peers = o.peers;
+        m.founders = o.founders;
         m.group = o.group;
         m.raft = o.raft;
         m.turn_interval = o.formation_interval;

@@ -39,6 +39,10 @@ struct replicated_options {
     std::string advertise{};  ///< the address at which the other members reach this one; if empty: `listen`
     std::string join{};       ///< an invitation from replicated::invite(); may stay set at later starts
     duration invitation_lifetime = std::chrono::hours(1);
+
+    /// In place of `peers`: all founders, the same list on every node. It counts only for an empty `directory`. A node
+    /// that it omits waits to be added.
+    std::vector<peer_address> founders{};
 };
 
 }  // namespace lockstep

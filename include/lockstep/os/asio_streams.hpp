@@ -84,6 +84,11 @@ public:
     LOCKSTEP_DECL void stop_listening();
     /// The port that is listened on; 0 if none.
     LOCKSTEP_DECL std::uint16_t listening_port() const;
+    /// Whether the address has the form of one that connect() can reach. Resolves nothing.
+    static bool can_dial(std::string_view address) {
+        const auto parts = split_address(address);
+        return parts && parts->port != 0 && parts->host.find_first_not_of("0.:") != std::string::npos;
+    }
     /// Resolves host names at each call, and tries all addresses. Errors: address_invalid, address_unavailable,
     /// host_not_found, connection_refused, connection_lost, timed_out, too_many_open_files, other.
     LOCKSTEP_DECL void connect(const std::string& address,

@@ -66,6 +66,7 @@ public:
     void stop_listening() { tcp_.stop_listening(); }
     /// The port that is listened on; 0 if none.
     std::uint16_t listening_port() const { return tcp_.listening_port(); }
+    static bool can_dial(std::string_view address) { return asio_streams::can_dial(address); }
     /// Makes a clear stream. Errors: those of asio_streams::connect().
     LOCKSTEP_DECL void connect(const std::string& address, connected_handler connected);
 

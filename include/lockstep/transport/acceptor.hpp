@@ -39,6 +39,8 @@ public:
     /// which must have broken unnoticed. If the peer has a new disk id, its old bulk connection is closed too.
     void identified(std::shared_ptr<link> l, const hello& who, channel on) {
         std::erase(strangers_, l);
+        if (hub_->peers.admits_guests && control_disks_.size() >= hub_->peers.peers.size() + guests_max)
+            peers_changed();
         replace({who.node, on}, std::move(l));
         if (on == channel::bulk) return;
         if (!has_control_from(who)) replace({who.node, channel::bulk}, nullptr);
@@ -66,6 +68,8 @@ public:
 
 private:
     using way = std::pair<node_id, channel>;
+    /// Twice the members of a cluster. One more guest closes the connections of all guests.
+    static constexpr std::size_t guests_max = 128;
 
     /// Closes the oldest stranger of the larger group: those that have sent nothing, or the others. So idle
     /// connections, however fast they come, do not displace a member that is in the middle of its handshake.

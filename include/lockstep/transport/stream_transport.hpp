@@ -55,7 +55,9 @@ public:
         hub_->self = self;
         hub_->callbacks = completed(std::move(callbacks));
         // Capturing `this` is safe: these callbacks never run after stop(), which the destructor calls.
-        hub_->reachable = [this](node_id peer) { links_.at({peer, channel::control})->dial_now(); };
+        hub_->reachable = [this](node_id peer) {
+            if (const auto l = links_.find({peer, channel::control}); l != links_.end()) l->second->dial_now();
+        };
         hub_->control_up = [this](node_id peer) { links_.at({peer, channel::bulk})->dial_now(); };
         acceptor_ = std::move(accepts);
         add_links();

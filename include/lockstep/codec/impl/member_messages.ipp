@@ -21,8 +21,8 @@ void serialize(Archive& ar, members_notice& n) {
 }
 template <class Archive>
 void serialize(Archive& ar, change_request& r) {
-    ar(r.id, codec::bounded_enum<change_request::what>{r.kind, change_request::what::transfer}, r.node, r.force, r.seen,
-       r.key, codec::text_field{r.address});
+    ar(r.id, codec::bounded_enum<change_request::what>{r.kind, change_request::what::demote}, r.node, r.force, r.seen,
+       r.key, codec::text_field{r.address}, r.replaces, r.known);
 }
 template <class Archive>
 void serialize(Archive& ar, change_answer& a) {

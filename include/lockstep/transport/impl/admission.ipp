@@ -64,7 +64,8 @@ LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const
     if (m.expected != self.node) return reject(refusal_reason::wrong_node);
     if (detail::was_removed(m.from, self, list)) return reject(refusal_reason::removed);
     const std::string refused = "refused a connection from " + detail::name_of(m.from.node);
-    if (!listed)
+    const bool is_guest = list.admits_guests && m.from.node != no_node && !m.from.cluster.empty();
+    if (!listed && !is_guest)
         return reject(refusal_reason::unknown_node,
                       refused + ": it is not a peer of this node. Check the peer lists of both nodes");
     if (!same_cluster(m.from.cluster, self.cluster))

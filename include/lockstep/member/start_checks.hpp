@@ -1,0 +1,87 @@
+// The reasons for which a member's options or stored state refuse its start. No I/O.
+#pragma once
+
+#include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/node_names.hpp>
+#include <lockstep/member/roster.hpp>
+#include <lockstep/member/start_result.hpp>
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// Whether a member can have this address. `Streams` may know more, in an optional static can_dial().
+template <class Streams>
+bool is_member_address(std::string_view address) {
+    const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+    if (address.empty() || address.size() > raft::address_bytes_max || !std::ranges::all_of(address, is_visible))
+        return false;
+    if constexpr (requires { Streams::can_dial(address); }) return Streams::can_dial(address);
+    else return true;
+}
+
+/// The text does not repeat the address, which may have any length and any bytes.
+inline std::string bad_address_text(node_id node) {
+    return "the address of " + node_text(node) + " is not a HOST:PORT that other nodes can reach";
+}
+
+/// Why no cluster can have these founders.
+template <class Streams>
+start_result check_founders(const std::vector<peer_address>& founders) {
+    const auto wrong = [](const std::string& why) {
+        return start_result{errc::invalid_argument, "the list of founders is wrong: " + why, start_option::peers};
+    };
+    if (founders.size() > raft::voters_max) return wrong("it has more than " + std::to_string(raft::voters_max));
+    std::set<node_id> ids;
+    std::set<std::string> addresses;
+    for (const peer_address& founder : founders) {
+        if (founder.node == no_node) return wrong("0 is no node id");
+        if (!is_member_address<Streams>(founder.address)) return wrong(bad_address_text(founder.node));
+        if (!ids.insert(founder.node).second) return wrong(node_text(founder.node) + " is listed twice");
+        if (!addresses.insert(founder.address).second) return wrong(founder.address + " is listed twice");
+    }
+    return {};
+}
+
+/// Whether the cluster counts on this node's log, but the log is blank. A node writes to its log before it stores the
+/// founding record, which rules out a blank log that was merely never written.
+inline bool has_lost_votes(const node_identity& identity, const recovered_log& log) {
+    if (!identity.founding || !is_blank(log)) return false;
+    if (identity.configured) return true;  // a node that joined later may have become a voter
+    const auto& listed = identity.founding->members;
+    return std::ranges::find(listed, std::pair(identity.node, identity.disk)) != listed.end();
+}
+
+inline std::string removed_text(node_id self) {
+    return node_text(self) + " was removed from the cluster: it stops, and keeps its files" + new_state_advice;
+}
+
+/// What a node brings to its cluster.
+struct member_means {
+    bool listens = false;
+    bool has_key = false;
+    bool can_have_keys = false;
+    bool can_change_members = false;
+};
+
+/// Why a node cannot be the member that the roster describes. `state` names its state directory.
+inline start_result check_roster(const roster& known, const member_means& means, const std::string& state) {
+    if (known.is_removed()) return {errc::removed, removed_text(known.own().node)};
+    if ((known.is_keyed() || means.has_key) && !means.can_have_keys)
+        return {errc::unsupported, state + " belongs to a cluster with keys, which needs secure streams"};
+    if (known.is_keyed() && !means.has_key) return {errc::corrupt, state + "/key is missing" + new_state_advice};
+    if (known.waits_to_be_added() && !means.can_change_members)
+        return {errc::unsupported, "the founders omit this node, and its transport has fixed peers",
+                start_option::peers};
+    if (!means.listens && (!known.peers().empty() || known.waits_to_be_added()))
+        return {errc::address_invalid, "a node with peers needs an address to listen on", start_option::listen};
+    return {};
+}
+
+}  // namespace lockstep
