@@ -3,10 +3,12 @@
 
 #include <lockstep/default_policies.hpp>
 #include <lockstep/embed/hosting.hpp>
+#include <lockstep/storage/memory_log.hpp>
 
 namespace lockstep {
 
 /// Derive from it to replace a part: `struct mine : standard_policies { using log_storage = my_log; };`
+/// This header also provides `storage::memory_log<runtime>` and `polling_watcher<runtime>`.
 struct standard_policies : default_policies<handler_observer> {};
 
 }  // namespace lockstep

@@ -10,26 +10,41 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/concepts/watcher.hpp>
 
+#include <cstdint>
+#include <string>
+#include <type_traits>
+
 namespace lockstep {
-
-/// The user creates these objects and passes them by reference. They must outlive the node:
-///   runtime, file_system, byte_streams, observer
-///
-/// The node creates these policies, with the following constructor arguments:
-///   transport    (runtime&, byte_streams&)
-///   log_storage  (runtime&, file_system&, std::string state_directory)
-template <class P>
-concept member_policies =
-    runtime<typename P::runtime> && file_system<typename P::file_system> && byte_streams<typename P::byte_streams> &&
-    transport<typename P::transport> && log_storage<typename P::log_storage> && observer<typename P::observer>;
-
-/// A folder node also takes a kernel_events by reference, and creates
-///   watcher      (runtime&, file_system&, kernel_events&, watcher_choice)
-template <class P>
-concept policies = member_policies<P> && kernel_events<typename P::kernel_events, typename P::file_system::directory> &&
-    watcher<typename P::watcher, typename P::file_system::directory>;
 
 /// The watcher that the user selected.
 enum class watcher_choice : std::uint8_t { automatic, inotify, polling };
+
+// The node creates these three policies. It passes lvalues, which outlive the policy.
+
+template <class P>
+concept constructs_transport =
+    std::is_constructible_v<typename P::transport, typename P::runtime&, typename P::byte_streams&>;
+
+/// The string is the path of the state directory.
+template <class P>
+concept constructs_log_storage =
+    std::is_constructible_v<typename P::log_storage, typename P::runtime&, typename P::file_system&, std::string&>;
+
+template <class P>
+concept constructs_watcher =
+    std::is_constructible_v<typename P::watcher, typename P::runtime&, typename P::file_system&,
+                            typename P::kernel_events&, watcher_choice&>;
+
+/// The user creates these objects and passes them by reference. They must outlive the node:
+///   runtime, file_system, byte_streams, observer
+template <class P>
+concept member_policies = runtime<typename P::runtime> && file_system<typename P::file_system> &&
+    byte_streams<typename P::byte_streams> && transport<typename P::transport> && constructs_transport<P> &&
+    log_storage<typename P::log_storage> && constructs_log_storage<P> && observer<typename P::observer>;
+
+/// A folder node also takes a kernel_events by reference.
+template <class P>
+concept policies = member_policies<P> && kernel_events<typename P::kernel_events, typename P::file_system::directory> &&
+    watcher<typename P::watcher, typename P::file_system::directory> && constructs_watcher<P>;
 
 }  // namespace lockstep

@@ -34,7 +34,7 @@ public:
 
     explicit memory_log(Runtime& rt,
                         std::shared_ptr<memory_log_contents> kept = std::make_shared<memory_log_contents>())
-        : rt_(rt), kept_(std::move(kept)) {}
+        : rt_(rt), kept_(std::move(kept)), bytes_(bytes_between(0, kept_->records.size())) {}
     /// Takes the same arguments as `wal`, so that a node can construct either. Ignores the file system and directory.
     template <class FileSystem>
     memory_log(Runtime& rt, FileSystem&, const std::string&) : memory_log(rt) {}
@@ -44,6 +44,7 @@ public:
     void open(opened_handler done) {
         rt_.post(alive_.guard([this, done = std::move(done)] {
             open_ = true;
+            bytes_ = bytes_between(0, kept_->records.size());
             done(recovered(), {});
         }));
     }
@@ -60,6 +61,7 @@ public:
         if (to.index <= kept_->base.index || to.index.value > last) return;
         const auto count = static_cast<std::ptrdiff_t>(to.index - kept_->base.index);
         LOCKSTEP_ASSERT(kept_->records[static_cast<std::size_t>(count - 1)].term == to.term);
+        bytes_ -= bytes_between(0, static_cast<std::size_t>(count));
         kept_->records.erase(kept_->records.begin(), kept_->records.begin() + count);
         kept_->base = to;
     }
@@ -83,11 +85,7 @@ public:
     }
 
     /// Size of the records' data.
-    std::uint64_t bytes() const noexcept {
-        std::uint64_t sum = 0;
-        for (const auto& record : kept_->records) sum += record.data.size();
-        return sum;
-    }
+    std::uint64_t bytes() const noexcept { return bytes_; }
 
     /// Drops the callbacks of pending appends. Later calls fail with `halted`.
     void close() {
@@ -110,6 +108,12 @@ private:
         std::optional<log_position> anew;  ///< for reset(): the position after which the emptied log starts
         appended_handler done;
     };
+
+    std::uint64_t bytes_between(std::size_t first, std::size_t end) const noexcept {
+        std::uint64_t sum = 0;
+        for (std::size_t at = first; at < end; ++at) sum += kept_->records[at].data.size();
+        return sum;
+    }
 
     void enqueue(append_call call) {
         waiting_.push_back(std::move(call));
@@ -145,20 +149,24 @@ private:
         if (call.anew) {
             kept_->base = *call.anew;
             kept_->records.clear();
+            bytes_ = 0;
         }
         if (batch.records.empty()) return;
         LOCKSTEP_ASSERT(batch.records.front().index > kept_->base.index);
         const auto before = static_cast<std::size_t>(batch.records.front().index - kept_->base.index - 1);
         LOCKSTEP_ASSERT(before <= kept_->records.size());
+        bytes_ -= bytes_between(before, kept_->records.size());
         kept_->records.resize(before);
         for (auto& record : batch.records) {
             LOCKSTEP_ASSERT(record.index == kept_->base.index + (kept_->records.size() + 1));
+            bytes_ += record.data.size();
             kept_->records.push_back(std::move(record));
         }
     }
 
     Runtime& rt_;
     std::shared_ptr<memory_log_contents> kept_;
+    std::uint64_t bytes_;  ///< a running sum, since a node asks for it often
     std::deque<append_call> waiting_;
     duration delay_{};
     storage_error failed_;

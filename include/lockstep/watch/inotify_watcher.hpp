@@ -12,6 +12,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/kernel_events.hpp>
+#include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/watch/file_watches.hpp>
@@ -39,6 +40,9 @@ class inotify_watcher {
 public:
     inotify_watcher(Runtime& rt, FileSystem& fs, KernelEvents& kernel, inotify_watcher_options options = {})
         : rt_(rt), fs_(fs), kernel_(kernel), options_(options) {}
+    /// The constructor that a node uses. Ignores the choice. A template, so that `{}` still selects the one above.
+    template <std::same_as<watcher_choice> Choice>
+    inotify_watcher(Runtime& rt, FileSystem& fs, KernelEvents& kernel, Choice) : inotify_watcher(rt, fs, kernel) {}
     inotify_watcher(const inotify_watcher&) = delete;
     inotify_watcher& operator=(const inotify_watcher&) = delete;
     ~inotify_watcher() { stop(); }

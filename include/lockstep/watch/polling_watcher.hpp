@@ -1,6 +1,7 @@
 // A watcher that does not need kernel events: it requests a full scan at fixed intervals.
 #pragma once
 
+#include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/watcher.hpp>
 
@@ -15,6 +16,9 @@ template <runtime Runtime>
 class polling_watcher {
 public:
     explicit polling_watcher(Runtime& rt, duration interval = std::chrono::seconds(1)) : rt_(rt), interval_(interval) {}
+    /// The constructor that a node uses. Polls every second, whatever the choice.
+    template <class FileSystem, class KernelEvents>
+    polling_watcher(Runtime& rt, FileSystem&, KernelEvents&, watcher_choice) : polling_watcher(rt) {}
     polling_watcher(const polling_watcher&) = delete;
     polling_watcher& operator=(const polling_watcher&) = delete;
     ~polling_watcher() { stop(); }
