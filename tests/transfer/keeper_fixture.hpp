@@ -3,7 +3,9 @@
 
 #include <lockstep/snapshot/catch_up.hpp>
 #include <lockstep/snapshot/compaction.hpp>
+#include <lockstep/snapshot/tree_snapshots.hpp>
 #include <lockstep/transfer/collection.hpp>
+#include <lockstep/transfer/tree_roots.hpp>
 
 #include <tests/folder/origin.hpp>
 #include <tests/transfer/exchange_fixture.hpp>
@@ -19,16 +21,19 @@ public:
     using store_type = exchange_world::node::store_type;
     using trees_type = tree_store<manual_runtime, exchange_type>;
     using contents_type = log_contents<keeper, keeper, manual_runtime, exchange_type>;
-    using compaction_type = compaction<keeper, keeper, manual_runtime, exchange_type>;
-    using catch_up_type = catch_up<keeper, keeper, manual_runtime, faulty_files, exchange_type>;
+    using snapshots_type = tree_snapshots<keeper, keeper, manual_runtime, faulty_files, exchange_type>;
+    using compaction_type = compaction<keeper, keeper, manual_runtime, snapshots_type>;
+    using catch_up_type = catch_up<keeper, keeper, manual_runtime, exchange_type, snapshots_type>;
     using collection_type = collection<keeper, manual_runtime, exchange_type, store_type>;
 
     keeper(exchange_world& w, std::uint64_t number, compaction_options c = {}, collection_options k = {})
-        : net(w), box(w[number]), trees(w.loop(), *box.exchange, cuts, 4096),
-          contents(*this, *this, w.loop(), *box.exchange, 1000),
-          compact(*this, *this, w.loop(), *box.exchange, trees, contents, c,
-                  [this](const std::string&) { ++compactions_failed; }),
-          catching(*this, *this, w.loop(), *box.exchange, trees, contents, catch_up_callbacks()),
+        : net(w), box(w[number]), snapshots(*this, *this, w.loop(), box.files, *box.exchange,
+                                            {cuts, 1000,
+                                             [this] {
+                                                 return sync::root_location{directory.path(), "m"};
+                                             }}),
+          compact(*this, *this, w.loop(), snapshots, c, [this](const std::string&) { ++compactions_failed; }),
+          catching(*this, *this, w.loop(), *box.exchange, snapshots, callbacks_for_catch_up()),
           collect(*this, w.loop(), *box.exchange, *box.store, k, callbacks_for_collection()) {
         std::filesystem::create_directories(directory.path() + "/.lockstep");
         std::ofstream(directory.path() + "/.lockstep/marker") << "m";
@@ -71,14 +76,10 @@ public:
 
     // --- callbacks of the parts under test ---
 
-    catch_up_type::callbacks_type catch_up_callbacks() {
-        catch_up_type::callbacks_type told;
-        told.source = [this](std::vector<sync::source_file> files) {
-            const sync::root_location root{directory.path(), "m"};
-            return std::make_shared<sync::local_source<faulty_files>>(box.files, root, std::move(files), cuts, 4096);
-        };
+    catch_up_callbacks callbacks_for_catch_up() {
+        catch_up_callbacks told;
         told.install = [this](log_position at) { installed.push_back(at.index); };
-        told.fail = [this](std::string why) { ended_for = std::move(why); };
+        told.fail = [this](std::string why, error_code) { ended_for = std::move(why); };
         return told;
     }
     collection_callbacks callbacks_for_collection() {
@@ -86,15 +87,18 @@ public:
         told.add_roots = [this](content_roots& roots) { add_roots(roots); };
         told.collected = [this](const storage::collection_report&) { ++collections; };
         told.failed = [this](const storage_error&) { store_failed = true; };
+        told.logged_manifest = &logged_manifest;
         told.cut_log = [this](log_index index) { compact.release(index, [this] { collect.log_was_cut(); }); };
         return told;
     }
     void add_roots(content_roots& roots) {
         roots.applied = history.last;
-        if (tree_is_root) roots.add(history.committed);
-        roots.add_saved(newest);
-        compact.under_way() ? roots.add_past(compact.saving()) : void();
-        roots.add(catching.fetching());
+        if (tree_is_root) add_current(roots, history.committed);
+        add_saved(roots, newest.tree);
+        add_past(roots, compact.saving().tree);
+        add_current(roots, catching.fetching().tree);
+        for (const shared_bytes& m : {newest.manifest, compact.saving().manifest, catching.fetching().manifest})
+            roots.add_manifest(m);
         roots.manifests.insert(roots.manifests.end(), more_roots.begin(), more_roots.end());
     }
 
@@ -163,8 +167,9 @@ public:
     std::vector<log_index> installed;
     std::vector<log_index> failed;
 
-    trees_type trees;
-    contents_type contents;
+    snapshots_type snapshots;
+    trees_type& trees = snapshots.trees();
+    contents_type& contents = snapshots.logged();
     compaction_type compact;
     catch_up_type catching;
     collection_type collect;

@@ -1,20 +1,20 @@
-// Installs another member's snapshot if the logs no longer contain all entries that this node lacks. Fetches the tree
-// and all file contents that it references, and then replaces the applied state in one step. Contents found in this
-// node's chunk store, log or directory are not fetched. A newer request replaces an earlier one, and reuses the chunks
-// fetched so far.
+// Installs another member's snapshot if the logs no longer contain all entries that this node lacks. Fetches the
+// snapshot and all contents that it references, and then replaces the applied state in one step. Contents that this
+// node has are not fetched. A newer request replaces an earlier one, and reuses the chunks fetched so far.
 //
-// Only the new state releases the chunks of the old one. So on a full disk, the tree and the small contents draw on the
-// reserve, and large contents are fetched after the installation. A majority has stored them.
+// Only the new state releases the chunks of the old one. So on a full disk, the snapshot and the small contents draw on
+// the reserve, and large contents are fetched after the installation. A majority has stored them.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/content/manifest.hpp>
 #include <lockstep/member/newer_format.hpp>
-#include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/raft/io.hpp>
-#include <lockstep/transfer/log_contents.hpp>
-#include <lockstep/transfer/tree_store.hpp>
+#include <lockstep/snapshot/missing_contents.hpp>
 
 #include <memory>
 #include <optional>
@@ -25,25 +25,27 @@
 
 namespace lockstep {
 
-/// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
-template <class Member, class State, runtime Runtime, file_system FileSystem, class Exchange>
+/// The message of a node that stops because it could not load the snapshot `name`. Empty if a new copy may help.
+inline std::string unusable_snapshot_text(const std::string& name, const storage_error& error) {
+    if (error.code == errc::newer_format) return newer_format_text(name);
+    return error.code == errc::machine_failed ? name + " cannot be loaded: " + error.detail : std::string();
+}
+
+struct catch_up_callbacks {
+    unique_function<void(log_position)> install;          ///< replaces the applied state by the newest snapshot
+    unique_function<void(std::string, error_code)> fail;  ///< this program cannot load the snapshot, and must stop
+};
+
+/// `Member` is a lockstep::member, `State` a kept_snapshot and `Exchange` a content_exchange. snapshot_keeper describes
+/// `Snapshots`. Runs on the event loop.
+template <class Member, class State, runtime Runtime, class Exchange, class Snapshots>
 class catch_up {
-    using source_type = sync::local_source<FileSystem>;
+    using snapshot_type = typename Snapshots::snapshot_type;
 
 public:
-    using contents_type = log_contents<Member, State, Runtime, Exchange>;
-    struct callbacks_type {
-        /// Creates a reader that cuts these files of the replicated directory into chunks, to avoid fetching them.
-        unique_function<std::shared_ptr<source_type>(std::vector<sync::source_file>)> source;
-        /// Replaces the applied state by the newest snapshot.
-        unique_function<void(log_position)> install;
-        /// Called if the snapshot's format is too new for this program. The node must stop.
-        unique_function<void(std::string)> fail;
-    };
-
-    catch_up(Member& member, State& state, Runtime& rt, Exchange& exchange, tree_store<Runtime, Exchange>& trees,
-             contents_type& contents, callbacks_type callbacks)
-        : member_(member), state_(state), rt_(rt), exchange_(exchange), trees_(trees), contents_(contents),
+    catch_up(Member& member, State& state, Runtime& rt, Exchange& exchange, Snapshots& snapshots,
+             catch_up_callbacks callbacks)
+        : member_(member), state_(state), rt_(rt), exchange_(exchange), snapshots_(snapshots),
           callbacks_(std::move(callbacks)) {}
     catch_up(const catch_up&) = delete;
     catch_up& operator=(const catch_up&) = delete;
@@ -69,7 +71,7 @@ public:
             sometimes(probe::snapshot_gone_at_source);
             return fail();
         }
-        job_->snapshot = {a.at, a.manifest, {}, job_->wanted.configuration};
+        job_->snapshot = {.at = a.at, .manifest = a.manifest, .configuration = job_->wanted.configuration};
         exchange_.let_draw(wait_for([&](auto done) { return exchange_.ensure(a.manifest, from, std::move(done)); },
                                     [this] { read(); }));
     }
@@ -84,7 +86,7 @@ public:
     bool under_way() const noexcept { return job_ != nullptr; }
 
     /// The snapshot that is being fetched. Parts that have not arrived yet are empty.
-    tree_snapshot fetching() const { return job_ ? job_->snapshot : tree_snapshot{}; }
+    snapshot_type fetching() const { return job_ ? job_->snapshot : snapshot_type{}; }
 
 private:
     static constexpr duration ask_again_after = std::chrono::seconds(1);
@@ -92,11 +94,9 @@ private:
     struct job {
         raft::install_request wanted;
         time_point asked_at = never;  ///< when the snapshot query was last sent; `never` once it is answered
-        tree_snapshot snapshot;
-        std::set<content_hash> manifests;        ///< manifests of the large files to fetch
-        std::vector<content::chunk_ref> chunks;  ///< contents of the small files to fetch
+        snapshot_type snapshot;
         std::set<typename Exchange::id> waiting;
-        std::vector<typename Exchange::id> large;   ///< the fetches of `manifests`
+        std::vector<typename Exchange::id> large;   ///< the fetches of large contents
         bool storing = false;                       ///< local contents are being copied to the chunk store
         bool keeping = false;                       ///< the snapshot is being made durable, which cannot be undone
         std::optional<raft::install_request> next;  ///< a newer request, deferred until the writes have finished
@@ -142,73 +142,34 @@ private:
     }
 
     void read() {
-        trees_.read(job_->snapshot.manifest, guarded([this](result<folder::tree> tree) {
-                        if (tree.error() == errc::newer_format)
-                            return callbacks_.fail(newer_format_text("the snapshot at index " +
-                                                                     std::to_string(job_->wanted.at.index.value) +
-                                                                     " received from another node"));
-                        if (!tree) return fail();
-                        job_->snapshot.tree = std::move(*tree);
-                        keep_own();
-                    }));
+        snapshots_.load(job_->snapshot, guarded([this](snapshot_type loaded, const storage_error& error) {
+                            const std::string name = "the snapshot at index " +
+                                                     std::to_string(job_->wanted.at.index.value) +
+                                                     " received from another node";
+                            if (auto why = unusable_snapshot_text(name, error); !why.empty())
+                                return callbacks_.fail(std::move(why), error.code);
+                            if (error.code) return fail();
+                            job_->snapshot = std::move(loaded);
+                            gather();
+                        }));
     }
 
-    /// Copies the contents of the snapshot's small files from this node's log to the chunk store, to avoid fetching
-    /// them.
-    void keep_own() {
+    void gather() {
         job_->storing = true;
-        std::set<content_hash> wanted;
-        job_->snapshot.tree.for_each([&](const folder::entry& e) {
-            for_each_inline_content(e, [&](const content::chunk_ref& ref) {
-                if (!exchange_.has(ref.hash)) wanted.insert(ref.hash);
-            });
-        });
-        contents_.keep(std::move(wanted), state_.newest_snapshot().at.index + 1, member_.log_end(),
-                       guarded([this](std::set<content_hash> missing) { read_files(missing); }));
-    }
-
-    /// Looks for missing contents in the replicated directory, at the paths that the snapshot gives. Skips large files
-    /// that the snapshot leaves unchanged, since their chunks are already in the store.
-    void read_files(const std::set<content_hash>& missing) {
-        const folder::tree& tree = job_->snapshot.tree;
-        std::vector<sync::source_file> files;
-        diff(state_.committed(), tree, [&](entry_id, const folder::entry*, const folder::entry* e) {
-            if (!e || e->manifest == content_hash{} || !job_->manifests.insert(e->manifest).second) return;
-            files.push_back({tree.path_of(e->id).value_or(std::string()), std::nullopt});
-        });
-        tree.for_each([&](const folder::entry& e) {
-            for_each_inline_content(e, [&](const content::chunk_ref& ref) {
-                if (!missing.contains(ref.hash)) return;
-                job_->chunks.push_back(ref);
-                if (e.type == folder::entry_type::file)
-                    files.push_back({tree.path_of(e.id).value_or(std::string()), ref});
-            });
-        });
-        read_on(callbacks_.source(std::move(files)));
-    }
-
-    void read_on(std::shared_ptr<source_type> source) {
-        offload(
-            rt_, lane::reads, [source] { return source->next(); },
-            guarded([this, source](std::vector<content::named_chunk> found) {
-                if (found.empty()) return fetch();
-                exchange_.store(std::move(found), guarded([this, source] { read_on(source); }));
-            }));
+        snapshots_.gather(job_->snapshot, guarded([this](missing_contents missing) { fetch(std::move(missing)); }));
     }
 
     /// Fetches the contents that were not found locally from other members.
-    void fetch() {
+    void fetch(missing_contents missing) {
         job_->storing = false;
         if (const auto next = job_->next) return begin(*next);
-        const auto manifests = std::exchange(job_->manifests, {});
-        auto chunks = std::exchange(job_->chunks, {});
         const node_id from = job_->wanted.from;
         const auto then = [this] { keep(); };
-        for (const auto& manifest : manifests)
+        for (const auto& manifest : missing.manifests)
             job_->large.push_back(
                 wait_for([&](auto done) { return exchange_.ensure(manifest, from, std::move(done)); }, then));
-        exchange_.let_draw(
-            wait_for([&](auto done) { return exchange_.ensure(std::move(chunks), from, std::move(done)); }, then));
+        exchange_.let_draw(wait_for(
+            [&](auto done) { return exchange_.ensure(std::move(missing.chunks), from, std::move(done)); }, then));
     }
 
     void leave_out_large() {
@@ -237,9 +198,8 @@ private:
     State& state_;
     Runtime& rt_;
     Exchange& exchange_;
-    tree_store<Runtime, Exchange>& trees_;
-    contents_type& contents_;
-    callbacks_type callbacks_;
+    Snapshots& snapshots_;
+    catch_up_callbacks callbacks_;
     std::shared_ptr<job> job_;
 };
 

@@ -1,17 +1,16 @@
-// Keeps the Raft log short. At a size limit, or if the log keeps many old chunks, saves a snapshot of the committed
-// tree and drops the log entries that it covers. A tail stays for slow followers. Compaction runs in the background and
+// Keeps the Raft log short. At a size limit, or if the log keeps many old chunks, saves a snapshot of the applied
+// state and drops the log entries that it covers. A tail stays for slow followers. Compaction runs in the background and
 // blocks nothing.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/runtime.hpp>
 #include <lockstep/raft/io.hpp>
 #include <lockstep/snapshot/log_extent.hpp>
-#include <lockstep/transfer/log_contents.hpp>
-#include <lockstep/transfer/tree_store.hpp>
 
+#include <algorithm>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -25,17 +24,18 @@ struct compaction_options {
     duration hurry_pause = std::chrono::seconds(10);
 };
 
-/// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
-template <class Member, class State, runtime Runtime, class Exchange>
+/// `Member` is a lockstep::member and `State` a kept_snapshot. snapshot_keeper describes `Snapshots`. Runs on the event
+/// loop.
+template <class Member, class State, runtime Runtime, class Snapshots>
 class compaction {
-public:
-    using contents_type = log_contents<Member, State, Runtime, Exchange>;
+    using snapshot_type = typename Snapshots::snapshot_type;
 
+public:
     /// Calls `failed` with the reason if a compaction fails. A later turn() retries.
-    compaction(Member& member, State& state, Runtime& rt, Exchange& exchange, tree_store<Runtime, Exchange>& trees,
-               contents_type& contents, compaction_options options, unique_function<void(const std::string&)> failed)
-        : member_(member), state_(state), rt_(rt), exchange_(exchange), trees_(trees), contents_(contents),
-          options_(options), failed_(std::move(failed)), extent_(options.log_tail_bytes / 64 + 1) {}
+    compaction(Member& member, State& state, Runtime& rt, Snapshots& snapshots, compaction_options options,
+               unique_function<void(const std::string&)> failed)
+        : member_(member), state_(state), rt_(rt), snapshots_(snapshots), options_(options), failed_(std::move(failed)),
+          extent_(options.log_tail_bytes / 64 + 1) {}
     compaction(const compaction&) = delete;
     compaction& operator=(const compaction&) = delete;
 
@@ -49,7 +49,7 @@ public:
         if (under_way_) return;
         if (release_to_ && rt_.now() >= retry_at_) return begin_release();
         if (rt_.now() < not_before_) return;
-        if (!hurried_ && !doubtful_ && extent_.bytes() < options_.log_bytes_max) return;
+        if (!hurried_ && !doubtful_ && extent_.bytes() < snapshots_.log_bytes_due(options_.log_bytes_max)) return;
         const log_index newest = state_.newest_snapshot().at.index;
         if (state_.applied().index > newest || (doubtful_ && newest != log_index{})) return begin();
         hurried_ = doubtful_ = false;
@@ -86,7 +86,7 @@ public:
     /// The number of completed compactions.
     std::uint64_t count() const noexcept { return count_; }
     /// The snapshot that is being saved.
-    const tree_snapshot& saving() const noexcept { return saving_; }
+    const snapshot_type& saving() const noexcept { return saving_; }
 
 private:
     static constexpr std::size_t entry_overhead = 32;  ///< estimated size of a log entry without its data
@@ -108,47 +108,30 @@ private:
     void begin() {
         under_way_ = true;
         doubted_ = std::exchange(doubtful_, false);
-        saving_ = {state_.applied(), {}, state_.committed()};
-        const tree_snapshot& before = state_.newest_snapshot();
-        std::set<content_hash> wanted;
-        diff(before.tree, saving_.tree, [&](entry_id, const folder::entry*, const folder::entry* now) {
-            if (!now) return;
-            for_each_inline_content(*now, [&](const content::chunk_ref& ref) {
-                if (!exchange_.has(ref.hash)) wanted.insert(ref.hash);
-            });
-        });
-        contents_.keep(std::move(wanted), before.at.index + 1, saving_.at.index,
-                       [this](std::set<content_hash> missing) {
-                           if (!missing.empty()) return fail("a file's content cannot be read back from the log");
-                           write();
-                       });
+        snapshots_.save(saving_, [this](const std::string& failure) { failure.empty() ? keep() : fail(failure); });
     }
 
-    void write() {
-        trees_.write(saving_.tree, [this](std::optional<shared_bytes> manifest) {
-            if (!manifest) return fail("the snapshot could not be written to the chunk store");
-            saving_.manifest = std::move(*manifest);
-            const bool all = std::exchange(hurried_, false);
-            const log_index drop_to = all ? saving_.at.index : std::min(before_tail(), saving_.at.index);
-            if (all || doubted_) not_before_ = rt_.now() + options_.hurry_pause;
-            // Same index as the newest snapshot: this pass only rewrote damaged chunks, so the log stays as it is.
-            if (saving_.at.index == state_.newest_snapshot().at.index && !releasing_to_) return end();
-            state_.keep_snapshot(saving_, drop_to, [this, at = saving_.at, drop_to](bool kept) {
-                end();
-                // Saving fails if a newer snapshot was installed meanwhile, or if the disk is full. Retry later.
-                if (!kept) {
-                    sometimes(probe::compaction_overtaken);
-                    doubtful_ |= doubted_;
-                    not_before_ = std::max(not_before_, rt_.now() + options_.retry_after);
-                    return release_later();
-                }
-                extent_.cut(drop_to);
-                ++count_;
-                member_.step(raft::input::snapshot_saved{at.index, drop_to});
-                if (!std::exchange(releasing_to_, std::nullopt)) return;
-                sometimes(probe::log_cut_for_its_chunks);
-                released_();
-            });
+    void keep() {
+        const bool all = std::exchange(hurried_, false);
+        const log_index drop_to = all ? saving_.at.index : std::min(before_tail(), saving_.at.index);
+        if (all || doubted_) not_before_ = rt_.now() + options_.hurry_pause;
+        // Same index as the newest snapshot: this pass only rewrote damaged chunks, so the log stays as it is.
+        if (saving_.at.index == state_.newest_snapshot().at.index && !releasing_to_) return end();
+        state_.keep_snapshot(saving_, drop_to, [this, at = saving_.at, drop_to](bool kept) {
+            end();
+            // Saving fails if a newer snapshot was installed meanwhile, or if the disk is full. Retry later.
+            if (!kept) {
+                sometimes(probe::compaction_overtaken);
+                doubtful_ |= doubted_;
+                not_before_ = std::max(not_before_, rt_.now() + options_.retry_after);
+                return release_later();
+            }
+            extent_.cut(drop_to);
+            ++count_;
+            member_.step(raft::input::snapshot_saved{at.index, drop_to});
+            if (!std::exchange(releasing_to_, std::nullopt)) return;
+            sometimes(probe::log_cut_for_its_chunks);
+            released_();
         });
     }
 
@@ -173,15 +156,13 @@ private:
     Member& member_;
     State& state_;
     Runtime& rt_;
-    Exchange& exchange_;
-    tree_store<Runtime, Exchange>& trees_;
-    contents_type& contents_;
+    Snapshots& snapshots_;
     compaction_options options_;
     unique_function<void(const std::string&)> failed_;
     log_extent extent_;  ///< measures the log in steps of 1/64 of log_tail_bytes
     log_index lacking_;  ///< index of our snapshot when a follower last requested a missing chunk
     time_point lacking_since_{};
-    tree_snapshot saving_;
+    snapshot_type saving_;
     time_point not_before_{};
     std::optional<log_index> release_to_;    ///< the argument of a release() that has not begun
     std::optional<log_index> releasing_to_;  ///< the same for the running compaction

@@ -10,10 +10,10 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/codec/command.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/raft/entry.hpp>
 #include <lockstep/storage/chunk_store_types.hpp>
 #include <lockstep/transfer/content_roots.hpp>
 #include <lockstep/transfer/unused_chunks.hpp>
@@ -41,6 +41,9 @@ struct collection_options {
     std::uint64_t unused_bytes_max = 192 << 20;
 };
 
+/// Returns the manifest that a log entry references, if any. After an error, no chunk is removed.
+using manifest_finder = unique_function<result<std::optional<content_hash>>(const raft::entry&)>;
+
 struct collection_callbacks {
     unique_function<void(content_roots&)> add_roots;  ///< adds the contents to keep, besides those in the log
     unique_function<void(const storage::collection_report&)> collected;
@@ -49,6 +52,7 @@ struct collection_callbacks {
     /// Optional. Many chunks are kept only for the snapshot and for the log up to this index. Compact the log, and then
     /// call log_was_cut().
     unique_function<void(log_index)> cut_log{};
+    manifest_finder logged_manifest{};  ///< if empty, the log references no chunks and is not read
 };
 
 /// `Member` is a lockstep::member, `Exchange` a content_exchange and `Store` its chunk store. Runs on the event loop.
@@ -143,18 +147,16 @@ private:
 
     void read_log(log_index from) {
         now_ = stage::working;
+        if (!callbacks_.logged_manifest) return end_log();
         from = std::max(from, member_.log_base() + 1);
         if (from > member_.log_durable()) return end_log();
         member_.read_log(from, member_.log_durable(), options_.piece_bytes,
                          alive_.guard([this, from](std::vector<raft::entry> entries) {
                              if (entries.empty() && from > member_.log_base()) return give_up();
                              for (const auto& e : entries) {
-                                 if (e.kind != raft::entry_kind::command) continue;
-                                 // A command in a newer format may reference any chunk, so none is safe to remove.
-                                 if (version_of_command(e.data.view()) > newest_command_version) return give_up();
-                                 if (!is_chunked_command(e.data.view())) continue;
-                                 if (const auto command = decode_command(e.data))
-                                     add_logged(sha256(command->content.view()), e.index);
+                                 const auto manifest = callbacks_.logged_manifest(e);
+                                 if (!manifest) return give_up();
+                                 if (*manifest) add_logged(**manifest, e.index);
                              }
                              read_log(entries.empty() ? from : entries.back().index + 1);
                          }));

@@ -53,6 +53,11 @@ public:
                      unique_function<void(std::vector<std::optional<shared_bytes>>)> done) {
         reader_.read(std::move(hashes), std::move(done));
     }
+    /// Lets one background job read many chunks; see content_reader::stream().
+    template <class Job, class Done>
+    void stream_chunks(lane on, const std::vector<content_hash>& hashes, Job job, Done done) {
+        reader_.stream(on, hashes, std::move(job), std::move(done));
+    }
     /// Lists the chunks of a manifest in file order. `done` gets nullopt if the list cannot be read now.
     void list_chunks(const content_hash& manifest,
                      unique_function<void(std::optional<std::vector<content::chunk_ref>>)> done) {

@@ -50,6 +50,31 @@ public:
             }));
     }
 
+    /// Runs `job(next)` on a lane, and passes its result to `done`. Each `next()` reads one more of the chunks, and
+    /// returns a result<shared_bytes>. The job must end at the first error.
+    template <class Job, class Done>
+    void stream(lane on, const std::vector<content_hash>& hashes, Job job, Done done) {
+        auto where = store_.locate(hashes);
+        auto read_all = [&fs = fs_, where, run = std::move(job)]() mutable {
+            typename Store::reader from(fs, where);
+            std::size_t count = 0;
+            std::optional<std::size_t> damaged;
+            auto made = run([&] {
+                auto bytes = from.read(count++);
+                if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error) damaged = count - 1;
+                return bytes;
+            });
+            return std::pair(std::move(made), damaged);
+        };
+        offload(rt_, on, std::move(read_all), alive_.guard([this, where, then = std::move(done)](auto out) mutable {
+            if (out.second) {
+                store_.forget(where, *out.second);
+                damaged_();
+            }
+            then(std::move(out.first));
+        }));
+    }
+
     /// Lists the chunks of a manifest in file order. `done` gets nullopt if the list cannot be read now.
     void list(const content_hash& manifest,
               unique_function<void(std::optional<std::vector<content::chunk_ref>>)> done) {

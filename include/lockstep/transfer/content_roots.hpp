@@ -1,9 +1,8 @@
 // The roots of a garbage collection: it keeps these chunks, these manifests, and every chunk that the manifests list.
 #pragma once
 
+#include <lockstep/base/ids.hpp>
 #include <lockstep/content/chunk.hpp>
-#include <lockstep/transfer/log_contents.hpp>
-#include <lockstep/transfer/tree_store.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -22,23 +21,10 @@ struct content_roots {
     std::vector<content_hash> past_chunks{};
     log_index applied{};  ///< the last applied log entry
 
-    /// Adds the snapshot that the next start loads. The log entries that carried its small files may be compacted away,
-    /// so those contents must be in the chunk store.
-    void add_saved(const tree_snapshot& snapshot) {
-        add_past(snapshot);
-        snapshot.tree.for_each([this](const folder::entry& e) {
-            for_each_inline_content(e, [this](const content::chunk_ref& ref) { stored.push_back(ref); });
-        });
-    }
-    /// The encoded tree does not count as past, since a compaction would only replace it.
-    void add_past(const tree_snapshot& snapshot) {
-        add_encoded(snapshot);
-        add_contents(snapshot.tree, past_manifests, past_chunks);
-    }
-    void add(const folder::tree& tree) { add_contents(tree, manifests, chunks); }
-    void add(const tree_snapshot& snapshot) {
-        add_encoded(snapshot);
-        add(snapshot.tree);
+    /// Adds the encoded state of a snapshot, unless `manifest` is empty. It does not count as past, since a compaction
+    /// would only replace it.
+    void add_manifest(const shared_bytes& manifest) {
+        if (!manifest.empty()) manifests.push_back(sha256(manifest.view()));
     }
 
     /// Sorts the hashes and removes duplicates.
@@ -54,18 +40,6 @@ struct content_roots {
         std::vector<content_hash> both(all.size() + past.size());
         std::ranges::merge(all, past, both.begin());
         all = std::move(both);
-    }
-
-private:
-    void add_encoded(const tree_snapshot& snapshot) {
-        if (!snapshot.manifest.empty()) manifests.push_back(sha256(snapshot.manifest.view()));
-    }
-    static void add_contents(const folder::tree& tree, std::vector<content_hash>& large,
-                             std::vector<content_hash>& small) {
-        tree.for_each([&](const folder::entry& e) {
-            if (e.manifest != content_hash{}) large.push_back(e.manifest);
-            for_each_inline_content(e, [&](const content::chunk_ref& ref) { small.push_back(ref.hash); });
-        });
     }
 };
 
