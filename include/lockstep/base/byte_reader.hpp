@@ -45,6 +45,7 @@ public:
         failed_ = true;
         rest_ = {};
     }
+    std::size_t left() const noexcept { return rest_.size(); }
     bool failed() const noexcept { return failed_; }
     /// Whether everything was read without an error.
     bool finished() const noexcept { return !failed_ && rest_.empty(); }

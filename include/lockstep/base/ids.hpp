@@ -36,6 +36,12 @@ struct strong_number {
     friend constexpr std::uint64_t operator-(strong_number a, strong_number b) noexcept { return a.value - b.value; }
 };
 
+/// For cereal archives.
+template <class Archive, class Tag>
+void serialize(Archive& ar, strong_number<Tag>& n) {
+    ar(n.value);
+}
+
 /// A Raft term. 0 means before the first election.
 using term = strong_number<struct term_tag>;
 /// An index in the log. The first entry has index 1; 0 means before the log.

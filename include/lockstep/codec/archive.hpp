@@ -124,11 +124,6 @@ namespace lockstep {
 
 // ---- types of base/, found by argument-dependent lookup. serialize() both writes and reads.
 
-template <class Archive, class Tag>
-void serialize(Archive& ar, strong_number<Tag>& n) {
-    ar(n.value);
-}
-
 template <class Tag>
 void save(codec::output_archive& ar, const strong_uuid<Tag>& id) {
     ar.raw(std::as_bytes(std::span(id.bytes)));

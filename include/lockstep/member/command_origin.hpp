@@ -1,5 +1,5 @@
 // Numbers the commands that a node proposes in one run, and tracks the undecided ones: those not yet committed and
-// applied. The class reads no clock: its owner, `replicated`, passes the time in.
+// applied. The class reads no clock: its owner passes the time in.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,8 @@ struct command_origin_options {
     std::size_t proposal_bytes_max = 0;  ///< maximum total size of undecided commands; a single one may exceed it
     duration resend_after{};             ///< delay before undecided commands are sent again
     duration resend_lost_after{};        ///< delay before resending once a command is known to be lost
+    std::uint8_t version = numbered_command_version;
+    shared_bytes opening{};  ///< the payload of the command that opens the session
 };
 
 class command_origin {
@@ -50,23 +53,35 @@ public:
         return {};
     }
 
-    /// Proposes a new session for this node. `replaced` is the node's previous session, or 0 if none is known.
-    void open(log_index replaced, time_point now) {
-        outbox_.add(0, encode_numbered({numbered_command::what::open, options_.self, replaced, run_, {}}), now);
+    std::uint64_t last_number() const noexcept { return last_number_; }
+    bool is_open() const noexcept { return session_ != log_index{}; }
+
+    /// Sends an empty payload in place of an undecided command. Precondition: is_open().
+    void withdraw(std::uint64_t number, time_point now) {
+        bytes_ -= std::exchange(undecided_.at(number).command, {}).size();
+        say(number, {}, now);
     }
 
-    /// Call when a command that opens a session of this node was applied. Returns false if another process runs under
-    /// the node's id.
-    [[nodiscard]] bool opening_applied(log_index at, const numbered_command& opening, const session_table& sessions,
+    /// Proposes a new session for this node. `replaced` is the node's previous session, or 0 if none is known.
+    void open(log_index replaced, time_point now) {
+        outbox_.add(0,
+                    encode_numbered({numbered_command::what::open, options_.self, replaced, run_, options_.opening,
+                                     options_.version}),
+                    now);
+    }
+
+    /// Call when a command that opens a session of this node was applied. `current` is the node's session after it.
+    /// Returns false if another process runs under the node's id.
+    [[nodiscard]] bool opening_applied(log_index at, const numbered_command& opening, log_index current,
                                        time_point now) {
-        const bool opened = sessions.session_of(options_.self) == at;
+        const bool opened = current == at;
         if (session_ != log_index{}) return !opened;
         if (opening.number != run_) return true;
         outbox_.decided(0, now);
         if (!opened) {
             // The request was refused because it did not name this node's current session as the one to replace. That
             // session is known by now, so try again.
-            open(sessions.session_of(options_.self), now);
+            open(current, now);
             return true;
         }
         session_ = at;
@@ -76,13 +91,28 @@ public:
 
     /// Call when a command of this node was applied. Returns its handler if this run proposed it and it took effect.
     applied_handler command_applied(const numbered_command& command, session_table::outcome what, time_point now) {
-        if (command.session != session_) return {};
-        if (what == session_table::outcome::gap) lost(now);
-        if (what != session_table::outcome::next) return {};
-        outbox_.decided(command.number, now);
-        auto mine = undecided_.extract(command.number);
-        bytes_ -= mine.mapped().command.size();
-        return std::move(mine.mapped().applied);
+        return take_decided(command, what, now).value_or(applied_handler());
+    }
+    /// The same for an owner that gives no handlers. Returns whether this run proposed the command, and it took effect.
+    bool decides(const numbered_command& command, session_table::outcome what, time_point now) {
+        return take_decided(command, what, now).has_value();
+    }
+
+    /// Call when a snapshot has replaced the applied state. Returns the number up to which it covers this run's
+    /// commands, or nothing if another process runs under the node's id.
+    std::optional<std::uint64_t> snapshot_installed(const session_table& sessions, time_point now) {
+        const log_index current = sessions.session_of(options_.self);
+        if (!is_open()) {
+            open(current, now);  // the snapshot may cover this run's opening, and does not tell whose a session is
+            return 0;
+        }
+        if (current != session_) return current == log_index{} ? std::optional<std::uint64_t>(0) : std::nullopt;
+        const std::uint64_t last = sessions.last_of(options_.self);
+        while (!undecided_.empty() && undecided_.begin()->first <= last)
+            bytes_ -= undecided_.extract(undecided_.begin()).mapped().command.size();
+        outbox_.decided_up_to(last, now);
+        outbox_.resend_by(now);
+        return last;
     }
 
     /// Both functions schedule a resend of all pending commands: lost() after a delay, leader_came() at once.
@@ -104,9 +134,22 @@ private:
         applied_handler applied;
     };
 
+    std::optional<applied_handler> take_decided(const numbered_command& command, session_table::outcome what,
+                                                time_point now) {
+        if (command.session != session_) return std::nullopt;
+        if (what == session_table::outcome::gap) lost(now);
+        if (what != session_table::outcome::next) return std::nullopt;
+        outbox_.decided(command.number, now);
+        auto mine = undecided_.extract(command.number);
+        bytes_ -= mine.mapped().command.size();
+        return std::move(mine.mapped().applied);
+    }
+
     void say(std::uint64_t number, const shared_bytes& command, time_point now) {
         outbox_.add(number,
-                    encode_numbered({numbered_command::what::command, options_.self, session_, number, command}), now);
+                    encode_numbered(
+                        {numbered_command::what::command, options_.self, session_, number, command, options_.version}),
+                    now);
     }
 
     command_origin_options options_;

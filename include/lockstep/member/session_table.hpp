@@ -17,7 +17,7 @@
 
 namespace lockstep {
 
-/// An entry of the log of a `replicated` state machine.
+/// An entry of the log of a `replicated` state machine, or of a `cluster`.
 struct numbered_command {
     enum class what : std::uint8_t { open = 0, command = 1 };
     what kind = what::command;
@@ -25,6 +25,7 @@ struct numbered_command {
     log_index session;         ///< the command's session; for `open`, the session to replace, or 0 if none
     std::uint64_t number = 0;  ///< sequence number in the session, from 1; for `open`, a random id of the run
     shared_bytes payload;      ///< the bytes passed to the state machine; empty for `open`
+    std::uint8_t version = 1;  ///< in version 2, machine/command_format.hpp defines the payloads
     friend bool operator==(const numbered_command&, const numbered_command&) = default;
 };
 
@@ -34,7 +35,7 @@ inline constexpr std::size_t numbered_command_header = 26;
 inline shared_bytes encode_numbered(const numbered_command& c) {
     byte_buffer bytes;
     bytes.reserve(numbered_command_header + c.payload.size());
-    append_le(bytes, numbered_command_version);
+    append_le(bytes, c.version);
     append_le(bytes, static_cast<std::uint8_t>(c.kind));
     append_le(bytes, c.origin.value);
     append_le(bytes, c.session.value);
@@ -43,8 +44,10 @@ inline shared_bytes encode_numbered(const numbered_command& c) {
     return shared_bytes(std::move(bytes));
 }
 
-/// Decodes a command. Its payload refers to `bytes` without copying them. Errors: newer_format, corrupt.
-inline result<numbered_command> decode_numbered(const shared_bytes& bytes) {
+/// Decodes a command of a version up to `newest`. Its payload refers to `bytes` without copying them. Errors:
+/// newer_format, corrupt.
+inline result<numbered_command> decode_numbered(const shared_bytes& bytes,
+                                                std::uint8_t newest = numbered_command_version) {
     byte_reader reader(bytes.view());
     const auto version = reader.number<std::uint8_t>();
     const auto kind = reader.number<std::uint8_t>();
@@ -52,11 +55,13 @@ inline result<numbered_command> decode_numbered(const shared_bytes& bytes) {
     c.origin = node_id(reader.number<std::uint64_t>());
     c.session = log_index(reader.number<std::uint64_t>());
     c.number = reader.number<std::uint64_t>();
-    if (version > numbered_command_version) return make_error_code(errc::newer_format);
-    if (reader.failed() || version != numbered_command_version || kind > 1) return make_error_code(errc::corrupt);
+    if (version > newest) return make_error_code(errc::newer_format);
+    if (reader.failed() || version == 0 || kind > 1) return make_error_code(errc::corrupt);
+    c.version = version;
     c.kind = static_cast<numbered_command::what>(kind);
     c.payload = bytes.slice(numbered_command_header, bytes.size() - numbered_command_header);
-    if (c.kind == numbered_command::what::open && !c.payload.empty()) return make_error_code(errc::corrupt);
+    if (version == 1 && c.kind == numbered_command::what::open && !c.payload.empty())
+        return make_error_code(errc::corrupt);
     return c;
 }
 
@@ -117,6 +122,17 @@ public:
         return found == sessions_.end() ? log_index{} : found->second.begin;
     }
 
+    /// The number of the last applied command in that session.
+    std::uint64_t last_of(node_id member) const {
+        const auto found = sessions_.find(member);
+        return found == sessions_.end() ? 0 : found->second.last;
+    }
+
+    template <class Archive>
+    void serialize(Archive& ar) {
+        ar(sessions_);
+    }
+
     std::uint64_t digest(std::uint64_t seed) const {
         byte_buffer bytes;
         for (const auto& [member, s] : sessions_) {
@@ -131,6 +147,11 @@ private:
     struct session {
         log_index begin;
         std::uint64_t last = 0;
+
+        template <class Archive>
+        void serialize(Archive& ar) {
+            ar(begin, last);
+        }
     };
     std::map<node_id, session> sessions_;
 };

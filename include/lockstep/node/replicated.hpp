@@ -157,19 +157,16 @@ private:
         offload(
             rt_, lane::files,
             [&fs = fs_, options = options_, disk = disk_id::from(rt_.random(), low),
-             check = member_.check_of_start(fs_),
-             enrolled] { return state_type::open(fs, options, disk, check, enrolled); },
+             check = member_.check_of_start(fs_), enrolled] {
+                return state_type::open(fs, {options.id, options.directory, options.state_moved}, disk, check,
+                                        enrolled);
+            },
             alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
     }
 
     void state_opened(typename state_type::opened opened) {
         if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
-        member_start with;
-        with.identity = opened.state->identity();
-        with.write_identity = [state = opened.state](const node_identity& identity) { return state->write(identity); };
-        with.files = opened.state->files();
-        with.write_members = [state = opened.state](const raft::configuration_at& c) { return state->write(c); };
-        with.copy_reported = !opened.copied.empty();
+        member_start with = opened.start();
         if (with.copy_reported) observer_.observe({report::level::warning, std::move(opened.copied)});
         member_.open_log({}, [this, with = std::move(with)]() mutable { member_.start(std::move(with)); });
     }
@@ -205,7 +202,7 @@ private:
         member_.turn_soon();
         if (command.kind == numbered_command::what::open) {
             member_.worked();
-            if (!origin_.opening_applied(index, command, sessions_, rt_.now()))
+            if (!origin_.opening_applied(index, command, sessions_.session_of(options_.id), rt_.now()))
                 member_.fail("another process has started with this node's id: this node stops");
         } else if (auto applied = origin_.command_applied(command, what, rt_.now())) {
             rt_.post(alive_.guard([applied = std::move(applied), index] { applied(index); }));

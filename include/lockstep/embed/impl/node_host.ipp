@@ -41,7 +41,7 @@ LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which) {
         const auto pending = which.lock();
         if (!pending || pending->is_done()) return;
         if (const auto undo = std::move(pending->on_cancel)) undo();
-        pending->fail(boost::asio::error::operation_aborted);
+        if (!pending->ends_itself) pending->fail(boost::asio::error::operation_aborted);
     });
 }
 

@@ -1,0 +1,185 @@
+// Replicates a struct of your own on every node of a cluster. Start here to embed the library: docs/library.md.
+#pragma once
+
+#include <lockstep/embed/hosted_cluster.hpp>
+#include <lockstep/embed/node_handle.hpp>
+#include <lockstep/machine/replicable.hpp>
+
+#ifndef LOCKSTEP_COMPILED
+#include <lockstep/embed/make_cluster.hpp>
+#include <lockstep/standard_policies.hpp>
+#endif
+
+#include <concepts>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+namespace lockstep {
+
+/// One node. It owns its `Machine`, and has threads of its own. The base class has the calls that start and stop the
+/// node and change the members, and the rules for threads and handlers.
+///
+/// Each `async_` call takes an Asio completion token last. Without `within`, its limit is cluster_options::timeout.
+template <replicable Machine, class Policies = standard_policies>
+class cluster : public embed::node_handle<embed::hosted_cluster, cluster_status> {
+public:
+    using command = typename Machine::command;
+    using answer = typename Machine::answer;
+
+    /// Opens nothing yet. Throws std::system_error if the system cannot create a thread.
+    cluster(executor_type executor, cluster_options options, report_handler reports = {})
+        : node_handle(std::move(executor), factory_of(options), std::move(reports)), timeout_(options.timeout) {}
+
+    /// Applies the command once on every node. Completes with `(error_code, answer)` once the command is durable on a
+    /// majority and applied here. After errc::outcome_unknown it may be applied; after any other error it never is.
+    /// Commands of one node are applied in the order of their calls. Throws what the command's serialize() throws.
+    template <class Token>
+    auto async_apply(const command& c, within time, Token&& token) {
+        return send<answer>(encode(c), time, std::forward<Token>(token), &to_answer);
+    }
+    template <class Token>
+    auto async_apply(const command& c, Token&& token) {
+        return async_apply(c, timeout_, std::forward<Token>(token));
+    }
+
+    /// Completes with `(error_code, client_id)`. The session is valid on every node.
+    template <class Token>
+    auto async_open_session(within time, Token&& token) {
+        return send<client_id>({.kind = machine_command::what::open_session}, time, std::forward<Token>(token),
+                               [](const machine_answer& a, error_code&) { return client_id(a.index.value); });
+    }
+    template <class Token>
+    auto async_open_session(Token&& token) {
+        return async_open_session(timeout_, std::forward<Token>(token));
+    }
+
+    /// Like async_apply(), but may be repeated through any node. A repeated request gets the first answer.
+    template <class Token>
+    auto async_apply_once(request_id request, const command& c, within time, Token&& token) {
+        machine_command once = encode(c);
+        once.kind = machine_command::what::request;
+        once.request = request;
+        return send<answer>(std::move(once), time, std::forward<Token>(token), &to_answer);
+    }
+    template <class Token>
+    auto async_apply_once(request_id request, const command& c, Token&& token) {
+        return async_apply_once(request, c, timeout_, std::forward<Token>(token));
+    }
+
+    /// Completes with `(error_code, f(machine))`. `f` sees every command that was answered, on any node, before this
+    /// call. It runs on the thread of apply(), and never after the completion.
+    template <std::invocable<const Machine&> F, class Token>
+    auto async_read(F f, within time, Token&& token) {
+        return read(read_kind::linearizable, std::move(f), time, std::forward<Token>(token));
+    }
+    template <std::invocable<const Machine&> F, class Token>
+    auto async_read(F f, Token&& token) {
+        return async_read(std::move(f), timeout_, std::forward<Token>(token));
+    }
+    /// Like async_read(), but asks no other node, so the state may be old. Has no time limit.
+    template <std::invocable<const Machine&> F, class Token>
+    auto async_read_local(F f, Token&& token) {
+        return read(read_kind::local, std::move(f), no_limit, std::forward<Token>(token));
+    }
+    /// Completes once `holds(machine)` is true on this node. A state that lasts only within a batch of commands may be
+    /// missed. Has no time limit.
+    template <std::predicate<const Machine&> Holds, class Token>
+    auto async_wait(Holds holds, Token&& token) {
+        return run_reader<void(error_code)>(
+            read_kind::until_true,
+            [test = std::move(holds)](const void* m) mutable -> bool { return test(as_machine(m)); }, no_limit,
+            std::forward<Token>(token), embed::pass_on{});
+    }
+
+    /// Saves a snapshot of all that is applied here, and cuts the log. Completes with `(error_code, log_index)`.
+    template <class Token>
+    auto async_snapshot(Token&& token) {
+        return on_node<void(error_code, log_index), log_index>(
+            [](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<log_index> c) {
+                node.snapshot(std::move(c));
+            },
+            std::forward<Token>(token));
+    }
+
+private:
+    static constexpr within no_limit{duration::max()};
+
+    static embed::node_factory factory_of(const cluster_options& options) {
+        return [options](asio_runtime& rt, report_handler reports) {
+            return embed::make_cluster<Policies>(rt, std::move(reports), options, kind_of<Machine>());
+        };
+    }
+    static const Machine& as_machine(const void* machine) { return *static_cast<const Machine*>(machine); }
+
+    static machine_command encode(const command& c) {
+        const std::uint32_t version = version_of<Machine>(c);
+        byte_sink bytes;
+        archives::write_value(bytes, c, version);
+        return {.bytes = shared_bytes(std::move(bytes.held())), .version = version};
+    }
+    static answer to_answer(const machine_answer& encoded, error_code& error) {
+        try {
+            auto decoded = answer();
+            if (!error) archives::read_value(encoded.bytes, decoded, encoded.version);
+            return decoded;
+        } catch (...) {
+            error = errc::outcome_unknown;  // any other error would promise that the command was not applied
+            return answer();
+        }
+    }
+
+    /// `convert(machine_answer, error_code&)` makes the `Value`, on the handler's executor.
+    template <class Value, class Token, class Convert>
+    auto send(machine_command wanted, within time, Token&& token, Convert convert) {
+        auto begin = [c = std::move(wanted), time](embed::node_host&, embed::hosted_cluster& node,
+                                                   embed::call_ptr<machine_answer> pending) mutable {
+            node.apply(std::move(c), time.limit, std::move(pending));
+        };
+        auto finish = [convert](auto&& handler, error_code error, const machine_answer& encoded) {
+            Value value = convert(encoded, error);
+            std::forward<decltype(handler)>(handler)(error, std::move(value));
+        };
+        return on_node<void(error_code, Value), machine_answer>(std::move(begin), std::forward<Token>(token), finish);
+    }
+
+    template <class F, class Token>
+    auto read(read_kind kind, F f, within time, Token&& token) {
+        using value = std::decay_t<std::invoke_result_t<F&, const Machine&>>;
+        if constexpr (std::is_void_v<value>) {
+            auto reader = [run = std::move(f)](const void* m) mutable {
+                std::invoke(run, as_machine(m));
+                return true;
+            };
+            return run_reader<void(error_code)>(kind, std::move(reader), time, std::forward<Token>(token),
+                                                embed::pass_on{});
+        } else {
+            static_assert(std::default_initializable<value>, "the result of a read needs a default value, for errors");
+            auto slot = std::make_shared<std::optional<value>>();
+            auto reader = [run = std::move(f), slot](const void* m) mutable {
+                slot->emplace(std::invoke(run, as_machine(m)));
+                return true;
+            };
+            auto finish = [slot](auto&& handler, error_code error) {
+                std::forward<decltype(handler)>(handler)(error, error ? value() : std::move(**slot));
+            };
+            return run_reader<void(error_code, value)>(kind, std::move(reader), time, std::forward<Token>(token),
+                                                       std::move(finish));
+        }
+    }
+
+    template <class Signature, class Token, class Finish>
+    auto run_reader(read_kind kind, machine_reader reader, within time, Token&& token, Finish finish) {
+        auto begin = [kind, r = std::move(reader), time](embed::node_host&, embed::hosted_cluster& node,
+                                                         embed::call_ptr<> pending) mutable {
+            node.read(kind, std::move(r), time.limit, std::move(pending));
+        };
+        return on_node<Signature>(std::move(begin), std::forward<Token>(token), std::move(finish));
+    }
+
+    const within timeout_;
+};
+
+}  // namespace lockstep

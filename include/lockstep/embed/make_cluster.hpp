@@ -1,0 +1,91 @@
+// Makes the node of a `cluster` from its policies.
+#pragma once
+
+#include <lockstep/embed/fitting_policies.hpp>
+#include <lockstep/embed/hosted_cluster.hpp>
+#include <lockstep/node/machine_node.hpp>
+
+#include <boost/asio/error.hpp>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace lockstep::embed {
+
+/// A forwarded message holds up to outbox::piece_bytes besides one such command, and must fit into a frame.
+inline constexpr std::size_t command_bytes_limit = 32 << 20;
+
+inline std::string check_options(const cluster_options& o, policy_traits traits) {
+    if (auto wrong = check_identity(o, traits); !wrong.empty()) return wrong;
+    if (o.command_bytes_max > command_bytes_limit) return "command_bytes_max: must not be more than 32 MiB";
+    return first_of({check_above_zero({{"timeout", o.timeout > duration::zero()},
+                                       {"log_bytes_max", o.log_bytes_max > 0},
+                                       {"sessions_max", o.sessions_max > 0},
+                                       {"command_bytes_max", o.command_bytes_max > 0},
+                                       {"proposals_max", o.proposals_max > 0},
+                                       {"proposal_bytes_max", o.proposal_bytes_max > 0},
+                                       {"reads_max", o.reads_max > 0},
+                                       {"invitation_lifetime", o.invitation_lifetime > duration::zero()}}),
+                     check_raft(o.raft)});
+}
+
+template <class P>
+struct cluster_parts {
+    cluster_parts(asio_runtime& rt, report_handler reports, const cluster_options& options, const machine_kind& kind)
+        : streams(rt), observer{std::move(reports)}, node(options, kind, rt, fs, streams, observer) {}
+
+    typename P::file_system fs;
+    typename P::byte_streams streams;
+    handler_observer observer;
+    machine_node<P> node;
+};
+
+template <class P>
+class real_cluster final : public hosting<hosted_cluster, cluster_parts<P>> {
+    using hosting<hosted_cluster, cluster_parts<P>>::node;
+
+public:
+    using hosting<hosted_cluster, cluster_parts<P>>::hosting;
+
+    void apply(machine_command command, duration timeout, call_ptr<machine_answer> pending) override {
+        let_cancel(*pending, node().apply(std::move(command), timeout, [pending](error_code error, machine_answer a) {
+            pending->complete(error, std::move(a));
+        }));
+    }
+    void read(read_kind kind, machine_reader reader, duration timeout, call_ptr<> pending) override {
+        let_cancel(*pending, node().read(kind, std::move(reader), timeout,
+                                         [pending](error_code error) { pending->complete(error); }));
+    }
+    void snapshot(call_ptr<log_index> pending) override {
+        let_cancel(*pending,
+                   node().snapshot([pending](error_code error, log_index at) { pending->complete(error, at); }));
+    }
+    cluster_status status() override { return node().status(); }
+    void abandon_calls() override { node().abandon_calls(); }
+
+private:
+    void let_cancel(call& pending, std::uint64_t ticket) {
+        pending.on_cancel = [this, ticket] { node().give_up(ticket, boost::asio::error::operation_aborted); };
+        pending.ends_itself = true;
+    }
+};
+
+template <class Policies>
+made_node make_cluster(asio_runtime& rt, report_handler reports, const cluster_options& options,
+                       const machine_kind& kind) {
+    if constexpr (check_cluster_policies<Policies>()) {
+        if (auto wrong = check_options(options, traits_of<Policies>); !wrong.empty())
+            return {nullptr, std::move(wrong)};
+        return {std::make_unique<real_cluster<Policies>>("founders", rt, std::move(reports), options, kind)};
+    } else {
+        return {};
+    }
+}
+
+#ifdef LOCKSTEP_COMPILED
+extern template made_node make_cluster<standard_policies>(asio_runtime&, report_handler, const cluster_options&,
+                                                          const machine_kind&);
+#endif
+
+}  // namespace lockstep::embed

@@ -1,0 +1,228 @@
+// The cereal archives for the user's states, commands and answers. They work with the headers in cereal/types/.
+// Numbers are little-endian, and lengths have 64 bits. A length is checked against the input before memory is
+// allocated. Format: docs/formats/machines.md.
+#pragma once
+
+#include <lockstep/machine/byte_pipes.hpp>
+
+#include <cereal/cereal.hpp>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <concepts>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <span>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+namespace lockstep::archives {
+
+template <class T>
+concept number = std::is_arithmetic_v<T> && !std::same_as<std::remove_cv_t<T>, long double>;
+
+/// An answer is hashed, so its bytes must be the same on all nodes.
+enum class purpose : std::uint8_t { any, answer };
+
+template <purpose For>
+class basic_writer : public cereal::OutputArchive<basic_writer<For>, cereal::AllowEmptyClassElision> {
+public:
+    basic_writer(byte_sink& to, std::uint32_t version)
+        : cereal::OutputArchive<basic_writer, cereal::AllowEmptyClassElision>(this), to_(to), version_(version) {}
+
+    /// For a command, its version. For a state or an answer, the version of the machine that writes it.
+    std::uint32_t version() const noexcept { return version_; }
+
+    template <class T>
+    void write(std::span<const T> items) {
+        if constexpr (std::endian::native == std::endian::little || sizeof(T) == 1) to_.write(std::as_bytes(items));
+        else
+            for (const T& item : items) {
+                auto bytes = std::bit_cast<std::array<std::byte, sizeof(T)>>(item);
+                std::ranges::reverse(bytes);
+                to_.write(bytes);
+            }
+    }
+    void write_length(std::uint64_t count) {
+        write(std::span<const std::uint64_t>(&count, 1));
+        end_min_ = std::max(end_min_, to_.size() + count);
+    }
+    /// A reader refuses a length that exceeds the bytes left. Items without fields have no bytes, so they need padding.
+    void finish() {
+        for (const std::byte zero{}; to_.size() < end_min_;) to_.write({&zero, 1});
+    }
+
+private:
+    byte_sink& to_;
+    std::uint32_t version_;
+    std::uint64_t end_min_ = 0;
+};
+
+using writer = basic_writer<purpose::any>;
+using answer_writer = basic_writer<purpose::answer>;
+
+/// Throws unfitting_bytes.
+class reader : public cereal::InputArchive<reader, cereal::AllowEmptyClassElision> {
+public:
+    reader(byte_source& from, std::uint32_t version) : InputArchive(this), from_(from), version_(version) {}
+
+    /// The version() of the archive that wrote these bytes.
+    std::uint32_t version() const noexcept { return version_; }
+
+    template <class T>
+    void read(std::span<T> items) {
+        from_.read(std::as_writable_bytes(items));
+        if constexpr (std::endian::native != std::endian::little)
+            for (T& item : items) std::ranges::reverse(std::as_writable_bytes(std::span(&item, 1)));
+        if constexpr (std::same_as<T, bool>)
+            for (const std::byte stored : std::as_bytes(items))
+                if (stored > std::byte{1}) throw unfitting_bytes("serialize() reads a bool where none was written");
+    }
+    std::size_t read_length(std::size_t bytes_each = 1) {
+        std::uint64_t count = 0;
+        read(std::span(&count, 1));
+        from_.expect(count, bytes_each);
+        left_min_ = std::min(left_min_, from_.left() - count);
+        return static_cast<std::size_t>(count);
+    }
+    void finish() const {
+        const bool is_padding = left_min_ == 0;
+        if (from_.left() != 0 && !is_padding) throw unfitting_bytes("serialize() reads fewer bytes than were written");
+    }
+
+private:
+    byte_source& from_;
+    std::uint32_t version_;
+    std::uint64_t left_min_ = ~std::uint64_t{0};
+};
+
+// --- what cereal asks of an archive ----------------------------------------------------------------------------------
+
+template <purpose For, number T>
+void save(basic_writer<For>& ar, const T& value) {
+    ar.write(std::span<const T>(&value, 1));
+}
+template <number T>
+void load(reader& ar, T& value) {
+    ar.read(std::span(&value, 1));
+}
+
+template <purpose For, class T>
+void save(basic_writer<For>& ar, const cereal::SizeTag<T>& tag) {
+    ar.write_length(tag.size);
+}
+template <class T>
+void load(reader& ar, cereal::SizeTag<T>& tag) {
+    tag.size = ar.read_length();
+}
+
+template <purpose For, class T>
+void serialize(basic_writer<For>& ar, cereal::NameValuePair<T>& named) {
+    ar(named.value);
+}
+template <class T>
+void serialize(reader& ar, cereal::NameValuePair<T>& named) {
+    ar(named.value);
+}
+
+/// The numbers in a cereal::BinaryData<T>, or std::byte if it holds something else.
+template <class T, class Item = std::remove_cv_t<std::remove_all_extents_t<std::remove_pointer_t<std::decay_t<T>>>>>
+using item_of = std::conditional_t<number<Item>, Item, std::byte>;
+
+template <purpose For, class T>
+void save(basic_writer<For>& ar, const cereal::BinaryData<T>& block) {
+    ar.write(std::span(static_cast<const item_of<T>*>(block.data), block.size / sizeof(item_of<T>)));
+}
+template <class T>
+void load(reader& ar, cereal::BinaryData<T>& block) {
+    ar.read(std::span(static_cast<item_of<T>*>(block.data), block.size / sizeof(item_of<T>)));
+}
+
+template <class T>
+requires requires { typename T::hasher; }
+void prologue(answer_writer&, const T&) {
+    static_assert(sizeof(T) == 0, "an answer must not hold an unordered container: its order differs between nodes");
+}
+
+// --- sequences -------------------------------------------------------------------------------------------------------
+// cereal's own functions create all items before they read the first. These grow with the bytes that they have read.
+
+template <class Sequence>
+void load_sequence(reader& ar, Sequence& items) {
+    using item = typename Sequence::value_type;
+    items.clear();
+    if constexpr (number<item> && std::ranges::contiguous_range<Sequence>) {
+        items.resize(ar.read_length(sizeof(item)));
+        ar.read(std::span(items));
+    } else {
+        for (std::size_t left = ar.read_length(); left > 0; --left) ar(items.emplace_back());
+    }
+}
+
+template <class T, class Allocator>
+requires(!std::same_as<T, bool>) void load(reader& ar, std::vector<T, Allocator>& items) { load_sequence(ar, items); }
+template <class T, class Allocator>
+void load(reader& ar, std::deque<T, Allocator>& items) {
+    load_sequence(ar, items);
+}
+template <class T, class Allocator>
+void load(reader& ar, std::list<T, Allocator>& items) {
+    load_sequence(ar, items);
+}
+
+template <purpose For>
+void save(basic_writer<For>& ar, const shared_bytes& bytes) {
+    ar.write_length(bytes.size());
+    ar.write(bytes.view());
+}
+inline void load(reader& ar, shared_bytes& bytes) {
+    byte_buffer buffer(ar.read_length());
+    ar.read(std::span(buffer));
+    bytes = shared_bytes(std::move(buffer));
+}
+
+// --- whole values ----------------------------------------------------------------------------------------------------
+
+/// A shared_bytes is written as it is, like a command of `replicated`.
+template <purpose For = purpose::any, class T>
+void write_value(byte_sink& to, const T& value, std::uint32_t version) {
+    if constexpr (std::same_as<T, shared_bytes>) {
+        to.write(value.view());
+    } else {
+        basic_writer<For> ar(to, version);
+        ar(value);
+        ar.finish();
+    }
+}
+
+/// Reads all that is left. Throws unfitting_bytes.
+template <class T>
+void read_value(byte_source& from, T& value, std::uint32_t version) {
+    reader ar(from, version);
+    ar(value);
+    ar.finish();
+}
+template <class T>
+void read_value(const shared_bytes& bytes, T& value, std::uint32_t version) {
+    if constexpr (std::same_as<T, shared_bytes>) {
+        value = bytes;
+    } else {
+        byte_source from(bytes.view());
+        read_value(from, value, version);
+    }
+}
+
+}  // namespace lockstep::archives
+
+CEREAL_REGISTER_ARCHIVE(lockstep::archives::writer)
+CEREAL_REGISTER_ARCHIVE(lockstep::archives::answer_writer)
+CEREAL_REGISTER_ARCHIVE(lockstep::archives::reader)
+CEREAL_SETUP_ARCHIVE_TRAITS(lockstep::archives::reader, lockstep::archives::writer)
+
+template <>
+struct cereal::traits::detail::get_input_from_output<lockstep::archives::answer_writer> {
+    using type = lockstep::archives::reader;
+};

@@ -1,0 +1,48 @@
+// What a caller asks of a replicated machine, and what it gets back. Plain values.
+#pragma once
+
+#include <lockstep/base/bytes.hpp>
+#include <lockstep/base/errc.hpp>
+#include <lockstep/base/ids.hpp>
+#include <lockstep/base/unique_function.hpp>
+
+#include <cstdint>
+
+namespace lockstep {
+
+/// A client's session: the index of the log entry that opened it.
+using client_id = strong_number<struct client_id_tag>;
+
+/// A client has one request at a time, and gives each a higher number than the one before.
+struct request_id {
+    client_id client;
+    std::uint64_t number = 0;
+    friend bool operator==(const request_id&, const request_id&) = default;
+};
+
+struct machine_command {
+    enum class what : std::uint8_t { plain = 0, request = 1, open_session = 2 };
+    what kind = what::plain;
+    shared_bytes bytes{};            ///< the user's command; empty for `open_session`
+    std::uint32_t version = 1;       ///< of the user's command
+    request_id request{};            ///< for `request`
+    std::uint64_t sessions_max = 0;  ///< for `open_session`
+    friend bool operator==(const machine_command&, const machine_command&) = default;
+};
+
+struct machine_answer {
+    shared_bytes bytes{};
+    std::uint32_t version = 1;  ///< of the machine that wrote `bytes`
+    log_index index{};          ///< of the command's log entry
+};
+
+enum class read_kind : std::uint8_t {
+    linearizable,
+    local,       ///< of whatever state this node has
+    until_true,  ///< like `local`, and repeated after changes until the reader returns true
+};
+
+/// Gets a pointer to the user's machine, outside the event loop. The result counts only for read_kind::until_true.
+using machine_reader = unique_function<bool(const void* machine)>;
+
+}  // namespace lockstep

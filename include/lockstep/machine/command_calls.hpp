@@ -1,0 +1,176 @@
+// The commands that callers on this node wait for. Each call ends once: with its answer, or with an error that says
+// whether the command may have been applied.
+//
+// A command gets its number, and leaves the node, only while a leader is known. Until then, giving up is certain.
+// Afterwards the node sends a withdrawal under the same number, and the first of the two in the log counts. So once a
+// later command of this node is answered, all earlier ones are settled.
+#pragma once
+
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/machine/command_format.hpp>
+#include <lockstep/machine/machine_state.hpp>
+#include <lockstep/member/command_origin.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <utility>
+
+namespace lockstep {
+
+using answer_handler = unique_function<void(error_code, machine_answer)>;
+
+/// `Member` is a lockstep::member. Runs on the event loop.
+template <class Member, runtime Runtime>
+class command_calls {
+public:
+    /// `options` limits the calls. `machine_version` is told to the other members.
+    command_calls(Member& member, Runtime& rt, const command_origin_options& options, std::uint32_t machine_version)
+        : member_(member), rt_(rt), limits_(options), machine_version_(machine_version),
+          origin_(of_origin(options, machine_version), rt.random()) {}
+    command_calls(const command_calls&) = delete;
+    command_calls& operator=(const command_calls&) = delete;
+    ~command_calls() { stop(); }
+
+    /// Precondition: `ticket` is higher than all before. May call `done` inside this call.
+    void add(std::uint64_t ticket, const machine_command& command, time_point deadline, answer_handler done) {
+        const std::size_t bytes = command.bytes.size();
+        if (bytes > limits_.command_bytes_max) return done(errc::too_large, {});
+        if (command.version > machine_version_) return done(errc::newer_format, {});
+        if (calls_.size() >= limits_.proposals_max || (!calls_.empty() && bytes_ + bytes > limits_.proposal_bytes_max))
+            return done(errc::would_block, {});
+        bytes_ += bytes;
+        const timer_id timer = deadline == never ? 0 : rt_.schedule(deadline, [this, ticket] { expire(ticket); });
+        calls_.emplace_hint(calls_.end(), ticket,
+                            call{encode_machine_command(command), bytes, command.version, 0, timer, std::move(done)});
+        member_.turn_soon();
+    }
+
+    /// Ends a call with `why`, or with outcome_unknown if its command has left the node.
+    void give_up(std::uint64_t ticket, error_code why) {
+        const auto at = calls_.find(ticket);
+        if (at == calls_.end()) return;
+        if (at->second.number != 0) {
+            origin_.withdraw(at->second.number, rt_.now());
+            why = errc::outcome_unknown;
+        }
+        finish(at, why);
+        member_.turn_soon();
+    }
+
+    /// No callback follows, until abandon() ends all calls.
+    void stop() {
+        for (auto& [ticket, c] : calls_) rt_.cancel(std::exchange(c.timer, 0));
+    }
+    void abandon() {
+        while (!calls_.empty())
+            finish(calls_.begin(), calls_.begin()->second.number != 0 ? errc::outcome_unknown : errc::halted);
+    }
+
+    /// Opens this node's session. Call once the cluster is known.
+    void open(const session_table& sessions) {
+        origin_.set_self(member_.id());
+        origin_.open(sessions.session_of(member_.id()), rt_.now());
+    }
+    /// Both return false if another process runs under this node's id.
+    [[nodiscard]] bool applied(own_command own) {
+        if (own.command.kind == numbered_command::what::open) return opening_applied(own);
+        if (!origin_.decides(own.command, own.what, rt_.now())) return true;
+        // Commands are decided in order, so this is the oldest call, unless it was given up.
+        if (!calls_.empty() && calls_.begin()->second.number == own.command.number)
+            finish(calls_.begin(), own.error, std::move(own.answer));
+        return true;
+    }
+    [[nodiscard]] bool installed(const session_table& sessions) {
+        const auto covered = origin_.snapshot_installed(sessions, rt_.now());
+        if (!covered) return false;
+        while (!calls_.empty() && calls_.begin()->second.number != 0 && calls_.begin()->second.number <= *covered)
+            finish(calls_.begin(), errc::outcome_unknown);
+        return true;
+    }
+
+    std::uint32_t version_reached() const noexcept { return version_reached_; }
+    void set_version_reached(std::uint32_t version) noexcept { version_reached_ = version; }
+    /// Call when a member has connected. It may have been upgraded, and its opening is about to tell so.
+    void expect_versions() { versions_due_by_ = rt_.now() + limits_.resend_after; }
+
+    void lost() { origin_.lost(rt_.now()); }
+    void leader_came() { origin_.leader_came(rt_.now()); }
+
+    /// Proposes what is due. Do not call while a snapshot is fetched: the node cannot see what is committed.
+    void turn() {
+        if (origin_.is_open() && member_.leader() != no_node) number_waiting();
+        for (auto& piece : origin_.take(rt_.now())) member_.propose(std::move(piece));
+    }
+
+    std::size_t size() const noexcept { return calls_.size(); }
+
+private:
+    struct call {
+        shared_bytes payload;  ///< empty once the origin has it
+        std::size_t bytes = 0;
+        std::uint32_t version = 1;
+        std::uint64_t number = 0;  ///< 0 until the command leaves the node
+        timer_id timer = 0;
+        answer_handler done;
+    };
+    using call_map = std::map<std::uint64_t, call>;
+
+    /// The origin also counts withdrawn commands, so its limit of commands stays. Sizes are limited here.
+    static command_origin_options of_origin(command_origin_options o, std::uint32_t machine_version) {
+        o.command_bytes_max = o.proposal_bytes_max = std::numeric_limits<std::size_t>::max();
+        o.version = machine_commands_version;
+        o.opening = encode_opening(machine_version);
+        return o;
+    }
+
+    bool opening_applied(const own_command& own) {
+        const bool was_open = origin_.is_open();
+        const bool is_alone = origin_.opening_applied(own.answer.index, own.command, own.session, rt_.now());
+        if (was_open || !origin_.is_open()) return is_alone;
+        member_.worked();
+        expect_versions();
+        return is_alone;
+    }
+
+    void number_waiting() {
+        for (auto at = calls_.upper_bound(numbered_up_to_); at != calls_.end();) {
+            call& c = at->second;
+            if (c.version > version_reached_) {
+                if (rt_.now() < versions_due_by_) return;
+                finish(at++, errc::newer_format);
+                continue;
+            }
+            if (!origin_.add(c.payload, {}, rt_.now())) return;
+            c.payload = {};
+            c.number = origin_.last_number();
+            numbered_up_to_ = (at++)->first;
+        }
+    }
+
+    void expire(std::uint64_t ticket) {
+        const bool lacks_version = origin_.is_open() && calls_.at(ticket).version > version_reached_;
+        give_up(ticket, lacks_version ? errc::newer_format : errc::timed_out);
+    }
+
+    void finish(typename call_map::iterator at, error_code error, machine_answer answer = {}) {
+        const auto ended = calls_.extract(at);
+        bytes_ -= ended.mapped().bytes;
+        rt_.cancel(ended.mapped().timer);
+        ended.mapped().done(error, std::move(answer));
+    }
+
+    Member& member_;
+    Runtime& rt_;
+    const command_origin_options limits_;
+    const std::uint32_t machine_version_;
+    command_origin origin_;
+    call_map calls_;  ///< by ticket
+    std::size_t bytes_ = 0;
+    std::uint64_t numbered_up_to_ = 0;  ///< a ticket
+    std::uint32_t version_reached_ = 1;
+    time_point versions_due_by_{};
+};
+
+}  // namespace lockstep

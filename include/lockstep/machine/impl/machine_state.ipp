@@ -1,0 +1,172 @@
+#pragma once
+
+#include <lockstep/machine/machine_state.hpp>
+
+#include <lockstep/base/checksum.hpp>
+#include <lockstep/machine/archives.hpp>
+#include <lockstep/machine/command_format.hpp>
+#include <lockstep/member/newer_format.hpp>
+
+#include <cereal/types/map.hpp>
+
+#include <exception>
+#include <utility>
+
+namespace lockstep {
+
+LOCKSTEP_DECL storage_error run_guarded(const unique_function<void()>& job) {
+    try {
+        job();
+        return {};
+    } catch (const broken_pipe& broken) {
+        return {broken.why, broken.why.message()};
+    } catch (const std::exception& e) {
+        return {errc::machine_failed, e.what()};
+    } catch (...) {
+        return {errc::machine_failed, "an exception of an unknown type"};
+    }
+}
+
+LOCKSTEP_DECL storage_error machine_state::create() {
+    return run_guarded([this] { machine_ = kind_.make(); });
+}
+
+LOCKSTEP_DECL void machine_state::found(const std::set<node_id>& founders) {
+    tables_.nodes = session_table(founders);
+    tables_.versions.set_members(founders);
+}
+
+// --- snapshots -------------------------------------------------------------------------------------------------------
+
+LOCKSTEP_DECL frozen_state machine_state::freeze() const {
+    frozen_state frozen{at_, {}};
+    frozen.failure = run_guarded([&] {
+        frozen.write = [kept = tables_, version = kind_.version, machine = machine_->freeze()](byte_sink& to) {
+            archives::writer(to, version)(snapshot_format, version, kept);
+            machine(to);
+        };
+    });
+    return frozen;
+}
+
+LOCKSTEP_DECL storage_error machine_state::load(log_position at, byte_source& from) {
+    at_ = at;
+    if (at.index.value % digest_interval_ != 0) answers_.reset();
+    return run_guarded([&] {
+        archives::reader ar(from, 0);
+        std::uint8_t format = 0;
+        std::uint32_t version = 0;
+        ar(format, version);
+        if (format > snapshot_format || version > kind_.version) throw broken_pipe{errc::newer_format};
+        ar(tables_);
+        machine_ = kind_.make();
+        machine_->load(from, version);
+    });
+}
+
+// --- log entries -----------------------------------------------------------------------------------------------------
+
+LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entries, node_id self,
+                                                 const stop_flag& stop) {
+    applied_batch out;
+    std::erase_if(entries, [this](const raft::entry& e) { return e.index <= at_.index; });
+    std::size_t count = 0;
+    result<> read;
+    out.failure = run_guarded([&] {
+        for (; count < entries.size() && !stop.load(std::memory_order_relaxed); ++count) {
+            read = apply_entry(entries[count], self, out);
+            if (!read) return;
+        }
+    });
+    if (!read) out.failure = {read.error(), unreadable_entry_text(at_.index + 1, read.error())};
+    else if (out.failure.code)
+        out.failure.detail = "the machine failed at entry " + std::to_string(at_.index.value + 1) +
+                             " of the Raft log, this node stops (" + out.failure.detail + ")";
+    entries.resize(count);
+    out.entries = std::move(entries);
+    out.version_reached = version_reached();
+    return out;
+}
+
+/// Skipping a malformed command is safe, because every node skips it. Newer programs would apply one of a newer format.
+LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id self, applied_batch& out) {
+    LOCKSTEP_ASSERT(e.index == at_.index + 1);
+    if (e.kind == raft::entry_kind::configuration) LOCKSTEP_TRY(apply_configuration(e));
+    if (e.kind == raft::entry_kind::command) {
+        auto command = decode_numbered(e.data, machine_commands_version);
+        if (command.error() == errc::newer_format) return command.error();
+        if (command) {
+            const bool is_own = command->origin == self;
+            own_command c{.command = std::move(*command), .session = {}, .answer = {.index = e.index}};
+            LOCKSTEP_TRY(apply_numbered(c, is_own));
+            if (is_own) {
+                c.session = tables_.nodes.session_of(self);
+                out.own.push_back(std::move(c));
+            }
+        }
+    }
+    if (e.index.value % digest_interval_ == 0) end_window(out);
+    at_ = {e.index, e.term};
+    return {};
+}
+
+LOCKSTEP_DECL result<> machine_state::apply_configuration(const raft::entry& e) {
+    const auto members = raft::decode_configuration(e.data.view());
+    if (!members) return members.error();
+    tables_.nodes.set_members(*members);
+    std::set<node_id> ids;
+    for (const auto& [id, record] : members->members) ids.insert(id);
+    tables_.versions.set_members(ids);
+    return {};
+}
+
+LOCKSTEP_DECL result<> machine_state::apply_numbered(own_command& c, bool is_own) {
+    const numbered_command& numbered = c.command;
+    const bool is_of_replicated = numbered.version < machine_commands_version;
+    if (is_of_replicated && !kind_.takes_bytes) return make_error_code(errc::unsupported);
+    c.what = tables_.nodes.take(c.answer.index, numbered);
+    if (c.what == session_table::outcome::opened)
+        tables_.versions.told(numbered.origin, decode_opening(numbered.payload));
+    const bool is_withdrawn = !is_of_replicated && numbered.payload.empty();
+    if (c.what != session_table::outcome::next || is_withdrawn) return {};
+
+    const result<machine_command> command =
+        is_of_replicated ? machine_command{.bytes = numbered.payload} : decode_machine_command(numbered.payload);
+    if (command.error() == errc::newer_format || (command && command->version > kind_.version))
+        return make_error_code(errc::newer_format);
+    if (!command) c.error = command.error();
+    else if (command->kind == machine_command::what::plain) run_machine(*command, c.answer, is_own);
+    else if (command->kind == machine_command::what::request) apply_request(*command, c);
+    else tables_.clients.open(c.answer.index, command->sessions_max);
+    return {};
+}
+
+LOCKSTEP_DECL void machine_state::apply_request(const machine_command& command, own_command& c) {
+    client_table& clients = tables_.clients;
+    switch (clients.take(c.answer.index, command.request)) {
+        case client_table::standing::next:
+            run_machine(command, c.answer, /*is_wanted=*/true);
+            return clients.answered(command.request, c.answer);
+        case client_table::standing::repeated: c.answer = clients.last_answer(command.request.client); return;
+        case client_table::standing::stale: c.error = errc::stale_request; return;
+        case client_table::standing::unknown: c.error = errc::session_expired; return;
+    }
+}
+
+LOCKSTEP_DECL void machine_state::run_machine(const machine_command& command, machine_answer& answer, bool is_wanted) {
+    answer_.held().clear();
+    machine_->apply(answer.index, command.bytes, command.version, answer_);
+    if (answers_) answers_ = checksum(answer_.held(), *answers_ + answer.index.value);
+    if (!is_wanted) return;
+    answer.bytes = shared_bytes::copy_of(byte_view(answer_.held()));
+    answer.version = kind_.version;
+}
+
+/// Machines of different versions may encode answers differently. So only those of the reached version report.
+LOCKSTEP_DECL void machine_state::end_window(applied_batch& out) {
+    if (answers_ && kind_.version == version_reached())
+        out.digests.push_back({at_.index + 1, tables_.nodes.digest(*answers_ ^ machine_->digest())});
+    answers_ = 0;
+}
+
+}  // namespace lockstep

@@ -1,0 +1,111 @@
+// All that the log of a `cluster` decides: the user's machine, the sessions of nodes and clients, and the members'
+// versions. Does no I/O, and lets no exception of the user's code out. Used by one background job at a time.
+#pragma once
+
+#include <lockstep/base/config.hpp>
+#include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/machine/any_machine.hpp>
+#include <lockstep/machine/calls.hpp>
+#include <lockstep/machine/client_table.hpp>
+#include <lockstep/machine/version_table.hpp>
+#include <lockstep/member/session_table.hpp>
+#include <lockstep/raft/entry.hpp>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace lockstep {
+
+/// Set when the node stops, so that long jobs end early.
+using stop_flag = std::atomic<bool>;
+
+/// A log entry that this node has proposed, in this run or an earlier one.
+struct own_command {
+    numbered_command command;
+    session_table::outcome what = session_table::outcome::fenced;
+    log_index session;  ///< this node's session after the entry
+    error_code error{};
+    machine_answer answer{};  ///< its index is always set
+};
+
+struct applied_batch {
+    std::vector<raft::entry> entries;  ///< without those that the state had already, and those from a failure on
+    std::vector<own_command> own;
+    std::vector<digest_report> digests;
+    std::uint32_t version_reached = 1;
+    storage_error failure;  ///< `detail` is the message with which the node stops
+};
+
+struct frozen_state {
+    log_position at;
+    frozen_machine write;  ///< writes the whole snapshot; empty after a failure
+    storage_error failure{};
+};
+
+/// Runs `job`, which calls code of the user. Returns the error of a broken_pipe, or machine_failed for other exceptions.
+LOCKSTEP_DECL storage_error run_guarded(const unique_function<void()>& job);
+
+class machine_state {
+public:
+    static constexpr std::uint8_t snapshot_format = 1;
+
+    /// Digests are taken every `digest_interval` log entries.
+    machine_state(machine_kind kind, std::uint64_t digest_interval)
+        : kind_(std::move(kind)), digest_interval_(digest_interval) {}
+
+    /// Makes the user's machine in its initial state. Call this or load() first.
+    LOCKSTEP_DECL storage_error create();
+    /// Errors: newer_format, machine_failed, and those of `from`.
+    LOCKSTEP_DECL storage_error load(log_position at, byte_source& from);
+    /// Call before the first log entry, unless a snapshot was loaded.
+    LOCKSTEP_DECL void found(const std::set<node_id>& founders);
+
+    /// Applies consecutive entries. After a failure, the state must not be used any more.
+    LOCKSTEP_DECL applied_batch apply(std::vector<raft::entry> entries, node_id self, const stop_flag& stop);
+    LOCKSTEP_DECL frozen_state freeze() const;
+
+    log_position position() const noexcept { return at_; }
+    const session_table& nodes() const noexcept { return tables_.nodes; }
+    std::uint32_t version_reached() const noexcept { return tables_.versions.reached(); }
+    const void* machine() const noexcept { return machine_->get(); }
+
+private:
+    struct tables {
+        session_table nodes;
+        version_table versions;
+        client_table clients;
+
+        template <class Archive>
+        void serialize(Archive& ar) {
+            ar(nodes, versions, clients);
+        }
+    };
+
+    LOCKSTEP_DECL result<> apply_entry(const raft::entry& e, node_id self, applied_batch& out);
+    LOCKSTEP_DECL result<> apply_configuration(const raft::entry& e);
+    LOCKSTEP_DECL result<> apply_numbered(own_command& c, bool is_own);
+    LOCKSTEP_DECL void apply_request(const machine_command& command, own_command& c);
+    LOCKSTEP_DECL void run_machine(const machine_command& command, machine_answer& answer, bool is_wanted);
+    LOCKSTEP_DECL void end_window(applied_batch& out);
+
+    machine_kind kind_;
+    std::uint64_t digest_interval_;
+    std::unique_ptr<any_machine> machine_;
+    tables tables_;
+    log_position at_;
+    /// The hash of the answers since the last digest. Empty if a snapshot covers some of them.
+    std::optional<std::uint64_t> answers_ = 0;
+    byte_sink answer_;
+};
+
+}  // namespace lockstep
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/machine/impl/machine_state.ipp>
+#endif

@@ -1,0 +1,49 @@
+// Options and limits of a node that replicates a user's machine.
+#pragma once
+
+#include <lockstep/base/ids.hpp>
+#include <lockstep/base/time.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/raft/options.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace lockstep {
+
+struct cluster_options {
+    /// In a cluster with keys, leave it 0: the id comes from `directory`, or from the inviter.
+    node_id id{};
+    std::string directory{};  ///< holds the log and the snapshot; one for each node; created if it is missing
+    std::string listen{};     ///< "host:port"; may be empty for a node that runs alone
+    /// The first members, at most 9; the same list on every node. It counts only for an empty directory. A node that
+    /// it omits waits to be added.
+    std::vector<peer_address> founders{};
+    duration timeout = std::chrono::seconds(10);  ///< of a call without `within`
+    /// The size of the log at which a snapshot is saved. It waits until the log is as large as the last snapshot.
+    std::uint64_t log_bytes_max = 64 << 20;
+    /// The bytes of log that a snapshot leaves for slow followers; at most half of `log_bytes_max` counts.
+    std::uint64_t log_tail_bytes = 16 << 20;
+    std::size_t sessions_max = 4096;            ///< one more session ends the one that was unused for longest
+    std::size_t command_bytes_max = 16 << 20;   ///< the size of one serialized command; at most 32 MiB
+    std::size_t proposals_max = 4096;           ///< limit on pending commands of this node
+    std::size_t proposal_bytes_max = 32 << 20;  ///< limit on their bytes; a lone command may exceed it
+    std::size_t reads_max = 4096;               ///< limit on pending reads and waits
+    /// Declares that a moved or restored `directory` is up to date, so that the node keeps its vote. Set it for one
+    /// start only, and only if no other node has newer state.
+    bool state_moved = false;
+    raft::options raft{};
+    /// Makes this node the only member of a new cluster, with all that `directory` holds. The value is any name. Each
+    /// name acts once, so the option may stay set.
+    std::string found_anew{};
+
+    // For a cluster with keys, which needs tls_policies.
+    std::string advertise{};  ///< the address at which the other nodes reach this one; if empty: `listen`
+    std::string join{};       ///< an invitation from async_invite(); may stay set at later starts
+    duration invitation_lifetime = std::chrono::hours(1);
+};
+
+}  // namespace lockstep

@@ -1,0 +1,35 @@
+// What a node that replicates a user's machine tells about itself and its cluster.
+#pragma once
+
+#include <lockstep/base/ids.hpp>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace lockstep {
+
+struct member_info {
+    node_id id;
+    std::string address;
+    bool votes = false;
+    bool reachable = false;  ///< this node, or a member that it is connected to
+    friend bool operator==(const member_info&, const member_info&) = default;
+};
+
+struct cluster_status {
+    node_id id;
+    node_id leader;  ///< `no_node` if this node knows none
+    lockstep::term term;
+    log_index commit;
+    log_index applied;
+    log_index snapshot;                ///< the last entry that the newest durable snapshot covers
+    log_index log_base;                ///< the log holds the entries after this one
+    std::uint64_t installs = 0;        ///< snapshots of other members that this run has installed
+    std::vector<member_info> members;  ///< by id; empty until the cluster is known
+    std::string waiting_for;           ///< a phrase such as "a leader"; empty if the node takes part in the cluster
+    std::uint32_t version = 1;         ///< commands up to this version are accepted, since all members have reached it
+    friend bool operator==(const cluster_status&, const cluster_status&) = default;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,340 @@
+// One node of a cluster that replicates a user's machine. It makes all decisions for `cluster`, which only adds a thread
+// and completion tokens. The simulator runs this class.
+//
+//   command_calls ──► member (consensus, log) ──► applied_machine (a lane) ──► answers, read_calls
+//                                                        ▲▼
+//                                                  snapshot_keeper
+#pragma once
+
+#include <lockstep/machine/command_calls.hpp>
+#include <lockstep/machine/machine_snapshots.hpp>
+#include <lockstep/machine/read_calls.hpp>
+#include <lockstep/member/member.hpp>
+#include <lockstep/node/cluster_status.hpp>
+#include <lockstep/node/enrolment.hpp>
+#include <lockstep/node/machine_directory.hpp>
+#include <lockstep/node/machine_options.hpp>
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace lockstep {
+
+/// Runs on the event loop of one runtime. All objects passed to the constructor by reference must outlive the node.
+/// Destroying the node is like a crash of the process: nothing durable is lost, and no handler is called.
+///
+/// Calls may be made once start() was called. Each returns a ticket for give_up(), and calls its handler once, perhaps
+/// before it returns. A handler must not call the node.
+template <member_policies P>
+class machine_node {
+    using runtime_type = typename P::runtime;
+    using file_system_type = typename P::file_system;
+    using member_type = member<P>;
+    using machine_type = applied_machine<member_type, runtime_type>;
+    using snapshots_type = machine_snapshots<member_type, runtime_type, file_system_type,
+                                             exchange_of<member_type, runtime_type, file_system_type>>;
+    using keeper_type = snapshot_keeper<member_type, runtime_type, file_system_type, snapshots_type>;
+
+public:
+    using snapshot_handler = unique_function<void(error_code, log_index)>;
+    static constexpr std::size_t snapshot_calls_max = 128;
+
+    machine_node(cluster_options options, const machine_kind& kind, runtime_type& rt, file_system_type& fs,
+                 typename P::byte_streams& streams, typename P::observer& observer, const machine_tuning& tuning = {})
+        : options_(std::move(options)), takes_bytes_(kind.takes_bytes), rt_(rt), fs_(fs), observer_(observer),
+          member_(member_options_of(options_, tuning), rt, fs, streams, observer, callbacks_for_member()),
+          enrolment_(member_, rt, fs, streams, observer),
+          machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
+          keeper_(member_, machine_, rt, fs, keeper_options_of(options_, tuning),
+                  {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes}, callbacks_for_keeper()),
+          commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
+          reads_(member_, machine_, rt, options_.reads_max) {}
+    machine_node(const machine_node&) = delete;
+    machine_node& operator=(const machine_node&) = delete;
+    ~machine_node() { stop(); }
+
+    /// Creates or opens the directory, loads the snapshot and listens. Calls `started` once; after an error, nothing is
+    /// left running. Call only once.
+    void start(unique_function<void(start_result)> started) {
+        member_.begin_start(std::move(started));
+        if (options_.id != no_node && options_.join.empty()) return open_directory(/*enrolled=*/false);
+        auto make_parent = [&fs = fs_, parent = split_directory_path(options_.directory).first]() -> start_result {
+            const auto made = storage::make_directories(fs, parent, 0755);
+            if (made) return {};
+            return {made.error(), parent + ": " + made.error().message(), start_option::directory};
+        };
+        enrolment_.begin(options_.directory, options_.join, std::move(make_parent), [this] {
+            options_.id = member_.id();
+            open_directory(/*enrolled=*/true);
+        });
+    }
+
+    /// Stops the node. No handler is called until abandon_calls(). Durable state stays as it is.
+    void stop() {
+        alive_.end();
+        enrolment_.stop();
+        commands_.stop();
+        reads_.stop();
+        machine_.stop();
+        keeper_.snapshots().stop();
+        member_.stop();
+        keeper_.close();
+    }
+    /// Ends all pending calls with halted or outcome_unknown. Precondition: the node has stopped, and no background
+    /// job of it runs.
+    void abandon_calls() {
+        commands_.abandon();
+        reads_.abandon();
+        while (!snapshot_calls_.empty()) give_up(snapshot_calls_.begin()->first, errc::halted);
+    }
+
+    // --- calls -------------------------------------------------------------------------------------------------------
+
+    /// Commands of one node are applied in the order of their calls. Only after outcome_unknown may a command that has
+    /// failed be applied. The id of an opened session is the index of its answer.
+    std::uint64_t apply(machine_command command, duration timeout, answer_handler done) {
+        if (command.kind == machine_command::what::open_session) command.sessions_max = options_.sessions_max;
+        if (member_.stopped()) done(errc::halted, {});
+        else commands_.add(last_ticket_ + 1, command, deadline_after(rt_.now(), timeout), std::move(done));
+        return ++last_ticket_;
+    }
+    std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done) {
+        if (member_.stopped()) done(errc::halted);
+        else reads_.add(last_ticket_ + 1, kind, std::move(reader), deadline_after(rt_.now(), timeout), std::move(done));
+        return ++last_ticket_;
+    }
+    /// Saves a snapshot of all that is applied here, and cuts the log. `done` gets the snapshot's index.
+    std::uint64_t snapshot(snapshot_handler done) {
+        if (member_.stopped()) done(errc::halted, {});
+        else if (snapshot_calls_.size() >= snapshot_calls_max) done(errc::would_block, {});
+        else {
+            snapshot_calls_.emplace(last_ticket_ + 1, snapshot_call{machine_.applied().index, std::move(done)});
+            cut_log();
+        }
+        return ++last_ticket_;
+    }
+    /// Ends a call with `why`, or with outcome_unknown. A read whose reader runs at this moment ends after it.
+    void give_up(std::uint64_t ticket, error_code why) {
+        commands_.give_up(ticket, why);
+        reads_.give_up(ticket, why);
+        if (const auto ended = snapshot_calls_.extract(ticket)) ended.mapped().done(why, {});
+    }
+
+    // --- members: see `replicated` -----------------------------------------------------------------------------------
+
+    invite_result invite(node_id replaces = no_node) { return member_.invite(replaces, options_.invitation_lifetime); }
+    std::uint64_t change_members(const member_change& change, duration timeout,
+                                 unique_function<void(change_result)> done) {
+        return member_.changes().change(change, timeout, std::move(done));
+    }
+    void give_up_change(std::uint64_t number) { member_.changes().give_up(number); }
+    void hand_over(unique_function<void()> done) { member_.changes().hand_over(std::move(done)); }
+
+    cluster_status status() const {
+        cluster_status s;
+        s.id = options_.id;
+        s.leader = member_.leader();
+        if (member_.core()) s.term = member_.core()->current_term();
+        s.applied = machine_.applied().index;
+        s.commit = std::max(member_.commit_index(), s.applied);
+        s.snapshot = machine_.newest_snapshot().at.index;
+        s.log_base = member_.log_base();
+        s.installs = keeper_.count().installs;
+        for (const member_status& m : member_.status_of_members().list) {
+            const bool is_reachable = m.id == s.id || member_.transport().is_connected(m.id, channel::control);
+            s.members.push_back({m.id, m.address, m.voter && m.counts, is_reachable});
+        }
+        s.waiting_for = keeper_.is_catching_up() ? "the snapshot of another node" : member_.waiting_for();
+        s.version = commands_.version_reached();
+        return s;
+    }
+    /// Why the node has stopped by itself. The observer has received the message.
+    error_code failure() const noexcept { return member_.failure(); }
+
+    // For tests and the simulator's invariant checks.
+    const raft::core* core() const noexcept { return member_.core(); }
+    const typename P::transport& transport() const noexcept { return member_.transport(); }
+    /// Test hook: called on the event loop for each log entry, once it is applied.
+    std::function<void(const raft::entry&)> on_applied;
+    /// Test hook: called after another node's snapshot has replaced the machine.
+    std::function<void(log_position)> on_installed;
+
+private:
+    struct snapshot_call {
+        log_index wanted;
+        snapshot_handler done;
+    };
+
+    member_callbacks callbacks_for_member() {
+        member_callbacks callbacks;
+        callbacks.begun = [this] { begun(); };
+        callbacks.applies_later = true;
+        callbacks.apply = [this](const raft::entry& e) {
+            machine_.add(e);
+            member_.turn_soon();
+            return result<>();
+        };
+        callbacks.install = [this](const raft::install_request& wanted) { keeper_.fetch(wanted); };
+        callbacks.message = [this](node_id from, envelope_body& body) {
+            if (std::holds_alternative<chunk_query>(body) && member_.gives_snapshot_to(from))
+                keeper_.snapshots().takers().asked(from, rt_.now());
+            std::visit([&](const auto& message) { this->handle(from, message); }, body);
+        };
+        callbacks.peer_up = [this](node_id peer) {
+            keeper_.exchange().reachable(peer);
+            commands_.expect_versions();
+        };
+        callbacks.peer_down = [this](node_id peer) { keeper_.exchange().unreachable(peer); };
+        callbacks.peer_drained = [this](node_id peer) { keeper_.exchange().drained(peer); };
+        callbacks.leader_elected = [this] {
+            commands_.leader_came();
+            member_.turn_soon();
+        };
+        callbacks.proposals_lost = [this] { commands_.lost(); };
+        callbacks.turn = [this] { turn(); };
+        callbacks.failed = [this] { stop(); };
+        return callbacks;
+    }
+
+    snapshot_keeper_callbacks callbacks_for_keeper() {
+        snapshot_keeper_callbacks callbacks;
+        callbacks.install = [this](log_position) { install(); };
+        callbacks.observe = [this](const report& r) { observer_.observe(r); };
+        callbacks.room_changed = [this](bool has_room) {
+            const std::string disk = "the disk of " + options_.directory;
+            observer_.observe(has_room ? report{report::level::info, disk + " has room for snapshots again"}
+                                       : report{report::level::error, disk + " has no room for a snapshot"});
+        };
+        return callbacks;
+    }
+
+    template <class Message>
+    void handle(node_id from, const Message& m) {
+        if constexpr (requires { keeper_.handle(from, m); }) keeper_.handle(from, m);
+    }
+
+    // --- starting ----------------------------------------------------------------------------------------------------
+
+    void open_directory(bool enrolled) {
+        const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
+        auto job = [&fs = fs_, options = options_, takes_bytes = takes_bytes_, disk = disk_id::from(rt_.random(), low),
+                    check = member_.check_of_start(fs_),
+                    enrolled] { return open_machine_directory(fs, options, takes_bytes, disk, check, enrolled); };
+        offload(rt_, lane::files, std::move(job),
+                alive_.guard([this](machine_directory<file_system_type> opened) { load(std::move(opened)); }));
+    }
+
+    void load(machine_directory<file_system_type> opened) {
+        if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
+        if (!opened.copied.empty()) observer_.observe({report::level::warning, opened.copied});
+        member_start with = opened.start();
+        with.snapshot = opened.snapshot.at;
+        with.configuration = opened.snapshot.configuration;
+        keeper_.open(
+            opened.snapshot, [state = opened.state](const snapshot_record& record) { return state->write(record); },
+            [this, with] {
+                if (machine_.has_state()) return join(with);
+                machine_.create([this, with](const storage_error& error) {
+                    if (!error.code) return join(with);
+                    member_.refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
+                });
+            });
+    }
+
+    void join(const member_start& with) {
+        can_read_ = true;
+        member_.start(with);
+    }
+
+    void begun() {
+        const installed_state state = machine_.found(member_.members().founders());
+        commands_.set_version_reached(state.version_reached);
+        commands_.open(state.nodes);
+        member_.turn_soon();
+    }
+
+    // --- the applied state -------------------------------------------------------------------------------------------
+
+    void applied(applied_batch batch) {
+        for (const raft::entry& e : batch.entries) {
+            keeper_.applied(e.index, e.data.size());
+            if (on_applied) on_applied(e);
+        }
+        member_.confirm_applied(machine_.applied().index);
+        commands_.set_version_reached(batch.version_reached);
+        reads_.state_changed();
+        for (own_command& own : batch.own)
+            if (!commands_.applied(std::move(own))) return superseded();
+        if (batch.failure.code) return member_.fail(std::move(batch.failure.detail), batch.failure.code);
+        for (const digest_report& digest : batch.digests) member_.share_digest(digest);
+    }
+
+    void install() {
+        is_installing_ = true;
+        machine_.install_newest([this](const machine_snapshot& snapshot, const std::optional<installed_state>& state) {
+            is_installing_ = false;
+            if (!state) return keeper_.overtaken(snapshot.at);
+            keeper_.installed(snapshot);
+            if (on_installed) on_installed(snapshot.at);
+            observer_.observe(
+                {report::level::info, "installed snapshot at index " + std::to_string(snapshot.at.index.value)});
+            commands_.set_version_reached(state->version_reached);
+            reads_.state_changed();
+            if (!commands_.installed(state->nodes)) superseded();
+        });
+    }
+
+    void superseded() {
+        member_.fail("another process has started with this node's id: this node stops", errc::wrong_node);
+    }
+
+    /// A leader keeps the entries that a connected follower still lacks, as far as they are in the tail.
+    void cut_log() {
+        log_index to = machine_.applied().index;
+        for (const node_id peer : member_.reachable())
+            if (const raft::progress* known = member_.progress_of(peer)) to = std::min(to, known->match);
+        keeper_.cut_log(to, [this] {
+            const log_index newest = machine_.newest_snapshot().at.index;
+            while (!snapshot_calls_.empty() && snapshot_calls_.begin()->second.wanted <= newest)
+                snapshot_calls_.extract(snapshot_calls_.begin()).mapped().done({}, newest);
+        });
+        member_.turn_soon();
+    }
+
+    void turn() {
+        keeper_.exchange().turn();
+        if (can_read_ && machine_.is_idle()) {
+            reads_.run_ready();
+            machine_.flush();
+        }
+        if (!member_.core()) return;
+        if (!keeper_.is_catching_up() && !is_installing_) commands_.turn();
+        reads_.confirm();
+        const std::uint64_t needed = keeper_.snapshots().newest_bytes();
+        if (std::exchange(saved_, keeper_.count().compactions) != keeper_.count().compactions) keeper_.released(needed);
+        keeper_.turn(needed);
+    }
+
+    cluster_options options_;
+    const bool takes_bytes_;
+    runtime_type& rt_;
+    file_system_type& fs_;
+    typename P::observer& observer_;
+    member_type member_;
+    enrolment<P> enrolment_;
+    machine_type machine_;
+    keeper_type keeper_;
+    command_calls<member_type, runtime_type> commands_;
+    read_calls<member_type, machine_type, runtime_type> reads_;
+    std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
+    std::uint64_t last_ticket_ = 0;
+    std::uint64_t saved_ = 0;  ///< snapshots whose predecessor was released for garbage collection
+    bool can_read_ = false;
+    bool is_installing_ = false;
+    lifetime alive_;
+};
+
+}  // namespace lockstep
