@@ -21,8 +21,8 @@
 #include <lockstep/folder/impl/tree.ipp>
 #include <lockstep/folder/impl/tree_builder.ipp>
 #include <lockstep/http/impl/status_json.ipp>
-#include <lockstep/member/impl/grant.ipp>
 #include <lockstep/machine/impl/machine_state.ipp>
+#include <lockstep/member/impl/grant.ipp>
 #include <lockstep/member/impl/next_move.ipp>
 #include <lockstep/mirror/edits/impl/decided_edits.ipp>
 #include <lockstep/mirror/edits/impl/directory_moves.ipp>
