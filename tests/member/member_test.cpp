@@ -81,6 +81,7 @@ struct plain_node {
             with.identity.node = part.id();
             with.identity.disk = disk_id::from(part.id().value, 1);
             with.write_identity = [](const node_identity&) { return result<>(); };
+            with.write_members = [](const raft::configuration_at&) { return result<>(); };
             part.start(std::move(with));
         });
     }
@@ -169,4 +170,19 @@ TEST_CASE("a member passes messages that it does not handle to its node") {
     cluster c(3);
     REQUIRE(c.nodes[0]->part.send(node_id(2), problem_report{"for the node"}));
     CHECK(c.rt.run_until([&] { return c.nodes[1]->messages.contains(node_id(1)); }));
+}
+
+TEST_CASE("a late copy of a demotion does not undo the promotion that followed it") {
+    cluster c(3);
+    auto& leader = c.leader()->part;
+    const node_id other(leader.id().value % 3 + 1);
+    for (const auto kind : {member_change::what::demote, member_change::what::promote}) {
+        std::optional<change_result> outcome;
+        leader.changes().change({kind, other}, 1min, [&](change_result r) { outcome = std::move(r); });
+        REQUIRE(c.rt.run_until([&] { return outcome.has_value(); }));
+        REQUIRE(outcome->outcome == change_result::what::done);
+    }
+    leader.changes().handle(other, change_request{.kind = change_request::what::demote, .node = other});
+    c.rt.advance(10s);
+    CHECK(leader.members().voters().contains(other));
 }

@@ -204,3 +204,40 @@ TEST_CASE("the leader writes the address that a member gives") {
     CHECK(m.settle().empty());
     CHECK(m.record(2).address == "moved");
 }
+
+TEST_CASE("a voter with another disk is demoted, and promoted once it holds that entry") {
+    moves m({1, 2, 3}, {4});
+    m.of(3).disk = disk_id::from(3, 2);
+    m.of(3).report.in_sync = false;
+    CHECK(m.settle().empty());
+    REQUIRE(m.ask({.kind = change_request::what::promote, .node = node_id(3)}).empty());
+    CHECK(m.settle() == "node 3 to catch up");
+    CHECK(m.voters() == ids{1, 2});  // node 4 does not take its place
+    m.of(3).report.in_sync = true;
+    CHECK(m.settle().empty());
+    CHECK(m.voters() == ids{1, 2, 3});
+    CHECK(m.c.voters.at(node_id(3)) == disk_id::from(3, 2));
+
+    m.of(3).disk = disk_id::from(3, 3);  // a second loss needs a second request
+    CHECK(m.settle().empty());
+    CHECK(m.c.voters.at(node_id(3)) == disk_id::from(3, 2));
+}
+
+TEST_CASE("promotions that are not yet made count against the limit of voters") {
+    moves m({1, 2, 3, 4, 5, 6, 7, 8}, {9, 10});
+    REQUIRE(m.ask({.kind = change_request::what::promote, .node = node_id(9)}).empty());
+    CHECK(m.ask({.kind = change_request::what::promote, .node = node_id(10)}) == "a cluster has at most 9 voters");
+}
+
+TEST_CASE("an open cluster takes no removed id again, and no more members than its limit") {
+    moves m({1});
+    m.c.keyed = false;
+    const auto add = [&](std::uint64_t id) {
+        return m.ask({.kind = change_request::what::add_named, .node = node_id(id), .address = std::to_string(id)});
+    };
+    REQUIRE(add(2).empty());
+    REQUIRE(m.remove(2, /*force=*/true).empty());
+    CHECK(add(2).starts_with("node 2 cannot be added"));
+    for (std::uint64_t id = 3; m.c.members.size() < raft::members_max; ++id) REQUIRE(add(id).empty());
+    CHECK(add(100) == "a cluster has at most 64 members");
+}

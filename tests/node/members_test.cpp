@@ -89,6 +89,16 @@ TEST_CASE("a newcomer that lost the answer joins again with its key, and is list
     CHECK(roles(c, 1) == "1 (2)");
 }
 
+TEST_CASE("a newcomer that was told to try again founds no cluster without its invitation") {
+    keyed_cluster c(3);
+    const std::string invitation = c.invite(1);
+    for (const std::uint64_t machine : {2u, 3u}) c.members.erase(machine);
+    REQUIRE(says(c.run(4, invitation), "Try again with the same invitation"));
+    CHECK(says(c.run(4), "this node has begun to join a cluster"));
+    REQUIRE_FALSE(c.run(2).code);
+    CHECK_FALSE(c.run(4, invitation).code);
+}
+
 TEST_CASE("a node of another cluster does not join, and does not use up the invitation") {
     keyed_cluster c(1);
     REQUIRE_FALSE(c.run(2).code);
@@ -392,4 +402,77 @@ TEST_CASE("a cluster that was formed from lists of peers takes a new member") {
     REQUIRE_FALSE(c.start(4, o).started->code);
     REQUIRE(change(c, 3, {member_change::what::add, node_id(4), false, "node4"}).outcome == change_result::what::done);
     CHECK(commits(c, 4));
+}
+
+TEST_CASE("the survivor of a lost majority founds a new cluster once, which the old members cannot enter") {
+    founded_cluster c;
+    REQUIRE(c.all_have(1));
+    c.members.clear();
+    const auto anew = [](replicated_options& o) { o.found_anew = "after the fire"; };
+    REQUIRE_FALSE(c.run(2, anew).code);
+    REQUIRE(commits(c, 2));
+    CHECK(c.at(2).machine.commands.size() == 2);
+    CHECK(c.add(2, 3).starts_with("node 3 cannot be added"));
+    for (const std::uint64_t id : {1u, 3u, 4u}) REQUIRE_FALSE(c.run(id).code);
+    REQUIRE(c.add(2, 4) == "done");
+    for (int i = 0; i < 2; ++i) REQUIRE(commits(c, 1));
+    for (const std::uint64_t id : {2u, 4u}) REQUIRE_FALSE(c.run(id, anew).code);
+    REQUIRE(commits(c, 4));
+    CHECK(roles(c, 4) == "2 (4)");
+    CHECK(c.at(4).machine.commands.size() == 3);
+    CHECK(roles(c, 1) == "1 2 3");
+
+    REQUIRE_FALSE(c.run(4, [](replicated_options& o) { o.found_anew = "after the flood"; }).code);
+    CHECK(roles(c, 4) == "4");
+    CHECK(c.run(5, anew).option == start_option::found_anew);
+}
+
+TEST_CASE("a backup of a member with a key founds a cluster beside the original, and invites") {
+    keyed_cluster c(3);
+    REQUIRE(commits(c, 3));
+    c.members.erase(3);
+    c.copy(3, "7");
+    REQUIRE_FALSE(c.run(3).code);
+    const auto anew = [](replicated_options& o) { o.found_anew = "rehearsal"; };
+    c.adjust = anew;
+    CHECK(says(c.run(7, c.invite(1)), "takes no invitation"));
+    c.adjust = anew;
+    CHECK(says(c.run(8), "belongs to no cluster"));
+    c.adjust = anew;
+    REQUIRE_FALSE(c.run(7).code);
+    CHECK_FALSE(c.at(7).observer.tell("does not vote"));
+    REQUIRE_FALSE(c.run(8, c.invite(7)).code);
+    REQUIRE(commits(c, 8));
+    CHECK(c.at(8).machine.commands.size() == 2);
+    CHECK(roles(c, 8) == "3 (4)");
+    CHECK(commits(c, 3));
+    CHECK(roles(c, 3) == "1 2 3");
+}
+
+TEST_CASE("a founding anew that is interrupted at any step ends at the next start") {
+    cluster c;
+    c.start_all();
+    REQUIRE(commits(c, 2));
+    c.members.clear();
+    c.copy(2, "before");
+    replicated_options o = c.options(2);
+    o.peers.clear();
+    o.found_anew = "again";
+    for (int steps = 1, done = 0; done == 0; ++steps) {
+        c.put_back(2, "before");
+        {
+            cluster::member m(c.net);
+            m.node.emplace(o, m.machine, c.rt, c.fs, m.streams, m.observer);
+            m.node->start([&](const start_result&) { done = steps; });
+            int left = steps;
+            c.rt.run_until([&] { return left-- == 0; });
+        }
+        c.rt.run_until_idle();
+        REQUIRE_FALSE(c.start(2, o).started->code);
+        REQUIRE(commits(c, 2));
+        CHECK(c.at(2).machine.commands.size() == 2);
+        CHECK(roles(c, 2) == "2");
+        c.members.clear();
+        c.rt.run_until_idle();
+    }
 }

@@ -9,10 +9,11 @@
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/member/digest_watch.hpp>
-#include <lockstep/member/logged_configurations.hpp>
 #include <lockstep/member/member_changes.hpp>
+#include <lockstep/member/member_links.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/member_records.hpp>
+#include <lockstep/member/member_recovery.hpp>
 #include <lockstep/member/members_report.hpp>
 #include <lockstep/member/membership.hpp>
 #include <lockstep/member/newer_format.hpp>
@@ -23,8 +24,8 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -50,7 +51,7 @@ public:
     member(member_options options, runtime_type& rt, typename P::file_system& fs, typename P::byte_streams& streams,
            typename P::observer& observer, member_callbacks callbacks)
         : options_(std::move(options)), rt_(rt), streams_(streams), observer_(observer),
-          callbacks_(std::move(callbacks)), transport_(rt, streams), log_(rt, fs, options_.directory),
+          callbacks_(std::move(callbacks)), links_(options_, rt, streams), log_(rt, fs, options_.directory),
           membership_(options_.id, options_.peers, options_.directory, callbacks_for_membership()),
           records_(
               rt,
@@ -59,6 +60,7 @@ public:
                           "the disk of " + options_.directory + " is full: this node waits for free space");
               },
               [this](const std::string& file, const error_code& why) { fail_writing(file, why); }),
+          recovery_(options_, rt, log_, records_, callbacks_for_recovery()),
           changes_(*this, rt, options_.group, options_.raft.election_timeout_min) {}
     member(const member&) = delete;
     member& operator=(const member&) = delete;
@@ -80,25 +82,16 @@ public:
     /// The checks to make before the state directory is written, so that a start with wrong options changes nothing:
     /// the stored members, the presence of the log, and the listening address. The result may outlive this object.
     start_check check_of_start(typename P::file_system& fs) {
-        return [&fs, directory = options_.directory, listed = membership_.listed(), founders = options_.founders,
+        return [&fs, options = options_, listed = membership_.listed(),
                 port = try_listen()](const node_identity& stored) -> start_result {
-            if (auto wrong = check_founders<typename P::byte_streams>(founders); wrong.code && !stored.founding)
-                return wrong;
-            if (stored.founding && !stored.configured && founders.empty())
-                if (auto wrong = wrong_members_text(listed, *stored.founding, directory); !wrong.empty())
-                    return {errc::wrong_cluster, std::move(wrong), start_option::peers};
-            if (auto lost = find_lost_log(fs, directory, stored); lost.code) return lost;
+            if (auto why = check_identity<typename P::byte_streams>(options, listed, stored); why.code) return why;
+            if (auto lost = find_lost_log(fs, options.directory, stored); lost.code) return lost;
             return port;
         };
     }
 
     /// The error that listening would give now.
-    start_result try_listen() {
-        if constexpr (requires { transport_.try_listen(options_.listen); })
-            if (!options_.listen.empty())
-                if (auto up = transport_.try_listen(options_.listen); !up) return cannot_listen(up.error());
-        return {};
-    }
+    start_result try_listen() { return links_.try_listen(); }
 
     static bool is_address(std::string_view text) { return is_member_address<typename P::byte_streams>(text); }
     bool listens() const noexcept { return !options_.listen.empty(); }
@@ -106,14 +99,14 @@ public:
     // --- before the start, for a node that has no id yet (node/enrolment.hpp) ----------------------------------------
 
     std::string own_address() const { return reachable_address(options_); }
-    bool lists_founders() const noexcept { return !options_.founders.empty(); }
+    const member_options& options() const noexcept { return options_; }
     void ask_to_join(const invitation& to, const join_request& request,
                      unique_function<void(result<join_answer>)> done) {
         if constexpr (can_have_keys)
-            transport_.ask_to_join(to.address, to.inviter, encode_member_message(options_.group, request),
-                                   [done = std::move(done)](result<shared_bytes> bytes) {
-                                       done(bytes ? decode_member_message<join_answer>(*bytes) : bytes.error());
-                                   });
+            links_.transport().ask_to_join(to.address, to.inviter, encode_member_message(options_.group, request),
+                                           [done = std::move(done)](result<shared_bytes> bytes) {
+                                               done(bytes ? decode_member_message<join_answer>(*bytes) : bytes.error());
+                                           });
     }
     void set_id(node_id id) {
         options_.id = id;
@@ -125,34 +118,17 @@ public:
     /// `started` is called once, when the start has succeeded or failed.
     void begin_start(started_handler started) {
         started_ = std::move(started);
-        started_at_ = rt_.now();
+        links_.begin_silence();
     }
 
     /// Opens the log, and ignores its entries up to `base`.
-    void open_log(log_position base, unique_function<void()> opened) {
-        auto done = [this, base, opened = std::move(opened)](recovered_log recovered, const storage_error& error) {
-            if (error.code) return refuse_start({error.code, "the Raft log cannot be opened: " + text_of(error)});
-            recovered_ = std::move(recovered);
-            forget_before(recovered_, base);
-            opened();
-        };
-        log_.open(alive_.guard(std::move(done)));
-    }
+    void open_log(log_position base, unique_function<void()> opened) { recovery_.open_log(base, std::move(opened)); }
 
     void start(member_start with) {
-        with_ = std::move(with);
-        records_.start(with_);
-        if (recovered_.torn_bytes > 0)
-            observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
-                                                " bytes of an interrupted write at the end of the Raft log");
-        if (has_lost_votes(identity(), recovered_)) return give_up_vote();
-        if (!records_.is_configured()) return join();
-        scan_.find(with_.snapshot.index + 1, recovered_.last_index,
-                   [this](start_result why, std::vector<raft::configuration_at> found) {
-                       if (why.code) return refuse_start(std::move(why));
-                       logged_ = std::move(found);
-                       join();
-                   });
+        public_key key;
+        if constexpr (can_have_keys)
+            if (with.files.key) key = streams_.set_key(*with.files.key);
+        recovery_.start(std::move(with), key, [this] { join(); });
     }
 
     void refuse_start(start_result why) {
@@ -170,9 +146,9 @@ public:
         stopped_ = true;
         alive_.end();
         rt_.cancel(tick_);
-        transport_.stop();
+        links_.transport().stop();
         log_.close();
-        scan_.stop();
+        recovery_.stop();
         records_.stop();
         changes_.stop();
     }
@@ -234,16 +210,16 @@ public:
                   unique_function<void(std::vector<raft::entry>)> done) {
         replica_->read_log(from, to, bytes_max, std::move(done));
     }
-    log_index log_base() const { return replica_ ? replica_->core().base().index : recovered_.base.index; }
-    log_index log_end() const { return replica_ ? replica_->core().last_index() : recovered_.last_index; }
-    log_index log_durable() const { return replica_ ? replica_->core().durable_index() : recovered_.last_index; }
+    log_index log_base() const { return replica_ ? replica_->core().base().index : recovery_.log().base.index; }
+    log_index log_end() const { return replica_ ? replica_->core().last_index() : recovery_.log().last_index; }
+    log_index log_durable() const { return replica_ ? replica_->core().durable_index() : recovery_.log().last_index; }
     std::uint64_t log_bytes() const { return log_.bytes(); }
 
     // --- the other members -------------------------------------------------------------------------------------------
 
     /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
-        return !stopped_ && transport_.send(to, on, encode_envelope(options_.group, message));
+        return !stopped_ && links_.send(to, message, on);
     }
     node_id id() const noexcept { return options_.id; }
     const membership& members() const noexcept { return membership_; }
@@ -255,19 +231,11 @@ public:
     void worked() noexcept { membership_.worked(); }
 
     /// Whether this node can send to `node`, which may be itself.
-    bool is_connected(node_id node) const { return node == id() || transport_.is_connected(node, channel::control); }
+    bool is_connected(node_id node) const { return node == id() || transport().is_connected(node, channel::control); }
     /// This node, and the peers that sent something within the last election timeout.
-    std::set<node_id> reachable() const {
-        std::set<node_id> nodes{options_.id};
-        for (const auto& [node, at] : heard_)
-            if (rt_.now() - at <= options_.raft.election_timeout_max) nodes.insert(node);
-        return nodes;
-    }
+    std::set<node_id> reachable() const { return links_.reachable(); }
     /// How long ago the peer last sent something. If it sent nothing yet: how long ago this node started.
-    duration silence_of(node_id peer) const {
-        const auto heard = heard_.find(peer);
-        return rt_.now() - (heard == heard_.end() ? started_at_ : heard->second);
-    }
+    duration silence_of(node_id peer) const { return links_.silence_of(peer); }
     /// The leader's record of a peer's replication progress. Null if this node is not the leader.
     const raft::progress* progress_of(node_id peer) const {
         if (!is_leader()) return nullptr;
@@ -282,8 +250,8 @@ public:
         return known && known->state == raft::progress_state::snapshot;
     }
     bool lost_entries(node_id peer) const { return is_leader() && rollbacks_.lost_entries(peer); }
-    std::uint64_t malformed_frames() const noexcept { return malformed_frames_; }
-    const typename P::transport& transport() const noexcept { return transport_; }
+    std::uint64_t malformed_frames() const noexcept { return links_.malformed_frames(); }
+    const typename P::transport& transport() const noexcept { return links_.transport(); }
 
     // --- changes of members ------------------------------------------------------------------------------------------
 
@@ -343,7 +311,7 @@ public:
         return leader() == no_node ? "a leader" : "";
     }
 
-    static std::string text_of(const storage_error& error) { return error.detail + " (" + error.code.message() + ")"; }
+    static std::string text_of(const storage_error& error) { return storage_error_text(error); }
 
 private:
     static constexpr std::uint64_t terms_skipped = 100'000;
@@ -352,20 +320,10 @@ private:
 
     // --- starting ----------------------------------------------------------------------------------------------------
 
-    /// Takes a new disk id, as a restored backup does, so that no member counts this node. The id is durable before
-    /// the log is written again.
-    void give_up_vote() {
-        const std::string lost = "the Raft log of " + options_.directory + " is empty, although this node wrote to it";
-        if (lists_only_itself(identity(), with_.files)) return refuse_start({errc::corrupt, lost + lost_state_advice});
-        node_identity changed = identity();
-        const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
-        changed.copied_from = std::exchange(changed.disk, disk_id::from(rt_.random(), low));
-        records_.write(std::move(changed), [this, lost] {
-            with_.copy_reported = true;
-            observe(report::level::warning, lost + ": " + nodes_text(std::set{options_.id}) +
-                                                " catches up with the other nodes and does not vote any more");
-            join();
-        });
+    member_recovery_callbacks callbacks_for_recovery() {
+        return {[this](const report& r) { observer_.observe(r); },
+                [this](start_result why) { refuse_start(std::move(why)); },
+                [this](const storage_error& e) { fail_writing_log(e); }};
     }
 
     /// Starts to talk to the other members, and completes the start.
@@ -373,40 +331,32 @@ private:
         if (auto why = open_membership(); why.code) return refuse_start(std::move(why));
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
         const hello self{options_.id, identity().disk, cluster, options_.log_format};
-        if (auto up = transport_.start(self, options_.listen, membership_.known().peers(), callbacks_for_transport());
-            !up)
-            return refuse_start(cannot_listen(up.error()));
+        if (auto why = links_.start(self, membership_.known(), callbacks_for_transport()); why.code)
+            return refuse_start(std::move(why));
         tick();
         if (membership_.founded()) begin();
         std::exchange(started_, {})({});
     }
 
     start_result open_membership() {
-        if (options_.listen.empty() && with_.files.members)
-            if (const auto& all = with_.files.members->value.members; all.size() > 1 && all.contains(options_.id))
+        const member_files& files = recovery_.state().files;
+        if (options_.listen.empty() && files.members)
+            if (const auto& all = files.members->value.members; all.size() > 1 && all.contains(options_.id))
                 options_.listen = all.at(options_.id).address;
-        membership::stored stored{
-            own_address(), {}, {}, logged_, founders_at_start(options_.founders, identity(), with_.files)};
-        if constexpr (can_have_keys)
-            if (with_.files.key) stored.key = streams_.set_key(*with_.files.key);
-        for (const auto* c : {&with_.files.members, &with_.configuration})
+        membership::stored stored{own_address(),
+                                  recovery_.key(),
+                                  {},
+                                  recovery_.logged(),
+                                  founders_at_start(options_.founders, identity(), files)};
+        for (const auto* c : {&files.members, &recovery_.state().configuration})
             if (*c) stored.committed.push_back(**c);
-        if (auto wrong = membership_.open(identity(), recovered_, stored); !wrong.empty())
+        if (auto wrong = membership_.open(identity(), recovery_.log(), stored); !wrong.empty())
             return {errc::wrong_cluster, std::move(wrong), start_option::peers};
         const roster& known = membership_.known();
-        const member_means means{listens(), with_.files.key.has_value(), can_have_keys, can_change_members};
+        const member_means means{listens(), files.key.has_value(), can_have_keys, can_change_members};
         if (auto why = check_roster(known, means, options_.directory); why.code) return why;
-        linked_ = membership_.peers();
-        if (records_.is_configured() || known.has_founders()) set_links();
+        if (records_.is_configured() || known.has_founders()) links_.follow(known);
         return {};
-    }
-
-    void set_links() {
-        if constexpr (can_change_members) transport_.set_peers(membership_.known().links());
-    }
-
-    start_result cannot_listen(const error_code& why) const {
-        return {why, "cannot listen on " + options_.listen + ": " + why.message(), start_option::listen};
     }
 
     // --- forming a cluster -------------------------------------------------------------------------------------------
@@ -415,7 +365,8 @@ private:
         membership_callbacks callbacks;
         callbacks.send = [this](node_id to, const envelope_body& message) { send(to, message); };
         callbacks.persist = [this](founding_record record, unique_function<void()> done) {
-            store_founding(std::move(record), std::move(done));
+            auto founders = membership_.known().founders_to_store(record);
+            recovery_.store_founding(std::move(record), std::move(founders), std::move(done));
         };
         callbacks.begin = [this] { begin(); };
         callbacks.tell = [this](raft::input::peer_standing standing) { step(standing); };
@@ -428,25 +379,6 @@ private:
         return callbacks;
     }
 
-    /// Writes to the log before the founding record is stored, so that a member's blank log always means a loss. The
-    /// write is a vote in term 0, which has no election.
-    void store_founding(founding_record record, unique_function<void()> done) {
-        auto store = [this, record = std::move(record), done = std::move(done)](const storage_error& error) mutable {
-            if (error.code) return fail_writing_log(error);
-            roster founded = membership_.known();
-            founded.found(record);
-            auto adopt = [this, record = std::move(record), done = std::move(done)]() mutable {
-                node_identity changed = identity();
-                changed.founding = std::move(record);
-                write_identity(std::move(changed), std::move(done));
-            };
-            // The record has no addresses, and the list of founders does not count at later starts.
-            if (founded.has_founders() && !founded.has_changed()) records_.write(founded.committed(), std::move(adopt));
-            else adopt();
-        };
-        if (is_blank(recovered_)) log_.append({term{}, options_.id, {}}, alive_.guard(std::move(store)));
-        else store({});
-    }
     void fail_writing_log(const storage_error& e) {
         fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
     }
@@ -481,9 +413,10 @@ private:
 
     /// Starts the consensus core, once the cluster is known.
     void begin() {
-        transport_.set_cluster(membership_.cluster());
-        if (membership_.known().has_founders()) set_links();  // no more guests
-        if (membership_.follows_only() && !with_.copy_reported)
+        const member_start& with = recovery_.state();
+        links_.transport().set_cluster(membership_.cluster());
+        if (membership_.known().has_founders()) links_.follow(membership_.known());  // no more guests
+        if (membership_.follows_only() && !with.copy_reported)
             observe(report::level::warning, options_.directory +
                                                 " was emptied or replaced after the cluster was formed: " +
                                                 nodes_text(std::set{options_.id}) + " replicates but does not vote");
@@ -503,10 +436,10 @@ private:
         };
         callbacks.reconfigured = [this] { reconfigured(); };
         raft::initial_state initial =
-            membership_.initial(recovered_, with_.snapshot, rt_.random(), with_.configuration, std::move(logged_));
+            membership_.initial(recovery_.log(), with.snapshot, rt_.random(), with.configuration, recovery_.logged());
         // The only voter may have used later terms after this copy was made. If it used one again, its learners could
         // not tell its new entries from the lost ones.
-        if (with_.copy_reported && membership_.is_quorum({options_.id}) && !linked_.empty())
+        if (with.copy_reported && membership_.is_quorum({options_.id}) && !peers().empty())
             initial.hard = {initial.hard.term + terms_skipped + rt_.random() % terms_skipped, no_node};
         replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft, initial, std::move(callbacks));
         membership_.tell_all();
@@ -524,14 +457,12 @@ private:
     void roster_changed(bool committed) {
         const roster& known = membership_.known();
         if (known.is_removed()) return leave();
-        set_links();
-        for (const node_id peer : std::exchange(linked_, membership_.peers()))
-            if (!linked_.contains(peer)) forget(peer);
+        for (const node_id peer : links_.follow(known)) forget(peer);
         if (known.committed().value.is_voter(options_.id, identity().disk)) records_.forget_copy();
         if (!committed) return;
         records_.write(known.committed());
         if (!changes_.requests().empty()) changes_.turn_soon();
-        for (const node_id peer : linked_) membership_.notify(peer);
+        for (const node_id peer : peers()) membership_.notify(peer);
         changes_.invitations().reconfigured();
         const std::string roles = roles_text(known.committed().value);
         if (std::exchange(told_roles_, roles) != roles) observe(report::level::info, roles);
@@ -539,7 +470,6 @@ private:
 
     void forget(node_id peer) {
         if (callbacks_.peer_down) callbacks_.peer_down(peer);
-        heard_.erase(peer);
         changes_.forget(peer);
         membership_.forget(peer);
     }
@@ -580,22 +510,20 @@ private:
     // --- messages from other members ---------------------------------------------------------------------------------
 
     void received(node_id from, const shared_bytes& frame) {
-        auto envelope = decode_envelope(frame);
-        if (!envelope || envelope->group != options_.group) {
-            ++malformed_frames_;
-            return;
-        }
+        std::optional<envelope_body> body = links_.decode(frame);
+        if (!body) return;  // a peer whose messages cannot be read does not count as reachable
+        const auto* const change = std::get_if<member_message>(&*body);
         if (membership_.is_guest(from)) {
-            if (const auto notice = decode_member_message<members_notice>(frame)) membership_.handle(from, *notice);
+            if (change && std::holds_alternative<members_notice>(change->body)) received(from, change->body);
             return;
         }
-        heard_[from] = rt_.now();  // a peer whose messages cannot be read does not count as reachable
-        if (auto* m = std::get_if<raft::message>(&envelope->body)) received(from, std::move(*m));
-        else if (auto* query = std::get_if<founding_query>(&envelope->body)) membership_.handle(from, *query);
-        else if (auto* state = std::get_if<founding_state>(&envelope->body)) membership_.handle(from, *state);
-        else if (auto* digest = std::get_if<digest_report>(&envelope->body)) received(from, *digest);
-        else if (auto* change = std::get_if<member_message>(&envelope->body)) received(from, change->body);
-        else if (callbacks_.message) callbacks_.message(from, envelope->body);
+        links_.heard(from);
+        if (auto* m = std::get_if<raft::message>(&*body)) received(from, std::move(*m));
+        else if (auto* query = std::get_if<founding_query>(&*body)) membership_.handle(from, *query);
+        else if (auto* state = std::get_if<founding_state>(&*body)) membership_.handle(from, *state);
+        else if (auto* digest = std::get_if<digest_report>(&*body)) received(from, *digest);
+        else if (change) received(from, change->body);
+        else if (callbacks_.message) callbacks_.message(from, *body);
     }
 
     void received(node_id from, raft::message m) {
@@ -655,30 +583,23 @@ private:
     typename P::byte_streams& streams_;
     typename P::observer& observer_;
     member_callbacks callbacks_;
-    typename P::transport transport_;
+    member_links<P> links_;
     typename P::log_storage log_;
     membership membership_;
 
     started_handler started_;
-    time_point started_at_{};
-    member_start with_;
-    recovered_log recovered_;
     std::unique_ptr<replica_type> replica_;
     digest_watch digests_;
     rollback_watch rollbacks_;
-    std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
 
     member_records<runtime_type> records_;
+    member_recovery<runtime_type, typename P::log_storage> recovery_;
     member_changes<member, runtime_type> changes_;
-    logged_configurations<typename P::log_storage> scan_{log_};
-    std::vector<raft::configuration_at> logged_;  ///< the result of `scan_`, until the consensus core starts
-    std::set<node_id> linked_;                    ///< the peers, as the transport has them
     std::string told_roles_;
 
     timer_id tick_ = 0;
     bool turn_posted_ = false;
     bool told_no_majority_ = false;
-    std::uint64_t malformed_frames_ = 0;
     bool stopped_ = false;
     error_code failure_;
     lifetime alive_;

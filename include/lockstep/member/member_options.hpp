@@ -52,7 +52,8 @@ struct member_options {
     /// In place of `peers`: all founders, the same list on every node. It counts only for an empty state directory. A
     /// node that it omits waits to be added.
     std::vector<peer_address> founders{};
-    /// A name for a new cluster, which this node founds alone from its stored state. Each name acts once.
+    /// A name for a new cluster, which this node founds alone from its stored state. It does nothing in the
+    /// cluster that was founded under this name.
     std::string found_anew{};
 };
 

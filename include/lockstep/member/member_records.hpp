@@ -47,10 +47,16 @@ public:
     /// Durably replaces the file `members`, and then calls `done`, which may be empty.
     void write(const raft::configuration_at& committed, unique_function<void()> done = {}) {
         configure();
+        has_members_ = true;
         members_.add(committed, [this, done = std::move(done)](const result<>& written) {
             if (!written) failed_("members", written.error());
             else if (done) done();
         });
+    }
+    /// Stores the founders' addresses, unless a later configuration has been given to write() meanwhile.
+    void write_founders(const raft::configuration_at& founders, unique_function<void()> done) {
+        if (has_members_) done();
+        else write(founders, std::move(done));
     }
     /// Call once the present disk is a voter. The disk that the state was copied from can then never vote again.
     void forget_copy() {
@@ -75,6 +81,7 @@ private:
     unique_function<void(const std::string&, const error_code&)> failed_;
     node_identity identity_;  ///< `configured` is set ahead of the disk, so that no other write can undo it
     bool is_configured_ = false;
+    bool has_members_ = false;  ///< this run has begun to write the file `members`
 };
 
 }  // namespace lockstep

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -67,6 +68,14 @@ public:
         const raft::configuration founding = founding_configuration(record);
         committed_.value.voters = founding.voters;
         committed_.value.highest = founding.highest;
+    }
+
+    /// The founding configuration with the founders' addresses, if later starts would have no other source for them.
+    std::optional<raft::configuration_at> founders_to_store(const founding_record& record) const {
+        if (!has_founders() || has_changed()) return std::nullopt;
+        raft::configuration c = founding_configuration(record);
+        c.members = committed_.value.members;
+        return raft::configuration_at{{}, std::move(c)};
     }
 
     /// Takes a configuration that is known to be committed. Returns whether it is newer than the last one.

@@ -3,6 +3,8 @@
 
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/member_options.hpp>
+#include <lockstep/member/membership.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/roster.hpp>
 #include <lockstep/member/start_result.hpp>
@@ -47,6 +49,25 @@ start_result check_founders(const std::vector<peer_address>& founders) {
         if (!addresses.insert(founder.address).second) return wrong(founder.address + " is listed twice");
     }
     return {};
+}
+
+/// Why a node with these options cannot start on a state that belongs to no cluster.
+template <class Streams>
+start_result check_new_state(const member_options& options) {
+    if (options.found_anew.empty()) return check_founders<Streams>(options.founders);
+    return {errc::invalid_argument, options.directory + " belongs to no cluster, so it cannot found one anew",
+            start_option::found_anew};
+}
+
+/// Why a node with these options cannot start with this identity. `listed` are the node and its configured peers.
+template <class Streams>
+start_result check_identity(const member_options& options, const std::set<node_id>& listed,
+                            const node_identity& stored) {
+    if (!stored.founding) return check_new_state<Streams>(options);
+    if (stored.configured || !options.founders.empty() || !options.found_anew.empty()) return {};
+    std::string wrong = wrong_members_text(listed, *stored.founding, options.directory);
+    if (wrong.empty()) return {};
+    return {errc::wrong_cluster, std::move(wrong), start_option::peers};
 }
 
 /// Whether the cluster counts on this node's log, but the log is blank. A node writes to its log before it stores the

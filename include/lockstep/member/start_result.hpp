@@ -36,6 +36,7 @@ inline constexpr const char* new_state_advice = ". To use the directory again, g
 struct member_files {
     std::optional<raft::configuration_at> members;  ///< the newest committed configuration that the node knew
     std::optional<private_key> key;                 ///< only in a cluster with keys
+    bool key_is_for_join = false;                   ///< the key was made to join a cluster, not to found one
 };
 
 /// Whether the stored state shows no other member than this node.

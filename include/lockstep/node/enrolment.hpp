@@ -63,18 +63,30 @@ private:
         if (!join_.empty() && !invitation_)
             return refuse(errc::invalid_argument,
                           "expected HOST:PORT/ and 52 letters and digits, as the inviter printed them");
+        if (auto why = check_options(); why.code) return member_.refuse_start(std::move(why));
         if (files_->identity() && !invitation_) return finish(files_->identity()->node);
-        if (!invitation_ && member_.lists_founders())
-            return member_.refuse_start(
-                {errc::invalid_argument, "a new node with a list of founders needs an id", start_option::peers});
         if constexpr (member<P>::can_have_keys) {
             if (files_->identity()) return examine_established();
             if (files_->held().key) return enrol();
             if (auto why = check_addresses(); why.code) return member_.refuse_start(std::move(why));
-            work([key = streams_.new_key()](files_type& files) { return files.create(key); }, [this] { enrol(); });
+            work([key = streams_.new_key(),
+                  joins = invitation_.has_value()](files_type& files) { return files.create(key, joins); },
+                 [this] { enrol(); });
         } else {
             member_.refuse_start({errc::unsupported, "a node needs an id, unless its policies have secure streams"});
         }
+    }
+
+    start_result check_options() const {
+        const member_options& options = member_.options();
+        // The inviter would list this node's key, and hand it the members of the cluster that it has left.
+        if (invitation_ && !options.found_anew.empty())
+            return {errc::invalid_argument, "a node that founds a cluster anew takes no invitation",
+                    start_option::found_anew};
+        if (files_->identity() || invitation_) return {};
+        if (!options.found_anew.empty()) return check_new_state<typename P::byte_streams>(options);
+        if (options.founders.empty()) return {};
+        return {errc::invalid_argument, "a new node with a list of founders needs an id", start_option::peers};
     }
 
     start_result check_addresses() {
@@ -89,6 +101,10 @@ private:
     void enrol() {
         key_ = streams_.set_key(*files_->held().key);
         if (const auto& members = files_->held().members) return finish_as_listed(members->value);
+        if (!invitation_ && files_->held().key_is_for_join)
+            return refuse(errc::invalid_argument, "this node has begun to join a cluster: start it with an invitation "
+                                                  "again. To found a cluster instead, remove " +
+                                                      member_.options().directory);
         if (!invitation_) return finish(founder);
         if (auto why = check_addresses(); why.code) return member_.refuse_start(std::move(why));
         ask([this](const result<join_answer>& answer) {
@@ -107,7 +123,8 @@ private:
 
     /// The option `join` may stay in a service file, so an invitation that has ended does not keep a member from starting.
     void examine_established() {
-        const auto& [members, key] = files_->held();
+        const auto& members = files_->held().members;
+        const auto& key = files_->held().key;
         const auto start = [this] { finish(files_->identity()->node); };
         if (!members || !key) return refuse(errc::wrong_cluster, explain(join_answer{join_verdict::has_cluster}));
         for (const auto& [node, record] : members->value.members)

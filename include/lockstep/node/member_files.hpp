@@ -36,7 +36,8 @@ start_result read_member_files(FileSystem& fs, typename FileSystem::directory& s
     files = {};
     if (const auto key = storage::read_file(fs, state, key_file_name)) {
         auto& bytes = files.key.emplace().bytes;
-        if (key->size() != bytes.size()) return failed(key_file_name, errc::corrupt);
+        files.key_is_for_join = key->size() == bytes.size() + 1 && key->back() == std::byte{1};
+        if (key->size() != bytes.size() && !files.key_is_for_join) return failed(key_file_name, errc::corrupt);
         std::memcpy(bytes.data(), key->data(), bytes.size());
     } else if (key.error() != errc::not_found) {
         return failed(key_file_name, key.error());
@@ -56,8 +57,12 @@ result<> write_members(FileSystem& fs, typename FileSystem::directory& state, co
 
 /// Like every durable file, it gets the mode 0600.
 template <file_system FileSystem>
-result<> write_key(FileSystem& fs, typename FileSystem::directory& state, const private_key& key) {
-    return storage::replace_file_durably(fs, state, key_file_name, std::as_bytes(std::span(key.bytes)));
+result<> write_key(FileSystem& fs, typename FileSystem::directory& state, const private_key& key,
+                   bool for_join = false) {
+    byte_buffer bytes;
+    append_bytes(bytes, std::as_bytes(std::span(key.bytes)));
+    if (for_join) bytes.push_back(std::byte{1});
+    return storage::replace_file_durably(fs, state, key_file_name, byte_view(bytes));
 }
 
 }  // namespace lockstep

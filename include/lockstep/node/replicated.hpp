@@ -118,6 +118,7 @@ private:
         m.advertise = o.advertise;
         m.peers = o.peers;
         m.founders = o.founders;
+        m.found_anew = o.found_anew;
         m.group = o.group;
         m.raft = o.raft;
         m.turn_interval = o.formation_interval;
@@ -167,6 +168,7 @@ private:
     void state_opened(typename state_type::opened opened) {
         if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
         member_start with = opened.start();
+        if (founds_anew(with.identity, options_.found_anew)) with.copy_reported = false;  // the copy will vote
         if (with.copy_reported) observer_.observe({report::level::warning, std::move(opened.copied)});
         member_.open_log({}, [this, with = std::move(with)]() mutable { member_.start(std::move(with)); });
     }

@@ -43,6 +43,9 @@ struct replicated_options {
     /// In place of `peers`: all founders, the same list on every node. It counts only for an empty `directory`. A node
     /// that it omits waits to be added.
     std::vector<peer_address> founders{};
+    /// A name for a new cluster, which this node founds alone with everything that `directory` holds. For backups, and
+    /// after a lost majority. It may stay set: it does nothing in the cluster that was founded under this name.
+    std::string found_anew{};
 };
 
 }  // namespace lockstep

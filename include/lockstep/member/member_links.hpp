@@ -1,0 +1,97 @@
+// A member's transport: where it listens, which peers it links, and when each of them was last heard.
+#pragma once
+
+#include <lockstep/codec/envelope.hpp>
+#include <lockstep/concepts/policies.hpp>
+#include <lockstep/member/member_options.hpp>
+#include <lockstep/member/roster.hpp>
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// Runs on the event loop. All objects passed by reference must outlive it.
+template <member_policies P>
+class member_links {
+public:
+    member_links(const member_options& options, typename P::runtime& rt, typename P::byte_streams& streams)
+        : options_(options), rt_(rt), transport_(rt, streams) {}
+
+    typename P::transport& transport() noexcept { return transport_; }
+    const typename P::transport& transport() const noexcept { return transport_; }
+
+    /// The error that listening would give now.
+    start_result try_listen() {
+        if constexpr (requires { transport_.try_listen(options_.listen); })
+            if (!options_.listen.empty())
+                if (auto up = transport_.try_listen(options_.listen); !up) return cannot_listen(up.error());
+        return {};
+    }
+
+    start_result start(const hello& self, const roster& known, transport_callbacks callbacks) {
+        std::vector<peer_address> peers = known.peers();
+        for (const peer_address& peer : peers) linked_.insert(peer.node);
+        const result<> up = transport_.start(self, options_.listen, std::move(peers), std::move(callbacks));
+        return up ? start_result{} : cannot_listen(up.error());
+    }
+
+    /// Links the members of the roster, and no others. Returns the peers that were linked and are no more.
+    std::set<node_id> follow(const roster& known) {
+        if constexpr (changes_peers<typename P::transport>) transport_.set_peers(known.links());
+        std::set<node_id> gone = std::exchange(linked_, {});
+        for (const peer_address& peer : known.peers()) {
+            linked_.insert(peer.node);
+            gone.erase(peer.node);
+        }
+        for (const node_id peer : gone) heard_.erase(peer);
+        return gone;
+    }
+
+    bool send(node_id to, const envelope_body& message, channel on) {
+        return transport_.send(to, on, encode_envelope(options_.group, message));
+    }
+
+    /// Returns nothing for a frame that is no message of this group.
+    std::optional<envelope_body> decode(const shared_bytes& frame) {
+        auto decoded = decode_envelope(frame);
+        if (decoded && decoded->group == options_.group) return std::move(decoded->body);
+        ++malformed_frames_;
+        return std::nullopt;
+    }
+    std::uint64_t malformed_frames() const noexcept { return malformed_frames_; }
+
+    /// Call when the member begins to start, and then for each message that a peer sends.
+    void begin_silence() { started_at_ = rt_.now(); }
+    void heard(node_id peer) { heard_[peer] = rt_.now(); }
+
+    std::set<node_id> reachable() const {
+        std::set<node_id> nodes{options_.id};
+        for (const auto& [node, at] : heard_)
+            if (rt_.now() - at <= options_.raft.election_timeout_max) nodes.insert(node);
+        return nodes;
+    }
+    duration silence_of(node_id peer) const {
+        const auto last = heard_.find(peer);
+        return rt_.now() - (last == heard_.end() ? started_at_ : last->second);
+    }
+
+private:
+    start_result cannot_listen(const error_code& why) const {
+        return {why, "cannot listen on " + options_.listen + ": " + why.message(), start_option::listen};
+    }
+
+    const member_options& options_;
+    typename P::runtime& rt_;
+    typename P::transport transport_;
+    std::set<node_id> linked_;             ///< the peers, as the transport has them
+    std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
+    time_point started_at_{};
+    std::uint64_t malformed_frames_ = 0;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,227 @@
+// Prepares a member's stored state for the consensus core: opens the log, finds its configurations, gives up the vote
+// of a lost log, and stores the founding of a cluster. Each sequence of writes may end in a crash at any point.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/concepts/policies.hpp>
+#include <lockstep/member/logged_configurations.hpp>
+#include <lockstep/member/member_options.hpp>
+#include <lockstep/member/member_records.hpp>
+#include <lockstep/member/new_cluster.hpp>
+#include <lockstep/member/node_names.hpp>
+#include <lockstep/member/roster.hpp>
+#include <lockstep/member/start_checks.hpp>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+inline std::string storage_error_text(const storage_error& e) { return e.detail + " (" + e.code.message() + ")"; }
+
+struct member_recovery_callbacks {
+    unique_function<void(report)> observe;
+    unique_function<void(start_result)> refuse;              ///< the start has failed
+    unique_function<void(const storage_error&)> log_failed;  ///< store_founding() has failed
+};
+
+/// Runs on the event loop. All objects passed by reference must outlive it.
+template <runtime Runtime, log_storage LogStorage>
+class member_recovery {
+public:
+    member_recovery(const member_options& options, Runtime& rt, LogStorage& log, member_records<Runtime>& records,
+                    member_recovery_callbacks callbacks)
+        : options_(options), rt_(rt), log_(log), records_(records), callbacks_(std::move(callbacks)), scan_(log) {}
+    void stop() noexcept {
+        alive_.end();
+        scan_.stop();
+    }
+
+    /// Opens the log, and ignores its entries up to `base`.
+    void open_log(log_position base, unique_function<void()> opened) {
+        auto done = [this, base, opened = std::move(opened)](recovered_log recovered, const storage_error& error) {
+            if (error.code)
+                return callbacks_.refuse({error.code, "the Raft log cannot be opened: " + storage_error_text(error)});
+            recovered_ = std::move(recovered);
+            forget_before(recovered_, base);
+            opened();
+        };
+        log_.open(alive_.guard(std::move(done)));
+    }
+
+    /// Calls `ready` or refuses the start, perhaps inside this call. `key` belongs to the private key of `with`.
+    void start(member_start with, const public_key& key, unique_function<void()> ready) {
+        with_ = std::move(with);
+        key_ = key;
+        ready_ = std::move(ready);
+        records_.start(with_);
+        if (recovered_.torn_bytes > 0)
+            callbacks_.observe(
+                {report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
+                                             " bytes of an interrupted write at the end of the Raft log"});
+        if (!is_leaving_cluster() && has_lost_votes(identity(), recovered_)) return give_up_vote();
+        if (!records_.is_configured()) return scanned();
+        scan_.find(with_.snapshot.index + 1, recovered_.last_index,
+                   [this](start_result why, std::vector<raft::configuration_at> found) {
+                       if (why.code) return callbacks_.refuse(std::move(why));
+                       logged_ = std::move(found);
+                       scanned();
+                   });
+    }
+
+    // The state as it is when `ready` is called.
+    const recovered_log& log() const noexcept { return recovered_; }
+    const member_start& state() const noexcept { return with_; }
+    const public_key& key() const noexcept { return key_; }
+    /// The configurations of the log behind the snapshot.
+    const std::vector<raft::configuration_at>& logged() const noexcept { return logged_; }
+
+    /// Stores the founding record. Before that it writes to the log, so that a member's blank log always means a loss.
+    /// The write is a vote in term 0, which has no election. `founders` has the addresses that later starts need.
+    void store_founding(founding_record record, std::optional<raft::configuration_at> founders,
+                        unique_function<void()> done) {
+        auto adopt = [this, record = std::move(record), done = std::move(done)]() mutable {
+            node_identity changed = identity();
+            changed.founding = std::move(record);
+            records_.write(std::move(changed), std::move(done));
+        };
+        auto store = [this, founders = std::move(founders),
+                      adopt = std::move(adopt)](const storage_error& error) mutable {
+            if (error.code) callbacks_.log_failed(error);
+            else if (founders) records_.write_founders(*founders, std::move(adopt));
+            else adopt();
+        };
+        if (is_blank(recovered_)) log_.append({term{}, options_.id, {}}, alive_.guard(std::move(store)));
+        else store({});
+    }
+
+private:
+    const node_identity& identity() const noexcept { return records_.identity(); }
+    bool is_leaving_cluster() const { return founds_anew(identity(), options_.found_anew); }
+    std::string lost_log_text() const {
+        return "the Raft log of " + options_.directory + " is empty, although this node wrote to it";
+    }
+    template <class Id>
+    Id random_id() {
+        const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
+        return Id::from(rt_.random(), low);
+    }
+
+    void scanned() {
+        if (is_leaving_cluster()) leave_cluster();
+        else ready_();
+    }
+
+    /// Takes a new disk id, as a restored backup does, so that no member counts this node. The id is durable before
+    /// the log is written again.
+    void give_up_vote() {
+        if (lists_only_itself(identity(), with_.files))
+            return callbacks_.refuse({errc::corrupt, lost_log_text() + lost_state_advice});
+        node_identity changed = identity();
+        changed.copied_from = std::exchange(changed.disk, random_id<disk_id>());
+        records_.write(std::move(changed), [this] {
+            with_.copy_reported = true;
+            callbacks_.observe(
+                {report::level::warning, lost_log_text() + ": " + node_text(options_.id) +
+                                             " catches up with the other nodes and does not vote any more"});
+            ready_();
+        });
+    }
+
+    // --- found_anew: random cluster id ─► configuration entry ─► file `members` ─► named cluster id -------------------
+    // The first write keeps the forced entry from the old members. Until the last one, each start begins again.
+
+    void leave_cluster() {
+        if (is_blank(recovered_)) return callbacks_.refuse({errc::corrupt, lost_log_text(), start_option::found_anew});
+        const auto former = former_configurations();
+        const bool is_keyed = with_.files.key || former.rbegin()->second.keyed;
+        if (is_keyed && key_.empty())
+            return callbacks_.refuse(
+                {errc::unsupported,
+                 options_.directory + " belongs to a cluster with keys, which needs secure streams and the file `key`",
+                 start_option::found_anew});
+        const std::string address = reachable_address(options_);
+        if (address.size() > raft::address_bytes_max)
+            return callbacks_.refuse({errc::address_invalid, bad_address_text(options_.id), start_option::listen});
+        records_.configure();
+        write_cluster(
+            random_id<cluster_id>(),
+            [this, sole = sole_configuration({options_.id, address, key_}, identity().disk, former)] { force(sole); });
+    }
+
+    std::map<log_index, raft::configuration> former_configurations() const {
+        std::map<log_index, raft::configuration> all;
+        all[log_index{}] = founding_configuration(record());
+        for (const auto* c : {&with_.configuration, &with_.files.members})
+            if (*c) all[(*c)->index] = (*c)->value;
+        for (const raft::configuration_at& c : logged_) all[c.index] = c.value;
+        return all;
+    }
+
+    /// Appends the entry that no leader could write. The whole log before it counts as committed.
+    void force(const raft::configuration& sole) {
+        const log_position snapshot = with_.snapshot;
+        recovered_.term = std::max(recovered_.term, snapshot.term) + 1;
+        recovered_.voted_for = no_node;
+        if (!continues_from(recovered_, snapshot)) {
+            // The result can be ignored: if the reset fails, the append below fails too.
+            log_.reset(snapshot, recovered_.term, no_node, [](const storage_error&) {});
+            recovered_ = {recovered_.term, no_node, snapshot, {}, snapshot.index, 0};
+            logged_.clear();
+        }
+        const log_index index = ++recovered_.last_index;
+        recovered_.runs.push_back({index, recovered_.term});
+        logged_.push_back({index, sole});
+        const auto kind = static_cast<std::uint8_t>(raft::entry_kind::configuration);
+        log_.append({recovered_.term, no_node, {{index, recovered_.term, kind, raft::encode_configuration(sole)}}},
+                    alive_.guard([this](const storage_error& error) { forced(error); }));
+    }
+
+    void forced(const storage_error& error) {
+        if (error.code)
+            return callbacks_.refuse({error.code, "the Raft log cannot be written: " + storage_error_text(error)});
+        with_.files.members = logged_.back();
+        records_.write(logged_.back(), [this] {
+            write_cluster(named_cluster(record().cluster, options_.found_anew), [this] {
+                callbacks_.observe({report::level::warning,
+                                    node_text(options_.id) + " has founded a new cluster from " + options_.directory +
+                                        ", and is its only voter. The former members are refused"});
+                ready_();
+            });
+        });
+    }
+
+    const founding_record& record() const {
+        const auto& founding = identity().founding;
+        LOCKSTEP_ASSERT(founding.has_value());
+        return *founding;
+    }
+
+    /// The founders stay in the record, because the old entries are applied under them.
+    void write_cluster(cluster_id cluster, unique_function<void()> done) {
+        node_identity changed = identity();
+        changed.founding = founding_record{cluster, record().members};
+        changed.copied_from = {};
+        records_.write(std::move(changed), std::move(done));
+    }
+
+    const member_options& options_;
+    Runtime& rt_;
+    LogStorage& log_;
+    member_records<Runtime>& records_;
+    member_recovery_callbacks callbacks_;
+    logged_configurations<LogStorage> scan_;
+
+    recovered_log recovered_;
+    member_start with_;
+    public_key key_;
+    std::vector<raft::configuration_at> logged_;
+    unique_function<void()> ready_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep
