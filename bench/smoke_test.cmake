@@ -65,10 +65,11 @@ foreach(at RANGE 3)
 endforeach()
 
 foreach(at RANGE 1)
-    foreach(key name turns clear_us tls_us percent)
+    foreach(key name turns clear_us tls_us percent clear_cpu_us tls_cpu_us cpu_percent)
         string(JSON ${key} GET "${said}" tls ${at} ${key})
     endforeach()
     check([[turns GREATER 0 AND clear_us GREATER 0 AND tls_us GREATER 0]])
+    check([[clear_cpu_us GREATER 0 AND tls_cpu_us GREATER 0]])
 endforeach()
 
 file(READ ${plot} drawn)

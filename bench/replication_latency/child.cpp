@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <ctime>
 #include <utility>
 
 namespace bench {
@@ -103,6 +104,18 @@ std::string child::line(clock::duration limit) {
 
 bool child::has_line(clock::duration limit) {
     return buffer_.find('\n') != std::string::npos || wait_readable(from_, limit);
+}
+
+double cpu_us_of(const std::vector<std::unique_ptr<child>>& children) {
+    double all = 0;
+    for (const auto& each : children) {
+        clockid_t id{};
+        timespec used{};
+        if (::clock_getcpuclockid(each->pid(), &id) != 0 || ::clock_gettime(id, &used) != 0)
+            throw failure("cannot read the processor time of a node");
+        all += microseconds(std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec));
+    }
+    return all;
 }
 
 std::vector<int> free_ports(std::size_t count) {

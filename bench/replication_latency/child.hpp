@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,9 @@ private:
     int from_ = -1;
     std::string buffer_;
 };
+
+/// The processor time that these processes have used so far, in microseconds.
+double cpu_us_of(const std::vector<std::unique_ptr<child>>& children);
 
 /// Makes the next wait after SIGINT or SIGTERM throw `failure`, so that destructors clean up processes and files.
 void catch_interrupts();

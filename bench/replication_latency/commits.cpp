@@ -2,6 +2,7 @@
 
 #include <boost/json/parse.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -56,6 +57,8 @@ public:
             for (std::string said; said != "linked";) said = node->line(30s);
     }
 
+    double cpu_us() const { return cpu_us_of(nodes_); }
+
 private:
     static std::string address(int port) { return "127.0.0.1:" + std::to_string(port); }
 
@@ -97,7 +100,10 @@ tls_cost measure_tls_commit(std::string name, std::size_t turns, clock::duration
     commit_cluster cluster(directory);
     return in_turns(std::move(name), turns, [&](bool encrypted) {
         cluster.relink(encrypted);
-        return boost::json::parse(cluster.run(1, time)).at("p50_us").to_number<double>();
+        const double cpu_before = cluster.cpu_us();
+        const auto said = boost::json::parse(cluster.run(1, time));
+        const double commits = said.at("per_second").to_number<double>() * microseconds(time) / 1e6;
+        return effort{said.at("p50_us").to_number<double>(), (cluster.cpu_us() - cpu_before) / std::max(commits, 1.0)};
     });
 }
 

@@ -40,6 +40,7 @@ public:
     }
 
     const std::filesystem::path& root(std::size_t node) const { return roots_[node]; }
+    double cpu_us() const { return cpu_us_of(nodes_); }
 
     boost::json::object status(std::size_t node) {
         nodes_[node]->tell("status");
@@ -162,6 +163,7 @@ public:
         for (std::size_t k = 0; k < wanted_.files; ++k)
             contents.emplace(std::to_string(number) + "-" + std::to_string(k), fresh_bytes(wanted_.bytes, random_));
         arrivals_->expect(origin, contents);
+        const double cpu_before = cluster_.cpu_us();
         std::optional<clock::time_point> closed;
         for (const auto& [name, bytes] : contents) {
             write_file(cluster_.root(origin) / directory_ / name, bytes);
@@ -179,15 +181,15 @@ public:
         }
         result.outcome = case_result::measured_text;
         result.why.clear();
-        last_us_ = microseconds(*arrived - *closed);
-        times_.add(last_us_);
+        last_ = {microseconds(*arrived - *closed), cluster_.cpu_us() - cpu_before};
+        times_.add(last_.us);
         if (wanted_.bytes >= removed_from) clear(origin, contents);
         cluster_.barrier(origin);
         return true;
     }
 
     samples& times() noexcept { return times_; }
-    double last_us() const noexcept { return last_us_; }
+    effort last() const noexcept { return last_; }
 
 private:
     static std::string directory_name(std::string name) { return name.substr(name.find('/') + 1); }
@@ -202,7 +204,7 @@ private:
     std::string directory_;
     std::optional<arrivals> arrivals_;
     samples times_;
-    double last_us_ = 0;
+    effort last_;
 };
 
 }  // namespace
@@ -264,7 +266,7 @@ tls_cost measure_tls_file(std::string name, std::size_t turns, std::size_t bytes
         case_result r;
         if (!run.sample(static_cast<int>(run.times().count()), r))
             throw failure(wanted.name + ": " + r.outcome + ": " + r.why);
-        return run.last_us();
+        return run.last();
     });
 }
 

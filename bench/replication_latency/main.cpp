@@ -80,7 +80,7 @@ std::vector<Case> chosen(std::vector<Case> cases, const std::string& group, cons
 struct tls_case {
     std::string name;
     std::size_t bytes = 0;  ///< of a file; 0 for a commit
-    std::size_t turns = 0;
+    std::size_t turns = 0;  ///< a slow machine makes fewer: see in_turns()
 };
 
 std::vector<tls_case> tls_cases(bool quick) {

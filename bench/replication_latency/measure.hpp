@@ -91,23 +91,48 @@ struct case_result {
     static constexpr const char* not_yet_text = "not replicated yet";
 };
 
+/// What one commit or one file took.
+struct effort {
+    double us = 0;
+    double cpu_us = 0;  ///< processor time of all nodes together
+};
+
 /// One case, measured with clear and with encrypted links in turns.
 struct tls_cost {
     std::string name;  ///< the name that --only accepts
     std::size_t turns = 0;
-    double clear_us = 0;  ///< the median of its turns
-    double tls_us = 0;
-    double percent() const { return 100 * (tls_us / clear_us - 1); }
+    effort clear;  ///< the medians of its turns
+    effort tls;
+    double percent() const { return 100 * (tls.us / clear.us - 1); }
+    double cpu_percent() const { return 100 * (tls.cpu_us / clear.cpu_us - 1); }
 };
 
-/// Calls `sample(encrypted)`, which returns microseconds, `turns` times for each kind of link. The kinds take turns in
-/// going first, so that a drift of the machine's speed affects both alike.
+/// The time for the turns of one case. Without SHA instructions, a turn with large files takes most of a minute.
+inline constexpr auto turns_time_max = std::chrono::seconds(120);
+
+/// Calls `sample(encrypted)`, which returns an effort, up to `turns_max` times for each kind of link. The kinds take
+/// turns in going first, so that a drift of the machine's speed affects both alike. A further turn begins only if the
+/// average turn still fits into `turns_time_max`.
 template <class Sample>
-tls_cost in_turns(std::string name, std::size_t turns, Sample sample) {
-    samples clear, tls;
-    for (std::size_t turn = 0; turn < turns; ++turn)
-        for (const bool encrypted : {turn % 2 == 0, turn % 2 != 0}) (encrypted ? tls : clear).add(sample(encrypted));
-    return {std::move(name), turns, clear.percentile(50), tls.percentile(50)};
+tls_cost in_turns(std::string name, std::size_t turns_max, Sample sample) {
+    struct efforts {
+        samples us, cpu_us;
+        effort median() { return {us.percentile(50), cpu_us.percentile(50)}; }
+    } clear, tls;
+    const auto began = clock::now();
+    std::size_t turns = 0;
+    while (turns < turns_max) {
+        for (const bool encrypted : {turns % 2 == 0, turns % 2 != 0}) {
+            const effort took = sample(encrypted);
+            efforts& all = encrypted ? tls : clear;
+            all.us.add(took.us);
+            all.cpu_us.add(took.cpu_us);
+        }
+        ++turns;
+        const auto spent = clock::now() - began;
+        if (spent + spent / static_cast<clock::rep>(turns) > turns_time_max) break;
+    }
+    return {std::move(name), turns, clear.median(), tls.median()};
 }
 
 struct expectation {

@@ -44,6 +44,18 @@ void add_cases(std::string& out, const char* title, const char* rate, const std:
     out += "\n";
 }
 
+void add_tls_costs(std::string& out, const std::vector<tls_cost>& costs) {
+    if (costs.empty()) return;
+    out += "the cost of encryption, with clear and TLS links in turns; CPU is that of all nodes\n" +
+           print("  %-15s%8s %9s %9s %9s %11s %9s %9s\n", "case", "turns", "clear", "TLS", "cost", "CPU clear",
+                 "CPU TLS", "cost");
+    for (const auto& c : costs)
+        out += print("  %-15s%8zu %9s %9s %+7.1f %% %11s %9s %+7.1f %%\n", c.name.c_str(), c.turns,
+                     time_text(c.clear.us).c_str(), time_text(c.tls.us).c_str(), c.percent(),
+                     time_text(c.clear.cpu_us).c_str(), time_text(c.tls.cpu_us).c_str(), c.cpu_percent());
+    out += "\n";
+}
+
 boost::json::object to_object(const case_result& r) {
     boost::json::object floor{{"fdatasync_us", r.floor.fdatasync_us}, {"round_trip_us", r.floor.round_trip_us}};
     if (r.files > 0) floor["three_renames_us"] = r.floor.renames_us;
@@ -79,14 +91,7 @@ std::string to_table(const report& r) {
                             r.directory.c_str(), r.file_system.c_str());
     add_cases(out, "commits of 256-byte entries, from proposing to applied on the leader", "commits/s", r.commits);
     add_cases(out, "files, from the close of the first to the same bytes on the last node", "files/s", r.files);
-    if (!r.tls.empty()) {
-        out += "the cost of encryption, with clear and TLS links in turns\n" +
-               print("  %-15s%8s %9s %9s %9s\n", "case", "turns", "clear", "TLS", "cost");
-        for (const auto& c : r.tls)
-            out += print("  %-15s%8zu %9s %9s %+7.1f %%\n", c.name.c_str(), c.turns, time_text(c.clear_us).c_str(),
-                         time_text(c.tls_us).c_str(), c.percent());
-        out += "\n";
-    }
+    add_tls_costs(out, r.tls);
     if (!r.expectations.empty()) out += "expected\n";
     for (const auto& e : r.expectations) {
         out +=
@@ -104,9 +109,12 @@ std::string to_json(const report& r) {
     for (const auto& c : r.tls)
         tls.push_back(boost::json::object{{"name", c.name},
                                           {"turns", c.turns},
-                                          {"clear_us", c.clear_us},
-                                          {"tls_us", c.tls_us},
-                                          {"percent", c.percent()}});
+                                          {"clear_us", c.clear.us},
+                                          {"tls_us", c.tls.us},
+                                          {"percent", c.percent()},
+                                          {"clear_cpu_us", c.clear.cpu_us},
+                                          {"tls_cpu_us", c.tls.cpu_us},
+                                          {"cpu_percent", c.cpu_percent()}});
     for (const auto& e : r.expectations)
         expectations.push_back(boost::json::object{
             {"what", e.what},
