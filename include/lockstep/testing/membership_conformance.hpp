@@ -7,12 +7,8 @@
 // check_membership<Fixture>(args...) creates fixtures from args, and returns one line per failure.
 #pragma once
 
-#include <lockstep/base/time.hpp>
-#include <lockstep/testing/fixture.hpp>
-#include <lockstep/testing/watched_transport.hpp>
+#include <lockstep/testing/transport_harness.hpp>
 
-#include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,56 +17,43 @@
 namespace lockstep::testing {
 
 template <class Fixture>
-class membership_check {
+class membership_check : transport_harness<Fixture> {
     static_assert(carries_joins<typename Fixture::transport>);
+    using harness = transport_harness<Fixture>;
+    using harness::expect, harness::wait, harness::pass, harness::address, harness::fixture_, harness::machines_;
+    using typename harness::machine;
 
 public:
-    explicit membership_check(fixture_maker<Fixture> fixtures) : make_(std::move(fixtures)) {}
+    explicit membership_check(fixture_maker<Fixture> fixtures) : harness(std::move(fixtures)) {}
     std::vector<std::string> run() {
         for (const bool keyed : {false, true}) {
             keyed_ = keyed;
-            run("a peer is added and removed", [](auto& c) { c.add_and_remove(); });
-            run("a peer gets an address, and then another", [](auto& c) { c.addresses(); });
-            run("a node above the highest id is not told that it was removed", [](auto& c) { c.too_new(); });
-            run("a peer with an old log format is refused", [](auto& c) { c.old_format(); });
-            run("peers change inside a callback", [](auto& c) { c.change_inside(); });
+            test("a peer is added and removed", [this] { add_and_remove(); });
+            test("a peer gets an address, and then another", [this] { addresses(); });
+            test("a node above the highest id is not told that it was removed", [this] { too_new(); });
+            test("a peer with an old log format is refused", [this] { old_format(); });
+            test("peers change inside a callback", [this] { change_inside(); });
         }
-        run("another key is neither dialled nor admitted", [](auto& c) { c.other_key(); });
-        run("a member cannot pass for another", [](auto& c) { c.other_id(); });
-        run("an open cluster gets keys", [](auto& c) { c.gets_keys(); });
-        run("a join request is answered later", [](auto& c) { c.join(); });
-        run("a join request goes only to the inviter's key", [](auto& c) { c.wrong_inviter(); });
-        return std::move(failures_);
+        test("another key is neither dialled nor admitted", [this] { other_key(); });
+        test("a member cannot pass for another", [this] { other_id(); });
+        test("an open cluster gets keys", [this] { gets_keys(); });
+        test("a join request is answered later", [this] { join(); });
+        test("a join request goes only to the inviter's key", [this] { wrong_inviter(); });
+        return this->take_failures();
     }
 
 private:
-    using machine = watched_transport<typename Fixture::transport>;
     using ids = std::vector<std::uint64_t>;
-    static constexpr duration patience = std::chrono::seconds(20);
-    static constexpr duration moment = std::chrono::milliseconds(200);
 
-    template <class Check>
-    void run(const std::string& name, Check check) {
-        name_ = (keyed_ ? "with keys: " : "open: ") + name;
-        fixture_ = make_();
-        for (std::uint64_t id = 1; id <= 3; ++id) machines_[id].link = fixture_->make(node_id(id));
-        check(*this);
-        machines_.clear();
-        fixture_ = nullptr;
-    }
-    bool expect(bool held, const char* what) {
-        if (!held) failures_.push_back(name_ + ": " + what);
-        return held;
-    }
-    template <class Predicate>
-    bool wait(Predicate p, const char* otherwise) {
-        return expect(fixture_->drive(p, patience), otherwise);
-    }
-    void pass() {
-        fixture_->drive([] { return false; }, moment);
+    /// Makes all three machines first, since each list of peers needs their keys.
+    template <class Body>
+    void test(const std::string& name, Body body) {
+        harness::test((keyed_ ? "with keys: " : "open: ") + name, [&] {
+            for (std::uint64_t id = 1; id <= 3; ++id) machines_[id].link = fixture_->make(node_id(id));
+            body();
+        });
     }
 
-    std::string address(std::uint64_t id) { return fixture_->address(node_id(id)); }
     public_key key(std::uint64_t id) { return fixture_->key(node_id(id)); }
     peer_list listing(const ids& peers) {
         peer_list list{{}, keyed_, node_id(3), first_log_format};
@@ -86,12 +69,12 @@ private:
     }
     /// Sends frames until one arrives.
     bool carries(std::uint64_t from, std::uint64_t to, channel on = channel::control) {
-        const std::size_t before = machines_[to].frames.size();
+        const std::size_t before = machines_[to].received();
         bool sent = false;
         return wait(
             [&] {
                 sent = sent || machines_[from].link->send(node_id(to), on, shared_bytes::copy_of("frame"));
-                return machines_[to].frames.size() > before;
+                return machines_[to].received() > before;
             },
             "a frame did not arrive");
     }
@@ -102,7 +85,7 @@ private:
         a.link->set_peers(listing({1, 2, 3}));
         machine& b = start(2, listing({1}));
         if (!carries(1, 2) || !carries(2, 1) || !carries(2, 1, channel::bulk) || !carries(1, 3)) return;
-        const std::size_t frames = a.frames.size();
+        const std::size_t frames = a.received();
         b.link->send(node_id(1), channel::control, shared_bytes::copy_of("late"));
         b.link->send(node_id(1), channel::bulk, shared_bytes::copy_of("late"));
         a.link->set_peers(listing({1, 3}));
@@ -110,7 +93,7 @@ private:
         expect(!a.link->send(node_id(2), channel::control, {}), "send() took a frame for the removed peer");
         if (!wait([&] { return !b.removed_by.empty() && !a.lost.empty(); }, "the removal was not reported")) return;
         expect(b.removed_by[0] == node_id(1) && !b.reaches(1), "the removed peer is still connected");
-        expect(a.frames.size() == frames, "a frame of the removed peer was delivered");
+        expect(a.received() == frames, "a frame of the removed peer was delivered");
         expect(a.lost == std::vector{node_id(2)} && c.lost.empty(), "another peer was disconnected");
     }
 
@@ -241,11 +224,6 @@ private:
         expect(a.joins.empty(), "a request arrived");
     }
 
-    std::string name_;
-    std::vector<std::string> failures_;
-    fixture_maker<Fixture> make_;
-    std::unique_ptr<Fixture> fixture_;
-    std::map<std::uint64_t, machine> machines_;
     bool keyed_ = false;
 };
 

@@ -9,14 +9,10 @@
 // check_transport<Fixture>(args...) creates fixtures from args, and returns one line per failure.
 #pragma once
 
-#include <lockstep/base/time.hpp>
 #include <lockstep/concepts/transport.hpp>
-#include <lockstep/testing/fixture.hpp>
+#include <lockstep/testing/transport_harness.hpp>
 
-#include <algorithm>
-#include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,68 +20,35 @@
 namespace lockstep::testing {
 
 template <class Fixture>
-class transport_check {
-    using transport_type = typename Fixture::transport;
-    static_assert(transport<transport_type>);
+class transport_check : transport_harness<Fixture> {
+    static_assert(transport<typename Fixture::transport>);
+    using harness = transport_harness<Fixture>;
+    using harness::test, harness::expect, harness::wait, harness::pass, harness::address, harness::fixture_,
+        harness::machines_;
+    using typename harness::machine;
 
 public:
-    explicit transport_check(fixture_maker<Fixture> fixtures) : make_(std::move(fixtures)) {}
+    explicit transport_check(fixture_maker<Fixture> fixtures) : harness(std::move(fixtures)) {}
     std::vector<std::string> run() {
-        run("frames arrive completely and in order", [](auto& c) { c.exchange(); });
-        run("`connected` is called before the first frame", [](auto& c) { c.introduction(); });
-        run("a full queue drops frames", [](auto& c) { c.full_queue(); });
-        run("frames arrive in order on both channels", [](auto& c) { c.both_channels(); });
-        run("a full bulk queue refuses frames and reports when there is room", [](auto& c) { c.full_bulk(); });
-        run("control does not wait for bulk", [](auto& c) { c.control_first(); });
-        run("sending to unknown or unconnected peers fails", [](auto& c) { c.nobody(); });
-        run("connecting to the address of another node", [](auto& c) { c.wrong_node(); });
-        run("connecting to a node of another cluster", [](auto& c) { c.other_cluster(); });
-        run("a connection from a node that is not a peer", [](auto& c) { c.not_a_peer(); });
-        run("a peer that stops and returns", [](auto& c) { c.back_again(); });
-        run("listening on an address in use", [](auto& c) { c.address_in_use(); });
-        run("stopping and destroying in a callback", [](auto& c) { c.stop_inside(); });
-        return std::move(failures_);
+        test("frames arrive completely and in order", [this] { exchange(); });
+        test("`connected` is called before the first frame", [this] { introduction(); });
+        test("a full queue drops frames", [this] { full_queue(); });
+        test("frames arrive in order on both channels", [this] { both_channels(); });
+        test("a full bulk queue refuses frames and reports when there is room", [this] { full_bulk(); });
+        test("control does not wait for bulk", [this] { control_first(); });
+        test("sending to unknown or unconnected peers fails", [this] { nobody(); });
+        test("connecting to the address of another node", [this] { wrong_node(); });
+        test("connecting to a node of another cluster", [this] { other_cluster(); });
+        test("a connection from a node that is not a peer", [this] { not_a_peer(); });
+        test("a peer that stops and returns", [this] { back_again(); });
+        test("listening on an address in use", [this] { address_in_use(); });
+        test("stopping and destroying in a callback", [this] { stop_inside(); });
+        return this->take_failures();
     }
 
 private:
     static constexpr channel control = channel::control;
     static constexpr channel bulk = channel::bulk;
-    static constexpr duration patience = std::chrono::seconds(20);
-    static constexpr duration moment = std::chrono::milliseconds(300);
-
-    /// A transport and everything that it has reported.
-    struct machine {
-        std::unique_ptr<transport_type> link;
-        std::vector<std::pair<node_id, shared_bytes>> frames;  ///< received on the control channel
-        std::vector<std::pair<node_id, shared_bytes>> bulk;
-        std::size_t drained = 0;
-        std::function<void(node_id)> on_drained;
-        std::vector<hello> hellos;
-        std::vector<node_id> lost;
-        std::vector<std::string> problems;
-        std::vector<node_id> foreign;
-        bool frame_from_stranger = false;
-    };
-
-    template <class Check>
-    void run(std::string name, Check check) {
-        name_ = std::move(name);
-        fixture_ = make_();
-        check(*this);
-        machines_.clear();
-        fixture_ = nullptr;
-    }
-    bool expect(bool held, const char* what) {
-        if (!held) failures_.push_back(name_ + ": " + what);
-        return held;
-    }
-    template <class Predicate>
-    bool wait(Predicate p) {
-        return fixture_->drive(p, patience);
-    }
-    void pass(duration time) {
-        fixture_->drive([] { return false; }, time);
-    }
 
     static hello identity(std::uint64_t id, std::uint64_t cluster) {
         return {node_id(id), disk_id::from(id, 77), cluster ? cluster_id::from(cluster, cluster) : cluster_id()};
@@ -99,30 +62,14 @@ private:
         m = machine();
         m.link = fixture_->make(node_id(id));
         std::vector<peer_address> list;
-        for (const auto p : peers)
-            list.push_back({node_id(p), elsewhere.contains(p) ? elsewhere[p] : fixture_->address(node_id(p))});
-        transport_callbacks c;
-        c.frame = [&m](node_id from, channel on, shared_bytes f) {
-            bool introduced = false;
-            for (const auto& h : m.hellos) introduced |= h.node == from;
-            m.frame_from_stranger |= !introduced;
-            (on == bulk ? m.bulk : m.frames).emplace_back(from, std::move(f));
-        };
-        c.drained = [&m](node_id n) {
-            ++m.drained;
-            if (m.on_drained) m.on_drained(n);
-        };
-        c.connected = [&m](const hello& h) { m.hellos.push_back(h); };
-        c.disconnected = [&m](node_id n) { m.lost.push_back(n); };
-        c.problem = [&m](std::string text) { m.problems.push_back(std::move(text)); };
-        c.another_cluster = [&m](node_id n) { m.foreign.push_back(n); };
-        const auto started = m.link->start(identity(id, cluster), fixture_->address(node_id(id)), list, std::move(c));
+        for (const auto p : peers) list.push_back({node_id(p), elsewhere.contains(p) ? elsewhere[p] : address(p)});
+        const auto started = m.link->start(identity(id, cluster), address(id), list, m.callbacks());
         expect(started.has_value(), "start failed");
         return m;
     }
     bool connected(std::uint64_t from, std::uint64_t to) {
-        return expect(wait([&] { return machines_[from].link->is_connected(node_id(to), control); }),
-                      "the connection was not made");
+        return wait([&] { return machines_[from].link->is_connected(node_id(to), control); },
+                    "the connection was not made");
     }
 
     /// Connects the bulk channel: the first frame is refused and starts the connection.
@@ -130,7 +77,7 @@ private:
         machine& m = machines_[from];
         const std::size_t before = m.drained;
         expect(!m.link->send(node_id(to), bulk, numbered(0, 1)), "bulk was connected before the first frame");
-        const bool told = expect(wait([&] { return m.drained > before; }), "`drained` was not called");
+        const bool told = wait([&] { return m.drained > before; }, "`drained` was not called");
         return told && expect(m.link->is_connected(node_id(to), bulk), "bulk is not connected");
     }
 
@@ -151,13 +98,13 @@ private:
             expect(b.link->send(node_id(1), control, numbered(i + 1, i % 100)), "send() refused a frame");
         }
         expect(a.frames.empty() && b.frames.empty(), "a callback ran inside send()");
-        expect(wait([&] { return a.frames.size() >= count && b.frames.size() >= count; }), "not all frames arrived");
+        wait([&] { return a.frames.size() >= count && b.frames.size() >= count; }, "not all frames arrived");
         bool right = a.frames.size() == count && b.frames.size() == count;
         for (std::size_t i = 0; right && i < count; ++i)
             right = b.frames[i].first == node_id(1) && b.frames[i].second == numbered(i, size(i)) &&
                     a.frames[i].first == node_id(2) && a.frames[i].second == numbered(i + 1, i % 100);
         expect(right, "different frames arrived");
-        expect(wait([&] { return a.link->queued_bytes(node_id(2), control) == 0; }), "the queue does not become empty");
+        wait([&] { return a.link->queued_bytes(node_id(2), control) == 0; }, "the queue does not become empty");
         expect(a.link->counters().frames_sent == count, "wrong count of sent frames");
         expect(b.link->counters().frames_received == count, "wrong count of received frames");
     }
@@ -167,11 +114,11 @@ private:
         machine& b = start(2, {1}, 5);
         if (!connected(1, 2) || !connected(2, 1)) return;
         a.link->send(node_id(2), control, numbered(1, 10));
-        if (!expect(wait([&] { return !b.frames.empty(); }), "the frame did not arrive")) return;
+        if (!wait([&] { return !b.frames.empty(); }, "the frame did not arrive")) return;
         expect(!b.frame_from_stranger, "a frame arrived before `connected` was called");
         if (!bulk_connected(2, 1)) return;
         expect(b.link->send(node_id(1), bulk, numbered(1, 10)), "send() refused a frame");
-        if (!expect(wait([&] { return !a.bulk.empty(); }), "the frame did not arrive")) return;
+        if (!wait([&] { return !a.bulk.empty(); }, "the frame did not arrive")) return;
         expect(!a.frame_from_stranger, "a frame arrived on bulk before `connected` was called");
         expect(a.hellos.size() <= 2 && b.hellos.size() <= 2, "`connected` was called for bulk");
         expect(b.hellos.front() == identity(1, 0), "wrong hello of node 1");
@@ -189,7 +136,7 @@ private:
         expect(a.link->queued_bytes(node_id(2), control) <= sent * frame.size(),
                "queued_bytes() is larger than the sent frames");
         expect(a.link->counters().frames_dropped == 1, "the dropped frame was not counted");
-        expect(wait([&] { return b.frames.size() >= sent; }), "a frame that send() accepted was lost");
+        wait([&] { return b.frames.size() >= sent; }, "a frame that send() accepted was lost");
         expect(a.link->send(node_id(2), control, frame), "the queue stays full");
     }
 
@@ -216,13 +163,13 @@ private:
             if (controls < 200 && a.link->send(node_id(2), control, numbered(controls, controls))) ++controls;
             return b.bulk.size() >= count && b.frames.size() >= 200;
         };
-        if (!expect(wait(done), "not all frames arrived")) return;
+        if (!wait(done, "not all frames arrived")) return;
         bool right = b.bulk.size() == count && b.frames.size() == 200;
         for (std::size_t i = 0; right && i < count; ++i)
             right = b.bulk[i].first == node_id(1) && b.bulk[i].second == frames[i];
         for (std::size_t i = 0; right && i < 200; ++i) right = b.frames[i].second == numbered(i, i);
         expect(right, "different frames arrived");
-        expect(wait([&] { return a.link->queued_bytes(node_id(2), bulk) == 0; }), "the queue does not become empty");
+        wait([&] { return a.link->queued_bytes(node_id(2), bulk) == 0; }, "the queue does not become empty");
         std::size_t payloads = 0;
         for (const auto& f : b.bulk) payloads += f.second.size();
         const transport_counters out = a.link->counters(), in = b.link->counters();
@@ -251,11 +198,11 @@ private:
         expect(a.link->send(node_id(2), control, frame), "a full bulk queue blocks control");
         std::size_t left = full;
         a.on_drained = [&](node_id to) { left = a.link->queued_bytes(to, bulk); };
-        expect(wait([&] { return a.drained == 2; }), "`drained` was not called");
+        wait([&] { return a.drained == 2; }, "`drained` was not called");
         expect(left <= full / 2, "`drained` was called while the queue was more than half full");
-        expect(wait([&] { return b.bulk.size() >= sent; }), "a frame that send() accepted was lost");
+        wait([&] { return b.bulk.size() >= sent; }, "a frame that send() accepted was lost");
         expect(a.link->send(node_id(2), bulk, frame), "the queue stays full");
-        pass(moment);
+        pass();
         expect(a.drained == 2, "`drained` was called again without a refused frame");
     }
 
@@ -265,9 +212,9 @@ private:
         if (!connected(1, 2) || !bulk_connected(1, 2)) return;
         const std::size_t sent = fill_bulk(numbered(1, 1u << 20));
         expect(a.link->send(node_id(2), control, numbered(1, 100)), "a full bulk queue blocks control");
-        expect(wait([&] { return !b.frames.empty(); }), "the frame did not arrive");
+        wait([&] { return !b.frames.empty(); }, "the frame did not arrive");
         expect(b.bulk.size() < sent / 2, "control waited for the bulk frames");
-        expect(wait([&] { return b.bulk.size() == sent; }), "a frame that send() accepted was lost");
+        wait([&] { return b.bulk.size() == sent; }, "a frame that send() accepted was lost");
     }
 
     void nobody() {
@@ -279,7 +226,7 @@ private:
         expect(a.link->counters().frames_dropped == 4, "wrong count of dropped frames");
         expect(!a.link->is_connected(node_id(2), bulk) && !a.link->is_connected(node_id(3), bulk),
                "bulk is connected to an unreachable peer");
-        pass(moment);
+        pass();
         expect(a.drained == 0, "`drained` was called for an unreachable peer");
         expect(!a.link->is_connected(node_id(2), control), "connected to an unreachable peer");
         expect(a.link->queued_bytes(node_id(2), control) == 0, "frames are queued for an unreachable peer");
@@ -287,10 +234,10 @@ private:
 
     void wrong_node() {
         start(3, {1});
-        machine& a = start(1, {2, 3}, 0, {{2, fixture_->address(node_id(3))}});
+        machine& a = start(1, {2, 3}, 0, {{2, address(3)}});
         if (!connected(1, 3)) return;
-        expect(wait([&] { return !a.problems.empty(); }), "`problem` was not called");
-        pass(moment);
+        wait([&] { return !a.problems.empty(); }, "`problem` was not called");
+        pass();
         expect(!a.link->is_connected(node_id(2), control), "connected to the wrong node");
         expect(a.problems.size() == 1, "the problem was reported more than once");
         expect(a.link->counters().rejected > 0, "the rejected connection was not counted");
@@ -299,12 +246,12 @@ private:
     void other_cluster() {
         machine& a = start(1, {2}, 4);
         machine& b = start(2, {1}, 5);
-        expect(wait([&] { return !a.problems.empty() && !b.problems.empty(); }), "`problem` was not called");
-        pass(moment);
+        wait([&] { return !a.problems.empty() && !b.problems.empty(); }, "`problem` was not called");
+        pass();
         const bool met = a.link->is_connected(node_id(2), control) || b.link->is_connected(node_id(1), control);
         expect(!met, "connected to another cluster");
         expect(a.hellos.empty() && b.hellos.empty(), "`connected` was called for a node of another cluster");
-        expect(wait([&] { return !a.foreign.empty() && !b.foreign.empty(); }), "`another_cluster` was not called");
+        wait([&] { return !a.foreign.empty() && !b.foreign.empty(); }, "`another_cluster` was not called");
         expect(a.foreign.at(0) == node_id(2) && b.foreign.at(0) == node_id(1), "a callback named the wrong node");
         // After set_cluster(), new handshakes use the new cluster.
         b.link->set_cluster(identity(2, 4).cluster);
@@ -316,8 +263,8 @@ private:
     void not_a_peer() {
         machine& a = start(1, {2});
         machine& b = start(2, {3});
-        expect(wait([&] { return !b.problems.empty() && !a.problems.empty(); }), "`problem` was not called");
-        pass(moment);
+        wait([&] { return !b.problems.empty() && !a.problems.empty(); }, "`problem` was not called");
+        pass();
         expect(!a.link->is_connected(node_id(2), control) && b.hellos.empty(),
                "accepted a connection from a node that is not a peer");
         expect(b.link->counters().rejected > 0, "the rejected connection was not counted");
@@ -329,17 +276,17 @@ private:
         for (std::size_t round = 1; round <= 3; ++round) {
             if (!connected(1, 2) || !connected(2, 1)) return;
             a.link->send(node_id(2), control, numbered(round, 100));
-            expect(wait([&] { return !machines_[2].frames.empty(); }), "the frame did not arrive");
+            wait([&] { return !machines_[2].frames.empty(); }, "the frame did not arrive");
             // The bulk channel reconnects by itself while the sender waits for `drained`.
             if (round == 1 && !bulk_connected(1, 2)) return;
-            expect(wait([&] { return a.drained == round; }), "`drained` was not called");
+            wait([&] { return a.drained == round; }, "`drained` was not called");
             expect(a.link->send(node_id(2), bulk, numbered(round, 200)), "bulk did not reconnect");
-            expect(wait([&] { return !machines_[2].bulk.empty(); }), "the frame on bulk did not arrive");
+            wait([&] { return !machines_[2].bulk.empty(); }, "the frame on bulk did not arrive");
             machines_[2].link = nullptr;
-            expect(wait([&] { return a.lost.size() == round; }), "`disconnected` was not called");
+            wait([&] { return a.lost.size() == round; }, "`disconnected` was not called");
             expect(!a.link->is_connected(node_id(2), control), "is_connected() returns true after the peer stopped");
-            expect(wait([&] { return !a.link->send(node_id(2), bulk, numbered(round, 300)); }),
-                   "bulk is connected to an unreachable peer");
+            wait([&] { return !a.link->send(node_id(2), bulk, numbered(round, 300)); },
+                 "bulk is connected to an unreachable peer");
             start(2, {1});
         }
         if (!connected(1, 2)) return;
@@ -349,12 +296,12 @@ private:
     void address_in_use() {
         machine& a = start(1, {});
         const auto second = fixture_->make(node_id(2));
-        const auto started = second->start(identity(2, 0), fixture_->address(node_id(1)), {}, {});
+        const auto started = second->start(identity(2, 0), address(1), {}, {});
         expect(!started && started.error() == errc::address_in_use, "the error is not address_in_use");
         a.link->stop();
         a.link->stop();
         const auto third = fixture_->make(node_id(2));
-        expect(third->start(identity(2, 0), fixture_->address(node_id(1)), {}, {}).has_value(),
+        expect(third->start(identity(2, 0), address(1), {}, {}).has_value(),
                "the address is still in use after stop()");
     }
 
@@ -377,25 +324,19 @@ private:
             c.connected = [&](const hello&) { late += stopped; };
             c.disconnected = [&](node_id) { late += stopped; };
             c.problem = [&](std::string) { late += stopped; };
-            const std::string at = fixture_->address(node_id(2));
-            const peer_address peer{node_id(1), fixture_->address(node_id(1))};
+            const std::string at = address(2);
+            const peer_address peer{node_id(1), address(1)};
             expect(b->start(identity(2, 0), at, {peer}, std::move(c)).has_value(), "start failed");
             if (!connected(1, 2)) return;
             if (on_bulk) b->send(node_id(1), bulk, numbered(0, 1000));
             else
                 for (std::size_t i = 0; i < 10; ++i) machines_[1].link->send(node_id(2), control, numbered(i, 1000));
-            expect(wait([&] { return stopped; }), on_bulk ? "`drained` was not called" : "the frame did not arrive");
-            pass(moment);
+            wait([&] { return stopped; }, on_bulk ? "`drained` was not called" : "the frame did not arrive");
+            pass();
             expect(late == 0, "a callback ran after stop()");
             machines_.clear();
         }
     }
-
-    std::string name_;
-    std::vector<std::string> failures_;
-    fixture_maker<Fixture> make_;
-    std::unique_ptr<Fixture> fixture_;
-    std::map<std::uint64_t, machine> machines_;
 };
 
 /// Runs all tests and returns the failures.
