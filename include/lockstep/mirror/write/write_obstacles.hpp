@@ -46,11 +46,9 @@ public:
     /// that is never replicated, such as a socket. The directory of a mounted disk does not count: a user can unmount
     /// the disk.
     bool is_left_over(entry_id id) const {
-        if (const auto at = unwritable_.items().find(id);
-            at != unwritable_.items().end() && at->second.why == errc::mounted)
-            return false;
         const sync::local_record* const here = tracker_.local().find(id);
         if (!here || here->type != folder::entry_type::directory || committed_.find(id)) return false;
+        if (is_mounted_disk(*here)) return false;
         const auto path = tracker_.local().path_of(id);
         const auto children = tracker_.local().children(id);
         if (!path || !std::ranges::all_of(children, [this](entry_id child) { return is_left_over(child); }))
@@ -139,6 +137,14 @@ private:
     bool may_need_person() const {
         return !unwritable_.items().empty() || !names_.empty() || !tracker_.blocked().empty() ||
                !tracker_.held().empty() || !tracker_.skipped().empty();
+    }
+
+    /// A barrier may ask before the first attempt to remove the directory, so the record decides. The error of an
+    /// attempt reveals a mount that no scan has reported.
+    bool is_mounted_disk(const sync::local_record& directory) const {
+        if (directory.disk.mount == mount_point::yes && !sync::is_subvolume(directory)) return true;
+        const auto failed = unwritable_.items().find(directory.id);
+        return failed != unwritable_.items().end() && failed->second.why == errc::mounted;
     }
 
     /// If a user must act before the entry can be written, adds its path and the reason to `named`. An unwritable
