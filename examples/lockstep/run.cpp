@@ -44,6 +44,7 @@ std::string option_prefix(lockstep::start_option about, const lockstep::node_opt
         case option::watcher: return "--watcher inotify: ";
         case option::join: return "--join: ";
         case option::advertise: return "--advertise: ";
+        case option::found_anew:
         case option::none: break;
     }
     return {};
