@@ -20,7 +20,6 @@
 #include <lockstep/folder/impl/apply.ipp>
 #include <lockstep/folder/impl/tree.ipp>
 #include <lockstep/folder/impl/tree_builder.ipp>
-#include <lockstep/http/impl/status_json.ipp>
 #include <lockstep/machine/impl/machine_state.ipp>
 #include <lockstep/member/impl/grant.ipp>
 #include <lockstep/member/impl/next_move.ipp>

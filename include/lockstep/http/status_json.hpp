@@ -1,25 +1,218 @@
 // The status of a node as JSON. The keys are a stable interface: docs/formats/admin.md.
+// These functions are inline even with separate compilation, so that only a program that calls them needs Boost.JSON.
 #pragma once
 
-#include <lockstep/base/config.hpp>
 #include <lockstep/node/status.hpp>
 
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
+
+#include <charconv>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace lockstep {
+namespace detail {
 
-LOCKSTEP_DECL std::string to_json(const node_status& status);
-LOCKSTEP_DECL std::string to_json(const barrier_result& result);
-LOCKSTEP_DECL std::string to_json(const invite_result& result);
-LOCKSTEP_DECL std::string to_json(const change_result& result);
+/// Converts bytes to UTF-8. Invalid bytes are shown as \xNN.
+inline std::string json_text(std::string_view bytes) {
+    static constexpr char digits[] = "0123456789abcdef";
+    std::string text;
+    for (std::size_t i = 0; i < bytes.size();) {
+        const auto lead = static_cast<unsigned char>(bytes[i]);
+        const std::size_t length = lead < 0x80                   ? 1
+                                   : lead >= 0xc2 && lead < 0xe0 ? 2
+                                   : lead >= 0xe0 && lead < 0xf0 ? 3
+                                   : lead >= 0xf0 && lead < 0xf5 ? 4
+                                                                 : 0;
+        bool good = length != 0 && i + length <= bytes.size();
+        for (std::size_t k = 1; good && k < length; ++k)
+            good = (static_cast<unsigned char>(bytes[i + k]) & 0xc0) == 0x80;
+        if (good && length == 3) {
+            const auto next = static_cast<unsigned char>(bytes[i + 1]);
+            good = !(lead == 0xe0 && next < 0xa0) && !(lead == 0xed && next >= 0xa0);
+        }
+        if (good && length == 4) {
+            const auto next = static_cast<unsigned char>(bytes[i + 1]);
+            good = !(lead == 0xf0 && next < 0x90) && !(lead == 0xf4 && next >= 0x90);
+        }
+        if (good) {
+            text.append(bytes.substr(i, length));
+            i += length;
+        } else {
+            text += "\\x";
+            text += digits[lead >> 4];
+            text += digits[lead & 15];
+            ++i;
+        }
+    }
+    return text;
+}
+
+inline boost::json::array to_json_array(const named_paths& paths) {
+    boost::json::array out;
+    for (const auto& skipped : paths.first)
+        out.push_back(boost::json::object{{"path", json_text(skipped.path)}, {"why", json_text(skipped.why)}});
+    return out;
+}
+
+inline std::int64_t milliseconds(duration d) {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(d).count();
+}
+
+inline boost::json::array to_json_array(const std::vector<conflict_copy>& copies) {
+    boost::json::array out;
+    for (const auto& copy : copies) {
+        if (out.size() == named_paths::named_max) break;
+        out.push_back(boost::json::object{{"path", json_text(copy.path)},
+                                          {"node", copy.node.value},
+                                          {"index", copy.index.value},
+                                          {"age_ms", milliseconds(copy.age)}});
+    }
+    return out;
+}
+
+inline boost::json::array to_json_array(const std::vector<member_status>& members) {
+    boost::json::array out;
+    for (const auto& one : members)
+        out.push_back(boost::json::object{{"id", one.id.value},
+                                          {"address", json_text(one.address)},
+                                          {"key", one.key.empty() ? std::string() : one.key.to_string()},
+                                          {"voter", one.voter},
+                                          {"counts", one.counts},
+                                          {"joining", one.joining},
+                                          {"leaving", one.leaving},
+                                          {"replaces", one.replaces.value}});
+    return out;
+}
+
+inline boost::json::value to_json_value(const std::optional<waiting_barrier>& barrier) {
+    if (!barrier) return nullptr;
+    return boost::json::object{{"age_ms", milliseconds(barrier->age)}, {"missing", json_text(barrier->missing)}};
+}
+
+}  // namespace detail
+
+inline std::string to_json(const node_status& s) {
+    boost::json::array peers;
+    for (const auto& peer : s.peers)
+        peers.push_back(boost::json::object{{"id", peer.id.value},
+                                            {"address", detail::json_text(peer.address)},
+                                            {"connected", peer.connected},
+                                            {"counts", peer.counts},
+                                            {"lost_entries", peer.lost_entries},
+                                            {"match", peer.match.value},
+                                            {"queued_bytes", peer.queued_bytes},
+                                            {"synced", peer.synced.value},
+                                            {"behind_ms", detail::milliseconds(peer.behind)},
+                                            {"blocked_ms", detail::milliseconds(peer.blocked)},
+                                            {"silent_ms", detail::milliseconds(peer.silent)},
+                                            {"unwritable", detail::json_text(peer.unwritable)},
+                                            {"waiting_for", detail::json_text(peer.waiting_for)}});
+    boost::json::array transfers;
+    for (const auto& t : s.transfers)
+        transfers.push_back(boost::json::object{
+            {"path", detail::json_text(t.path)}, {"what", t.what}, {"bytes", t.bytes}, {"done", t.done}});
+    boost::json::object out{
+        {"id", s.id.value},
+        {"role", s.role},
+        {"state", s.state},
+        {"waiting_for", detail::json_text(s.waiting_for)},
+        {"term", s.term.value},
+        {"leader", s.leader.value},
+        {"commit", s.commit.value},
+        {"applied", s.applied.value},
+        {"synced", s.synced.value},
+        {"behind_ms", detail::milliseconds(s.behind)},
+        {"blocked_ms", detail::milliseconds(s.blocked)},
+        {"files", s.files},
+        {"bytes", s.bytes},
+        {"log_bytes", s.log_bytes},
+        {"snapshot", s.snapshot.value},
+        {"chunk_bytes", s.chunk_bytes},
+        {"tree_bytes", s.tree_bytes},
+        {"kept_files", s.kept_files},
+        {"kept_bytes", s.kept_bytes},
+        {"fetching_bytes", s.fetching},
+        {"watches", s.watches},
+        {"polling", s.polling},
+        {"peers", std::move(peers)},
+        {"queue_depths", boost::json::object{{"hints", s.hints},
+                                             {"proposals", s.proposals},
+                                             {"large_edits", s.large_edits},
+                                             {"to_write", s.to_write},
+                                             {"displaced", s.displaced}}},
+        {"counters", boost::json::object{{"bytes_sent", s.bytes_sent},
+                                         {"bytes_received", s.bytes_received},
+                                         {"malformed_frames", s.malformed_frames},
+                                         {"commands", s.commands},
+                                         {"conflicts", s.conflicts},
+                                         {"rescans", s.rescans},
+                                         {"files_read", s.files_read},
+                                         {"compactions", s.compactions},
+                                         {"installs", s.installs},
+                                         {"collections", s.collections},
+                                         {"overflows", s.overflows},
+                                         {"held_files", s.held_files},
+                                         {"skipped_files", s.skipped.count},
+                                         {"unreadable_files", s.unreadable},
+                                         {"conflict_copies", s.conflict_copies.size()},
+                                         {"unwritable_files", s.unwritable.count}}},
+        {"transfers", std::move(transfers)},
+        {"held", detail::to_json_array(s.held)},
+        {"skipped", detail::to_json_array(s.skipped)},
+        {"unwritable", detail::to_json_array(s.unwritable)},
+        {"conflict_copies", detail::to_json_array(s.conflict_copies)},
+        {"barrier", detail::to_json_value(s.barrier)},
+        {"members", detail::to_json_array(s.members.list)},
+        {"encrypted", s.members.encrypted},
+        {"may_fail", s.members.may_fail},
+    };
+    return boost::json::serialize(out);
+}
+
+inline std::string to_json(const barrier_result& result) {
+    static constexpr std::string_view reasons[] = {"late", "unwritable", "unreadable", "disk_absent", "removal_held"};
+    const std::string_view reason = result.ok ? std::string_view{} : reasons[static_cast<std::size_t>(result.why)];
+    boost::json::array not_waited_for;
+    for (const node_id node : result.not_waited_for) not_waited_for.emplace_back(node.value);
+    return boost::json::serialize(boost::json::object{{"ok", result.ok},
+                                                      {"reason", reason},
+                                                      {"missing", detail::json_text(result.missing)},
+                                                      {"not_waited_for", std::move(not_waited_for)}});
+}
+
+inline std::string to_json(const invite_result& result) {
+    return boost::json::serialize(boost::json::object{{"invitation", detail::json_text(result.invitation)}});
+}
+
+inline std::string to_json(const change_result& result) {
+    const bool is_done = result.outcome == change_result::what::done;
+    return boost::json::serialize(boost::json::object{
+        {"ok", is_done}, {"waiting_for", is_done ? std::string() : detail::json_text(result.text)}});
+}
+
 /// The answer to a request that failed.
-LOCKSTEP_DECL std::string error_json(const std::string& why);
+inline std::string error_json(const std::string& why) {
+    return boost::json::serialize(boost::json::object{{"error", detail::json_text(why)}});
+}
+
 /// The bytes of a path that the status shows as `text`, with \xNN for bytes that are not UTF-8. Returns `text` itself if
 /// no other path is shown that way.
-LOCKSTEP_DECL std::string path_shown_as(const std::string& text);
+inline std::string path_shown_as(const std::string& text) {
+    std::string path;
+    for (std::size_t i = 0; i < text.size();) {
+        const char* const at = text.data() + i;
+        unsigned byte = 0;
+        const bool is_escape = text.size() - i >= 4 && at[0] == '\\' && at[1] == 'x' &&
+                               std::from_chars(at + 2, at + 4, byte, 16).ptr == at + 4;
+        path += is_escape ? static_cast<char>(byte) : *at;
+        i += is_escape ? 4 : 1;
+    }
+    return detail::json_text(path) == text ? path : text;
+}
 
 }  // namespace lockstep
-
-#ifndef LOCKSTEP_SEPARATE_COMPILATION
-#include <lockstep/http/impl/status_json.ipp>
-#endif
