@@ -2,6 +2,13 @@
 add_executable(lockstep-embed embed/main.cpp)
 target_link_libraries(lockstep-embed PRIVATE lockstep::lockstep lockstep_warnings lockstep_quickest_build)
 
+add_executable(lockstep-follow-folder follow_folder/main.cpp)
+target_link_libraries(lockstep-follow-folder PRIVATE lockstep::lockstep lockstep_warnings lockstep_quickest_build)
+add_test(NAME example_follow_folder
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/follow_folder/test.sh $<TARGET_FILE:lockstep-follow-folder>)
+set_tests_properties(example_follow_folder PROPERTIES TIMEOUT 300 LABELS embed)
+add_to_suites(thorough example_follow_folder NEEDS lockstep-follow-folder)
+
 # These examples show how to simulate your own state machine and your own policy.
 add_executable(lockstep-simulate-yours simulate_yours/main.cpp)
 target_link_libraries(lockstep-simulate-yours PRIVATE lockstep_sim_compiled lockstep_warnings lockstep_quickest_build)
@@ -18,14 +25,17 @@ add_to_suites(thorough example_simulate_your_storage NEEDS lockstep-simulate-you
 # The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
 # instantiation of the real node. Only the node is fully optimised.
 
-set(node_sources lockstep/real_node.cpp lockstep/disk_jobs.cpp lockstep/describe_entry.cpp)
+add_library(lockstep_disk_jobs STATIC lockstep/disk_jobs.cpp)
+target_link_libraries(lockstep_disk_jobs PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
+
+set(node_sources lockstep/real_node.cpp lockstep/describe_entry.cpp)
 add_library(lockstep_real_node STATIC ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled lockstep_disk_jobs PRIVATE lockstep_warnings)
 
 set(main_sources lockstep/main.cpp lockstep/command_line.cpp)
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
-list(REMOVE_ITEM sources ${main_sources} ${node_sources})
+list(REMOVE_ITEM sources ${main_sources} ${node_sources} lockstep/disk_jobs.cpp)
 add_library(lockstep_program STATIC ${sources})
 target_link_libraries(lockstep_program
     PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog range-v3::range-v3 PRIVATE lockstep_warnings lockstep_quick_build)

@@ -12,10 +12,12 @@ target_link_libraries(lockstep_test_main
 # Extra libraries that each area links. The real node and the simulated node are each instantiated once, in the
 # libraries of their programs.
 set(libraries_of_cluster lockstep_standard_cluster)
+set(libraries_of_embed lockstep_standard_folder)
 set(libraries_of_explore lockstep_sim_compiled)
 set(libraries_of_mirror lockstep_sim_compiled)
 set(libraries_of_node lockstep_real_node)
 set(libraries_of_os lockstep_tls_compiled)
+set(libraries_of_policies lockstep_disk_jobs)
 set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 
@@ -23,11 +25,11 @@ set(libraries_of_sim lockstep_sim_program)
 set(long_tests explore sim traps content_chunker codec_tree_snapshot mirror_displaced_edits raft_cluster
     raft_changing_cluster
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
-set(thorough_tests program_embed)
+set(thorough_tests policies program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
 set(address_tests codec http machine os storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.
-set(threads_tests cluster node os)
+set(threads_tests cluster embed node os)
 
 # The tests of real nodes mostly wait, so they start first.
 set(properties_of_program COST 1900)
@@ -91,6 +93,7 @@ endforeach()
 add_subdirectory(consumer)
 add_subdirectory(failpoints)
 add_subdirectory(layers)
+add_subdirectory(policies)
 add_subdirectory(program)
 add_subdirectory(released)
 add_subdirectory(traps)

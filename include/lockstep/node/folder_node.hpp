@@ -10,6 +10,7 @@
 #include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/control_keeper.hpp>
 #include <lockstep/node/enrolment.hpp>
+#include <lockstep/node/folder_change_feed.hpp>
 #include <lockstep/node/folder_options.hpp>
 #include <lockstep/node/folder_readiness.hpp>
 #include <lockstep/node/folder_recovery.hpp>
@@ -95,10 +96,21 @@ public:
     std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
                           barrier_scope scope = barrier_scope::reachable_nodes) {
         guard_.check_now();
-        return barriers_.add(rt_.now() + timeout, std::move(done), scope);
+        return barriers_.add(deadline_after(rt_.now(), timeout), std::move(done), scope);
     }
     /// Cancels a barrier. `done` is not called, unless the barrier has just ended.
     void give_up_barrier(std::uint64_t number) { barriers_.give_up(number); }
+
+    /// Calls `done` with the changes that have reached this disk since `cursor`, once there are any, or with `rescan`.
+    /// The node tracks changes from the first call on. Returns a number for give_up_changes().
+    std::uint64_t changes(std::uint64_t cursor, unique_function<void(folder_changes)> done) {
+        if (!feed_) feed_ = std::make_unique<folder_change_feed>(committed(), rt_.random());
+        member_.turn_soon();
+        return feed_->queue().read(cursor, std::move(done));
+    }
+    void give_up_changes(std::uint64_t number) {
+        if (feed_) feed_->queue().give_up(number);
+    }
 
     /// Resolves files that are missing on this node without evidence that a user removed them. Depending on `choice`,
     /// removes them from the cluster or restores them here. Applies at and below `path`, or everywhere if `path` is
@@ -116,9 +128,13 @@ public:
     /// member once it is in sync. The invitation ends after `invitation_lifetime`, or when this node stops.
     invite_result invite(node_id replaces = no_node) { return member_.invite(replaces, options_.invitation_lifetime); }
     /// Removes a member, or hands leadership over. Calls `done` once that is committed or refused, or after `timeout`.
-    void change_members(const member_change& change, duration timeout, unique_function<void(change_result)> done) {
-        member_.changes().change(change, timeout, std::move(done));
+    /// Returns a number for give_up_change().
+    std::uint64_t change_members(const member_change& change, duration timeout,
+                                 unique_function<void(change_result)> done) {
+        return member_.changes().change(change, timeout, std::move(done));
     }
+    /// Stops asking for a change of members. One that has begun goes on.
+    void give_up_change(std::uint64_t number) { member_.changes().give_up(number); }
     /// Call before stop(), so that the others need not wait for an election timeout if this node leads.
     void hand_over(unique_function<void()> done) { member_.changes().hand_over(std::move(done)); }
 
@@ -148,6 +164,9 @@ public:
         if (mirror_) mirror_->fill(s);
         return s;
     }
+
+    /// The error that has stopped the node, if any. The observer has received the reason.
+    error_code failure() const noexcept { return member_.failure(); }
 
     // For tests and the simulator's invariant checks.
     const folder::tree& committed() const noexcept { return tree_.committed(); }
@@ -359,6 +378,7 @@ private:
         if (node_identity identity = member_.identity(); std::exchange(identity.unmatched, false))
             member_.write_identity(std::move(identity), [] {});
         mirror_->start(session_.id(), std::move(recovered), directory_->proposals());
+        find_changes();  // before the first scan, whose findings are changes
         barriers_.begin_all();
     }
 
@@ -384,6 +404,7 @@ private:
         const folder::outcome outcome = tree_.apply(index, command);
         recovery_.after(index, command, outcome);
         ++commands_;
+        if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
         if (outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
         for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
             observe(report::level::warning, std::move(line));
@@ -408,6 +429,7 @@ private:
     /// session's commands were applied, but not their outcomes.
     void installed(const std::vector<entry_id>& changed, log_position at) {
         conflict_copies_.find_in(committed());
+        if (feed_) feed_->queue().add_gap();
         if (on_installed) on_installed(at, committed());
         observe(report::level::info, "installed snapshot at index " + std::to_string(at.index.value));
         const auto newest = committed().session(options_.id).value_or(folder::session_state{});
@@ -437,7 +459,14 @@ private:
 
     // --- time -------------------------------------------------------------------------------------------------------
 
+    void find_changes() {
+        if (feed_ && mirror_running_) feed_->look_at(mirror_->tracker().local(), options_.id);
+    }
+
     void turn() {
+        find_changes();
+        if (feed_) feed_->queue().answer_readers();
+        if (member_.stopped()) return;  // by a reader
         const time_point now = rt_.now();
         tree_.turn_exchange();
         session_.begin_again(now);
@@ -481,6 +510,7 @@ private:
     std::unique_ptr<mirror_type> mirror_;
     bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory
     barriers barriers_;
+    std::unique_ptr<folder_change_feed> feed_;  ///< null until somebody asks for changes
 
     conflict_copies conflict_copies_;
     peer_disks peer_disks_;

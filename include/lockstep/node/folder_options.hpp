@@ -22,6 +22,7 @@ inline member_options member_options_of(const node_options& o) {
     m.listen = o.listen;
     m.advertise = o.advertise;
     m.peers = o.peers;
+    m.founders = o.founders;
     m.group = group_id{1};
     m.log_format = o.log_format;
     m.raft = o.raft;

@@ -16,7 +16,7 @@ namespace lockstep {
 struct node_options {
     /// `no_node` takes the id from the state directory. A new one founds a cluster with keys, or joins one by `join`.
     node_id id;
-    std::string directory;        ///< the directory to replicate; must exist
+    std::string directory;        ///< the directory to replicate; for a folder_node, it must exist
     std::string state_directory;  ///< if empty: <directory>/.lockstep
     /// Declares that a moved or restored state directory is up to date, so that the node keeps its vote. Set it for one
     /// start only, and only if no other node has newer state.
@@ -90,6 +90,10 @@ struct node_options {
     std::string advertise{};  ///< the address at which the other nodes reach this one; if empty: `listen`
     std::string join{};       ///< an invitation from folder_node::invite(); may stay set at later starts
     duration invitation_lifetime = std::chrono::hours(1);
+
+    /// In place of `peers`: all founders, the same list on every node. It counts only for an empty state directory. A
+    /// node that it omits waits to be added.
+    std::vector<peer_address> founders{};
 };
 
 }  // namespace lockstep

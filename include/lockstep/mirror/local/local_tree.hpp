@@ -274,6 +274,13 @@ public:
         for (auto it = by_id_.begin(); it != by_id_.end(); ++it) f(*it->second);
     }
 
+    /// Calls f(id, before, after) for each record that was stored anew, in order of id. A missing record is nullptr.
+    template <class F>
+    friend void diff(const local_tree& before, const local_tree& after, F f) {
+        diff(before.by_id_, after.by_id_,
+             [&](entry_id id, const auto* a, const auto* b) { f(id, a ? a->get() : nullptr, b ? b->get() : nullptr); });
+    }
+
     /// Asserts that the indexes by place, by inode and by mark list exactly the records. Complexity: O(n log n).
     void check_invariants() const {
         std::size_t placed = 0, marked = 0;
