@@ -2,6 +2,7 @@
 // Format: docs/formats/members.md.
 #pragma once
 
+#include <lockstep/base/byte_reader.hpp>
 #include <lockstep/codec/state.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/member/start_result.hpp>
