@@ -96,6 +96,12 @@ TEST_CASE("every shared folder reports an edit with its author, once the edit is
     expect(2, {"moved d e by 2"});
     fs::remove_all(nodes.path(3, "e"));
     expect(3, {"removed e/g by 3", "removed e by 3"});
+
+    // The other nodes may see this directory under a temporary name first.
+    fs::create_directories(nodes.base() + "/release/inner");
+    fs::rename(nodes.base() + "/release", nodes.path(1, "r"));
+    nodes.settle(1);
+    CHECK(texts_of(nodes.take_changes(1, cursors[1])) == lines{"written r by 1", "written r/inner by 1"});
 }
 
 TEST_CASE("a conflict copy is reported as one, with the node whose edit it keeps") {

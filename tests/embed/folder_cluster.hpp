@@ -63,8 +63,7 @@ public:
             o.directory = base() + "/" + std::to_string(one.node.value) + "/files";
             o.listen = one.address;
             o.reserve_bytes = 0;
-            for (const lockstep::peer_address& other : founders)
-                if (other.node != one.node) o.peers.push_back(other);
+            o.founders = founders;
         }
     }
 

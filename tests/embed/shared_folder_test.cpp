@@ -28,6 +28,36 @@ TEST_CASE("after a barrier, a file is on the disk of every shared folder") {
     }
 }
 
+TEST_CASE("shared folders with the option peers and with founders form one cluster") {
+    folder_cluster<> nodes(2);
+    nodes.options[1].peers = {std::exchange(nodes.options[1].founders, {}).back()};
+    nodes.start_all();
+    nodes.write(1, "a", "text");
+    nodes.settle(1);
+    CHECK(nodes.read(2, "a") == "text");
+}
+
+TEST_CASE("a shared folder that the founders omit gets the files once it is added, and ends once it is removed") {
+    folder_cluster<> nodes(4);
+    for (auto& [id, options] : nodes.options) options.founders.pop_back();
+    for (const std::uint64_t id : {1u, 2u, 3u, 4u}) nodes.start(id);
+    nodes.write(1, "a", "text");
+    nodes.settle(1);
+    auto arrival = nodes.changes(4, nodes.cursor(4));
+    CHECK(nodes.list(4).empty());
+
+    awaited<> added, removed, ended;
+    nodes[2].async_add_member({node_id(4), nodes.options[4].listen}, added.handler());
+    REQUIRE_FALSE(added.error());
+    CHECK(arrival.value().changes.at(0).path == "a");
+    CHECK(nodes.read(4, "a") == "text");
+
+    nodes[4].async_stopped(ended.handler());
+    nodes[3].async_remove_member(node_id(4), removed.handler());
+    CHECK_FALSE(removed.error());
+    CHECK(ended.error() == errc::removed);
+}
+
 TEST_CASE("a barrier without a majority times out, and says what it waits for") {
     folder_cluster<> nodes(3);
     nodes.start(1);
@@ -83,9 +113,10 @@ TEST_CASE("a wrong option fails the start of a shared folder by its name, and cr
         {"id: ", [](node_options& o) { o.id = no_node; }},
         {"directory: ", [](node_options& o) { o.directory.clear(); }},
         {"listen: ", [](node_options& o) { o.listen = "no port"; }},
-        {"founders: ", [](node_options& o) { o.founders = o.peers; }},
-        {"peers: ", [](node_options& o) { o.peers.push_back(o.peers.front()); }},
-        {"peers: ", [](node_options& o) { o.peers.front().node = o.id; }},
+        {"founders: ", [](node_options& o) { o.peers.push_back(o.founders.back()); }},
+        {"founders: ", [](node_options& o) { o.founders.push_back(o.founders.back()); }},
+        {"peers: ", [](node_options& o) { o.peers.assign(2, std::exchange(o.founders, {}).back()); }},
+        {"peers: ", [](node_options& o) { o.peers.swap(o.founders); }},
         {"join: ", [](node_options& o) { o.join = "an invitation"; }},
         {"inline_max: ", [](node_options& o) { o.inline_max = 1 << 20; }},
         {"cuts: ", [](node_options& o) { o.cuts.min = 0; }},

@@ -24,6 +24,7 @@ content_hash hash_of(const std::string& text) { return sha256(shared_bytes::copy
 struct fed_disk {
     folder::tree committed;
     sync::local_tree local;
+    std::set<entry_id> made_up;
     folder_change_feed feed{committed, 77};
     std::uint64_t cursor = 0;
     std::uint64_t last_id = 0;
@@ -33,7 +34,7 @@ struct fed_disk {
     std::optional<folder_changes> read(std::uint64_t from) {
         std::optional<folder_changes> answer;
         const auto number = feed.queue().read(from, [&](folder_changes found) { answer = std::move(found); });
-        feed.look_at(local, self);
+        feed.look_at(local, made_up, self);
         feed.queue().answer_readers();
         feed.queue().give_up(number);
         return answer;
@@ -206,23 +207,15 @@ TEST_CASE("the authors of old commands are forgotten") {
     CHECK(authors.of(log_index(2)) == self);
 }
 
-TEST_CASE("a temporary name is reported only where it is on the disk") {
+TEST_CASE("a name that is not on the disk is not reported") {
     fed_disk disk;
-    const std::string temporary = sync::temporary_name("d", {{node_id(2), 1}, 9});
-    const entry_id d = disk.add(root_entry, temporary, entry_type::directory);
+    const entry_id d = disk.add(root_entry, "temporary", entry_type::directory);
     disk.add(d, "f");
-    SECTION("made up for an edit of this node") {
-        CHECK(disk.told().empty());
-        disk.change(d, [](auto& r) { r.placement_version = log_index(4); });
-        CHECK(disk.told().empty());
-        disk.rename(d, "d");
-        CHECK(disk.told() == lines{"written d by 1", "written d/f by 1"});
-    }
-    SECTION("written for another node") {
-        disk.feed.applied(log_index(4), node_id(2), {});
-        disk.change(d, [](auto& r) { r.placement_version = r.content_version = log_index(4); });
-        CHECK(disk.told().at(0) == "written " + temporary + " by 2");
-    }
+    disk.made_up = {d};
+    CHECK(disk.told().empty());
+    disk.rename(d, "d");
+    disk.made_up.clear();
+    CHECK(disk.told() == lines{"written d by 1", "written d/f by 1"});
 }
 
 TEST_CASE("a cursor that the queue cannot serve gives rescan at once") {

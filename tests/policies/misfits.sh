@@ -22,7 +22,8 @@ source_text() {
     done
 }
 
-output=$(source_text | LC_ALL=C "$@" -std=c++20 -fsyntax-only -x c++ - 2>&1)
+without_bodies=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DBOOST_ASIO_SEPARATE_COMPILATION)
+output=$(source_text | LC_ALL=C "$@" "${without_bodies[@]}" -std=c++20 -fsyntax-only -x c++ - 2>&1)
 errors=$(grep 'error:' <<<"$output")
 fail() {
     printf '%s\n%s\n' "$output" "$1" >&2

@@ -3,13 +3,13 @@
 #pragma once
 
 #include <lockstep/folder/conflict_mark.hpp>
-#include <lockstep/mirror/local/staging.hpp>
 #include <lockstep/mirror/local/tree_difference.hpp>
 #include <lockstep/node/folder_authors.hpp>
 #include <lockstep/node/folder_change_queue.hpp>
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,11 +28,16 @@ public:
         authors_.applied(index, author, touched, committed_);
     }
 
-    /// Queues the changes since the last call. The first call only takes note of the tree.
-    void look_at(const sync::local_tree& local, node_id self) {
+    /// Queues the changes since the last call. The first call only takes note of the tree. The entries `made_up` have
+    /// names that are not on the disk (edit_tracker::made_up_names), so they count as absent.
+    void look_at(sync::local_tree disk, const std::set<entry_id>& made_up, node_id self) {
         self_ = self;
-        if (!reported_) reported_ = local;
-        sync::local_tree disk = without_made_up_names(local);
+        for (const entry_id id : made_up) {
+            record hidden = *disk.find(id);
+            hidden.parked = true;
+            disk.put(hidden);
+        }
+        if (!reported_) reported_ = disk;
         if (auto steps = sync::tree_difference::between(*reported_, disk, folder_change_queue::changes_max))
             for (sync::path_step& step : *steps) queue_.add(describe(std::move(step), disk));
         else queue_.add_gap();
@@ -41,22 +46,6 @@ public:
 
 private:
     using record = sync::local_record;
-
-    /// To propose a user's rename, the edit tracker may give an entry a temporary name. That name appears on the disks
-    /// of other nodes, but never on this one.
-    sync::local_tree without_made_up_names(const sync::local_tree& local) const {
-        sync::local_tree disk = local;
-        diff(*reported_, local, [&](entry_id id, const record* old, const record* now) {
-            if (!now || !sync::name_before_temporary(now->where.name) || !sync::is_name_of_command(now->where.name, id))
-                return;
-            const bool was_made_up = old && old->parked && old->where == now->where;
-            if (!was_made_up && author_of_place(old, *now) != self_) return;
-            record hidden = *now;
-            hidden.parked = true;
-            disk.put(hidden);
-        });
-        return disk;
-    }
 
     folder_change describe(sync::path_step step, const sync::local_tree& disk) const {
         const record* const old = reported_->find(step.entry);

@@ -460,7 +460,8 @@ private:
     // --- time -------------------------------------------------------------------------------------------------------
 
     void find_changes() {
-        if (feed_ && mirror_running_) feed_->look_at(mirror_->tracker().local(), options_.id);
+        if (!feed_ || !mirror_running_) return;
+        feed_->look_at(mirror_->tracker().local(), mirror_->tracker().made_up_names(), options_.id);
     }
 
     void turn() {

@@ -104,6 +104,8 @@ public:
 
     session_id session() const noexcept { return session_; }
     const local_tree& local() const noexcept { return local_; }
+    /// Entries whose name in local() is a temporary one that was made up for a command, and is not on this disk.
+    const std::set<entry_id>& made_up_names() const noexcept { return made_up_; }
 
     /// Handles one difference that a scan found between the disk and local().
     LOCKSTEP_DECL void find(const finding& found, std::uint64_t generation);
@@ -358,6 +360,7 @@ private:
     std::uint64_t proposal_bytes_ = 0;
     std::map<entry_id, std::uint64_t> by_entry_;  // at most one undecided command for each entry
     delayed_moves delayed_;
+    std::set<entry_id> made_up_;
     std::map<std::string, arriving_directory> arriving_;       // by path
     std::map<entry_id, std::vector<requested_scan>> waiting_;  // scans that wait until the entry's command is decided
     std::map<entry_id, absence> missing_;

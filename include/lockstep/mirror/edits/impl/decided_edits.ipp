@@ -178,6 +178,7 @@ LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
     local_record now = record;
     now.listed_ns = old ? old->listed_ns : 0;  // `record.listed_ns` dates from planning and may be outdated
     put(now);
+    made_up_.erase(record.id);
 }
 
 LOCKSTEP_DECL void edit_tracker::adopted(const local_record& record) {

@@ -96,6 +96,7 @@ LOCKSTEP_DECL bool edit_tracker::clear_the_place(const finding& found, const fol
     const folder::placement before = other.where;
     other.where.name = temporary_name(other.where.name, delay ? mover : next_id());
     put(other);
+    made_up_.insert(other.id);
     if (other.where.parent != root_entry) rerecorded_.push_back(other.where.parent);
     scan_when_decided(other.id, whole_directory(), generation);
     if (delay) delayed_.add(other.id, before, generation, /*incomplete=*/false);

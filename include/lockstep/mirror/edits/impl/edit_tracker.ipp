@@ -169,6 +169,7 @@ LOCKSTEP_DECL void edit_tracker::find_new(const finding& found, std::uint64_t ge
         wait_for_directory(command.entry, found.path, generation);
     }
     put(record_of(found, command.entry, command.where));
+    if (arrived) made_up_.insert(command.entry);
     scan_once_trusted(found, generation);
     propose(std::move(command), generation);
 }
@@ -461,6 +462,7 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
 LOCKSTEP_DECL void edit_tracker::put(const local_record& record) {
     const local_record* const old = local_.find(record.id);
     const bool stays = old && !old->parked && old->where == record.where;
+    if (old && old->where.name != record.where.name) made_up_.erase(record.id);
     if (old && !stays && !skipped_.empty())
         if (const auto from = local_.path_of(record.id))
             move_skipped(*from, record.parked ? std::nullopt : local_.path_of(record.where));
@@ -483,6 +485,7 @@ LOCKSTEP_DECL void edit_tracker::forget(entry_id entry) {
 /// Removes all knowledge of an entry that is no longer on this disk.
 LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     local_.erase(entry);
+    made_up_.erase(entry);
     drifted_.erase(entry);
     unseen_.erase(entry);
     blocked_.erase(entry);
