@@ -1,4 +1,5 @@
 // The commit benchmark: three replica processes with the real transport, log and event loop, without folders.
+// The cases "cluster/N" do the same through lockstep::cluster, with answers.
 #pragma once
 
 #include "floor.hpp"
@@ -19,7 +20,7 @@ struct commit_case {
 
 std::vector<commit_case> commit_cases();
 
-/// Runs `cases` on one cluster, each for `time`.
+/// Runs `cases`, each for `time`.
 std::vector<case_result> measure_commits(const std::vector<commit_case>& cases, clock::duration time, int floor_times,
                                          const std::filesystem::path& directory, floor_probe& probe);
 
@@ -29,5 +30,6 @@ tls_cost measure_tls_commit(std::string name, std::size_t turns, clock::duration
 
 /// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT.
 int run_commit_node(const std::vector<std::string>& arguments);
+int run_cluster_node(const std::vector<std::string>& arguments);
 
 }  // namespace bench

@@ -2,6 +2,7 @@
 #include "child.hpp"
 #include "commits.hpp"
 #include "files.hpp"
+#include "large_state.hpp"
 #include "output.hpp"
 
 #include <CLI/CLI.hpp>
@@ -88,11 +89,23 @@ std::vector<tls_case> tls_cases(bool quick) {
     return {{"tls/commit", 0, 21}, {"tls/256MiB", 256u << 20, 9}};
 }
 
+struct state_case {
+    std::string name;
+    std::uint64_t bytes = 0;
+    std::uint64_t commands = 0;  ///< before a restart; 0 to save a snapshot instead
+};
+
+std::vector<state_case> state_cases(bool quick) {
+    if (quick) return {{"state/restart", 100'000, 2'000}, {"state/save", 4u << 20}};
+    return {{"state/restart", 40'000'000, 2'000'000}, {"state/save", 1u << 30}};
+}
+
 std::string names_of_cases(bool quick) {
-    std::string names = "commits, files, tls";
+    std::string names = "commits, files, tls, state";
     for (const auto& c : commit_cases()) names += ", " + c.name;
     for (const auto& c : file_cases(quick)) names += ", " + c.name;
     for (const auto& c : tls_cases(quick)) names += ", " + c.name;
+    for (const auto& c : state_cases(quick)) names += ", " + c.name;
     return names;
 }
 
@@ -104,6 +117,14 @@ void expect(report& r, const std::string& what, double limit, const std::string&
     r.expectations.push_back(std::move(e));
 }
 
+/// Compares the case "cluster/`load`" with "commit/`load`".
+void expect_of_cluster(report& r, expectation e, const std::string& load, double (*value)(const case_result&)) {
+    const auto bare = std::ranges::find(r.commits, "commit/" + load, &case_result::name);
+    const auto whole = std::ranges::find(r.commits, "cluster/" + load, &case_result::name);
+    if (bare != r.commits.end() && whole != r.commits.end()) e.measured = value(*whole) / value(*bare);
+    r.expectations.push_back(std::move(e));
+}
+
 void add_expectations(report& r) {
     const auto ratio = [](const case_result& c) { return c.ratio(); };
     const auto seconds = [](const case_result& c) { return c.times.p50_us / 1e6; };
@@ -111,6 +132,10 @@ void add_expectations(report& r) {
     expect(
         r, "commits a second, 256 in flight", 20000, "/s", "commit/256",
         [](const case_result& c) { return c.per_second; }, true);
+    expect_of_cluster(r, {"cluster, one in flight: p50", "x commit", 1.25, false, std::nullopt}, "1",
+                      [](const case_result& c) { return c.times.p50_us; });
+    expect_of_cluster(r, {"cluster, 256 in flight: answers a second", "x commit", 0.67, true, std::nullopt}, "256",
+                      [](const case_result& c) { return c.per_second; });
     expect(r, "1 KiB file on the last node: p50", 5, "x floor", "file/1KiB", ratio);
     expect(r, "1,000 files of 4 KiB on the last node: p50", 3, "s", "file/1000x4KiB", seconds);
     expect(r, "256 MiB file on the last node: p50", 5, "s", "file/256MiB", seconds);
@@ -123,7 +148,7 @@ void add_expectations(report& r) {
 }
 
 report measure(const arguments& given, const std::vector<commit_case>& commits, const std::vector<file_case>& files,
-               const std::vector<tls_case>& tls) {
+               const std::vector<tls_case>& tls, const std::vector<state_case>& states) {
     report r;
     r.quick = given.quick;
     r.directory = given.directory;
@@ -144,6 +169,12 @@ report measure(const arguments& given, const std::vector<commit_case>& commits, 
                                      : measure_tls_file(c.name, c.turns, c.bytes, work.path() / c.name));
     }
     if (!given.quick) add_expectations(r);
+    for (const auto& c : states) {
+        const auto place = work.path() / c.name;
+        for (auto& e : c.commands != 0 ? measure_restart(c.commands, c.bytes, place) : measure_saving(c.bytes, place))
+            r.expectations.push_back(std::move(e));
+        std::filesystem::remove_all(place);
+    }
     return r;
 }
 
@@ -151,7 +182,8 @@ int run(const arguments& given) {
     const auto commits = chosen(commit_cases(), "commits", given.only);
     const auto files = chosen(file_cases(given.quick), "files", given.only);
     const auto tls = chosen(tls_cases(given.quick), "tls", given.only);
-    if (commits.empty() && files.empty() && tls.empty())
+    const auto states = chosen(state_cases(given.quick), "state", given.only);
+    if (commits.empty() && files.empty() && tls.empty() && states.empty())
         return complain("--only " + given.only + ": want one of " + names_of_cases(given.quick), 2);
     if (!std::filesystem::is_directory(given.directory))
         return complain("--directory " + given.directory + ": no such directory", 2);
@@ -161,7 +193,7 @@ int run(const arguments& given) {
         if (!svg) return complain("--svg " + given.svg + ": cannot be written", 2);
     }
     catch_interrupts();
-    const report r = measure(given, commits, files, tls);
+    const report r = measure(given, commits, files, tls, states);
     if (svg.is_open()) {
         svg << to_svg(r) << std::flush;
         if (!svg) return complain("--svg " + given.svg + ": cannot be written", 1);
@@ -180,6 +212,7 @@ int run_node(std::vector<std::string> given) {
     if (!given.empty()) given.erase(given.begin());
     if (role == "echo" && given.size() == 1) return run_echo(std::stoi(given.front()));
     if (role == "commit" && given.size() >= 3) return run_commit_node(given);
+    if (role == "cluster" && given.size() >= 3) return run_cluster_node(given);
     if (role == "file" && given.size() >= 3) return run_file_node(given);
     return complain("--node is for internal use", 2);
 }

@@ -21,7 +21,7 @@ namespace {
     return text;
 }
 
-std::string count_text(double value) { return value < 100 ? print("%.1f", value) : print("%.0f", value); }
+std::string count_text(double value) { return print(value < 10 ? "%.2f" : value < 100 ? "%.1f" : "%.0f", value); }
 
 void add_case(std::string& out, const case_result& r) {
     out += print("  %-15s", r.name.c_str());

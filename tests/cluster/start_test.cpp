@@ -1,0 +1,69 @@
+// What a cluster accepts as its options and its directory.
+#include <tests/cluster/nodes.hpp>
+
+#include <filesystem>
+#include <functional>
+
+using namespace cluster_test;
+
+TEST_CASE("a wrong option fails the start with its name, and creates nothing") {
+    using change = std::function<void(cluster_options&)>;
+    const std::vector<std::pair<std::string, change>> cases{
+        {"id", [](auto& o) { o.id = no_node; }},
+        {"directory", [](auto& o) { o.directory.clear(); }},
+        {"listen", [](auto& o) { o.listen = "nowhere"; }},
+        {"listen", [](auto& o) { o.listen.clear(); }},
+        {"founders", [](auto& o) { o.founders.push_back(o.founders[1]); }},
+        {"founders", [](auto& o) { o.founders[1].node = no_node; }},
+        {"founders", [](auto& o) { o.founders[1].address = "nowhere"; }},
+        {"founders", [](auto& o) { o.founders[1].address = o.founders[2].address; }},
+        {"founders", [](auto& o) { o.founders.resize(11); }},
+        {"timeout", [](auto& o) { o.timeout = {}; }},
+        {"log_bytes_max", [](auto& o) { o.log_bytes_max = 0; }},
+        {"sessions_max", [](auto& o) { o.sessions_max = 0; }},
+        {"command_bytes_max", [](auto& o) { o.command_bytes_max = 1 << 30; }},
+        {"proposals_max", [](auto& o) { o.proposals_max = 0; }},
+        {"reads_max", [](auto& o) { o.reads_max = 0; }},
+        {"raft.election_timeout_min", [](auto& o) { o.raft.heartbeat_interval = 10s; }},
+        {"raft.lease_drift_ppm", [](auto& o) { o.raft.lease_drift_ppm = 1'000'000; }},
+        {"join", [](auto& o) { o.join = "an invitation"; }},
+    };
+    nodes n(3);
+    for (const auto& [name, spoil] : cases) {
+        auto options = n.options(1);
+        spoil(options);
+        const auto node = n.make(options);
+        INFO(name);
+        CHECK(error_of(node->async_start(use_future)) == errc::invalid_argument);
+        CHECK_THAT(node->failure(), Catch::Matchers::StartsWith(name + ": "));
+        CHECK(error_of(node->async_stopped(use_future)) == errc::invalid_argument);
+        CHECK(!std::filesystem::exists(n.directory(1)));
+    }
+}
+
+TEST_CASE("a port or a directory that is in use fails the start, and is free after a stop") {
+    nodes n(1);
+    n.start(1);
+    const auto refusal = [&](const cluster_options& o) {
+        const auto node = n.make(o);
+        const error_code error = error_of(node->async_start(use_future));
+        return std::pair(error, node->failure().substr(0, node->failure().find(':')));
+    };
+    auto options = n.options(1);
+    CHECK(refusal(options) == std::pair<error_code, std::string>(errc::busy, "directory"));
+    options.directory = n.directory(2);
+    CHECK(refusal(options) == std::pair<error_code, std::string>(errc::address_in_use, "listen"));
+    options.directory = n.directory(1) + "/identity/below";
+    CHECK(refusal(options) == std::pair<error_code, std::string>(errc::not_a_directory, "directory"));
+    get(n[1].async_stop(use_future));
+    CHECK(n.started(n.options(1)));
+}
+
+TEST_CASE("a node that runs alone needs neither a port nor founders") {
+    nodes n(1);
+    const cluster_options options{.id = node_id(1), .directory = n.directory(1)};
+    n.start(options);
+    CHECK(n.write(1, "line") == 1);
+    n.destroy(1);
+    CHECK(lines_of(n.start(options)).size() == 1);
+}

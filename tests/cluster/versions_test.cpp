@@ -1,0 +1,59 @@
+// Users upgrade their machines node by node, and nodes whose answers differ are found.
+#include <tests/cluster/nodes.hpp>
+
+using namespace cluster_test;
+
+namespace {
+
+struct wrong_diary : diary<> {
+    answer apply(const command& line) { return diary::apply(line) + 1; }
+};
+
+}  // namespace
+
+TEST_CASE("a new command is refused until every member reads it, and then no dead member blocks it") {
+    nodes n(3);
+    n.start_all();
+    n.write(3, "old");
+    CHECK(error_of(n[1].async_apply("v2", use_future)) == errc::newer_format);
+    std::map<std::uint64_t, std::unique_ptr<cluster<diary<2>>>> upgraded;
+    const auto upgrade = [&](std::uint64_t id) {
+        n.destroy(id);
+        upgraded.erase(id);
+        upgraded[id] = n.started<diary<2>>(n.options(id));
+    };
+    upgrade(1);
+    upgrade(2);
+    CHECK(get(upgraded[1]->async_apply("still old", use_future)) == 2);
+    CHECK(error_of(upgraded[1]->async_apply("v2", use_future)) == errc::newer_format);
+    CHECK(n.write(3, "on the old node") == 3);
+
+    upgrade(3);
+    get(upgraded[1]->async_wait_status([](const cluster_status& s) { return s.version == 2; }, use_future));
+    CHECK(get(upgraded[1]->async_apply("v2", use_future)) == 4);
+    upgraded.erase(3);
+    get(upgraded[1]->async_snapshot(use_future));
+    upgrade(1);
+    CHECK(get(upgraded[1]->async_apply("v2", use_future)) == 5);
+
+    CHECK(error_of(n.start(3).async_stopped(use_future)) == errc::newer_format);
+}
+
+TEST_CASE("a new cluster takes the newest command at once") {
+    nodes n(3);
+    std::vector<std::unique_ptr<cluster<diary<2>>>> all;
+    for (std::uint64_t id = 1; id <= 3; ++id) all.push_back(n.started<diary<2>>(n.options(id)));
+    CHECK(get(all[0]->async_apply("v2", use_future)) == 1);
+}
+
+TEST_CASE("a node whose answers differ from those of the majority stops") {
+    nodes n(3);
+    n.start(1);
+    n.start(2);
+    const auto wrong = n.started<wrong_diary>(n.options(3));
+    lines_of(*wrong);
+    for (int i = 0; i < 1024; ++i) n[1].async_apply("line", [](error_code, std::uint64_t) {});
+    CHECK(error_of(wrong->async_stopped(use_future)));
+    CHECK_THAT(wrong->failure(), Catch::Matchers::StartsWith("this node's state differs"));
+    CHECK(n.write(1, "line") == 1025);
+}
