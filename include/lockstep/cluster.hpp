@@ -106,6 +106,7 @@ public:
 
 private:
     static constexpr within no_limit{duration::max()};
+    static constexpr std::size_t usual_command_bytes = 512;
 
     static embed::node_factory factory_of(const cluster_options& options) {
         return [options](asio_runtime& rt, report_handler reports) {
@@ -117,6 +118,7 @@ private:
     static machine_command encode(const command& c) {
         const std::uint32_t version = version_of<Machine>(c);
         byte_sink bytes;
+        bytes.held().reserve(usual_command_bytes);
         archives::write_value(bytes, c, version);
         return {.bytes = shared_bytes(std::move(bytes.held())), .version = version};
     }

@@ -12,9 +12,10 @@
 #include <lockstep/member/command_origin.hpp>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
+#include <deque>
 #include <limits>
-#include <map>
 #include <utility>
 
 namespace lockstep {
@@ -41,31 +42,22 @@ public:
         if (calls_.size() >= limits_.proposals_max || (!calls_.empty() && bytes_ + bytes > limits_.proposal_bytes_max))
             return done(errc::would_block, {});
         bytes_ += bytes;
-        const timer_id timer = deadline == never ? 0 : rt_.schedule(deadline, [this, ticket] { expire(ticket); });
-        calls_.emplace_hint(calls_.end(), ticket,
-                            call{encode_machine_command(command), bytes, command.version, 0, timer, std::move(done)});
+        calls_.push_back(
+            {ticket, encode_machine_command(command), bytes, command.version, 0, deadline, std::move(done)});
+        wake_by(deadline);
         member_.turn_soon();
     }
 
     /// Ends a call with `why`, or with outcome_unknown if its command has left the node.
     void give_up(std::uint64_t ticket, error_code why) {
-        const auto at = calls_.find(ticket);
-        if (at == calls_.end()) return;
-        if (at->second.number != 0) {
-            origin_.withdraw(at->second.number, rt_.now());
-            why = errc::outcome_unknown;
-        }
-        finish(at, why);
-        member_.turn_soon();
+        const auto at = std::ranges::lower_bound(calls_, ticket, {}, &call::ticket);
+        if (at != calls_.end() && at->ticket == ticket) give_up(at, why);
     }
 
     /// No callback follows, until abandon() ends all calls.
-    void stop() {
-        for (auto& [ticket, c] : calls_) rt_.cancel(std::exchange(c.timer, 0));
-    }
+    void stop() { rt_.cancel(std::exchange(timer_, 0)); }
     void abandon() {
-        while (!calls_.empty())
-            finish(calls_.begin(), calls_.begin()->second.number != 0 ? errc::outcome_unknown : errc::halted);
+        while (!calls_.empty()) finish(calls_.begin(), numbered_ != 0 ? errc::outcome_unknown : errc::halted);
     }
 
     /// Opens this node's session. Call once the cluster is known.
@@ -78,15 +70,14 @@ public:
         if (own.command.kind == numbered_command::what::open) return opening_applied(own);
         if (!origin_.decides(own.command, own.what, rt_.now())) return true;
         // Commands are decided in order, so this is the oldest call, unless it was given up.
-        if (!calls_.empty() && calls_.begin()->second.number == own.command.number)
+        if (numbered_ != 0 && calls_.front().number == own.command.number)
             finish(calls_.begin(), own.error, std::move(own.answer));
         return true;
     }
     [[nodiscard]] bool installed(const session_table& sessions) {
         const auto covered = origin_.snapshot_installed(sessions, rt_.now());
         if (!covered) return false;
-        while (!calls_.empty() && calls_.begin()->second.number != 0 && calls_.begin()->second.number <= *covered)
-            finish(calls_.begin(), errc::outcome_unknown);
+        while (numbered_ != 0 && calls_.front().number <= *covered) finish(calls_.begin(), errc::outcome_unknown);
         return true;
     }
 
@@ -108,14 +99,17 @@ public:
 
 private:
     struct call {
+        std::uint64_t ticket = 0;
         shared_bytes payload;  ///< empty once the origin has it
         std::size_t bytes = 0;
         std::uint32_t version = 1;
         std::uint64_t number = 0;  ///< 0 until the command leaves the node
-        timer_id timer = 0;
+        time_point deadline{};
         answer_handler done;
     };
-    using call_map = std::map<std::uint64_t, call>;
+    using place = typename std::deque<call>::iterator;
+    /// Calls whose deadlines are closer than this share one run of the timer, which looks at all calls.
+    static constexpr duration timer_grain = std::chrono::milliseconds(1);
 
     /// The origin also counts withdrawn commands, so its limit of commands stays. Sizes are limited here.
     static command_origin_options of_origin(command_origin_options o, std::uint32_t machine_version) {
@@ -135,30 +129,50 @@ private:
     }
 
     void number_waiting() {
-        for (auto at = calls_.upper_bound(numbered_up_to_); at != calls_.end();) {
-            call& c = at->second;
-            if (c.version > version_reached_) {
+        while (numbered_ < calls_.size()) {
+            const auto at = calls_.begin() + static_cast<std::ptrdiff_t>(numbered_);
+            if (at->version > version_reached_) {
                 if (rt_.now() < versions_due_by_) return;
-                finish(at++, errc::newer_format);
+                finish(at, errc::newer_format);
                 continue;
             }
-            if (!origin_.add(c.payload, {}, rt_.now())) return;
-            c.payload = {};
-            c.number = origin_.last_number();
-            numbered_up_to_ = (at++)->first;
+            if (!origin_.add(at->payload, {}, rt_.now())) return;
+            at->payload = {};
+            at->number = origin_.last_number();
+            ++numbered_;
         }
     }
 
-    void expire(std::uint64_t ticket) {
-        const bool lacks_version = origin_.is_open() && calls_.at(ticket).version > version_reached_;
-        give_up(ticket, lacks_version ? errc::newer_format : errc::timed_out);
+    void wake_by(time_point deadline) {
+        if (deadline >= wake_at_) return;
+        rt_.cancel(timer_);
+        wake_at_ = deadline;
+        timer_ = rt_.schedule(deadline, [this] { expire(); });
     }
 
-    void finish(typename call_map::iterator at, error_code error, machine_answer answer = {}) {
-        const auto ended = calls_.extract(at);
-        bytes_ -= ended.mapped().bytes;
-        rt_.cancel(ended.mapped().timer);
-        ended.mapped().done(error, std::move(answer));
+    void expire() {
+        const time_point now = rt_.now();
+        time_point next = wake_at_ = never;
+        for (auto at = calls_.begin(); at != calls_.end();) {
+            const bool lacks_version = origin_.is_open() && at->version > version_reached_;
+            if (at->deadline <= now) at = give_up(at, lacks_version ? errc::newer_format : errc::timed_out);
+            else next = std::min(next, (at++)->deadline);
+        }
+        wake_by(std::max(next, now + timer_grain));
+    }
+
+    /// Both return the next call.
+    place give_up(place at, error_code why) {
+        member_.turn_soon();
+        if (at->number == 0) return finish(at, why);
+        origin_.withdraw(at->number, rt_.now());
+        return finish(at, errc::outcome_unknown);
+    }
+    place finish(place at, error_code error, machine_answer answer = {}) {
+        bytes_ -= at->bytes;
+        if (at->number != 0) --numbered_;
+        at->done(error, std::move(answer));
+        return calls_.erase(at);
     }
 
     Member& member_;
@@ -166,9 +180,11 @@ private:
     const command_origin_options limits_;
     const std::uint32_t machine_version_;
     command_origin origin_;
-    call_map calls_;  ///< by ticket
+    std::deque<call> calls_;    ///< in the order of their tickets
+    std::size_t numbered_ = 0;  ///< this many calls, from the front, have left the node
     std::size_t bytes_ = 0;
-    std::uint64_t numbered_up_to_ = 0;  ///< a ticket
+    timer_id timer_ = 0;
+    time_point wake_at_ = never;
     std::uint32_t version_reached_ = 1;
     time_point versions_due_by_{};
 };

@@ -9,7 +9,7 @@
 #include <lockstep/member/session_table.hpp>
 
 #include <cstdint>
-#include <map>
+#include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -47,9 +47,8 @@ public:
             (!undecided_.empty() && bytes_ + command.size() > options_.proposal_bytes_max))
             return make_error_code(errc::would_block);
         bytes_ += command.size();
-        const auto added =
-            undecided_.emplace_hint(undecided_.end(), ++last_number_, proposal{std::move(command), std::move(applied)});
-        if (session_ != log_index{}) say(added->first, added->second.command, now);
+        undecided_.push_back({++last_number_, std::move(command), std::move(applied)});
+        if (is_open()) say(last_number_, undecided_.back().command, now);
         return {};
     }
 
@@ -58,7 +57,7 @@ public:
 
     /// Sends an empty payload in place of an undecided command. Precondition: is_open().
     void withdraw(std::uint64_t number, time_point now) {
-        bytes_ -= std::exchange(undecided_.at(number).command, {}).size();
+        bytes_ -= std::exchange(undecided_.at(number - undecided_.front().number).command, {}).size();
         say(number, {}, now);
     }
 
@@ -85,7 +84,7 @@ public:
             return true;
         }
         session_ = at;
-        for (const auto& [number, waiting] : undecided_) say(number, waiting.command, now);
+        for (const proposal& waiting : undecided_) say(waiting.number, waiting.command, now);
         return true;
     }
 
@@ -108,8 +107,7 @@ public:
         }
         if (current != session_) return current == log_index{} ? std::optional<std::uint64_t>(0) : std::nullopt;
         const std::uint64_t last = sessions.last_of(options_.self);
-        while (!undecided_.empty() && undecided_.begin()->first <= last)
-            bytes_ -= undecided_.extract(undecided_.begin()).mapped().command.size();
+        while (!undecided_.empty() && undecided_.front().number <= last) take_oldest();
         outbox_.decided_up_to(last, now);
         outbox_.resend_by(now);
         return last;
@@ -130,6 +128,7 @@ public:
 
 private:
     struct proposal {
+        std::uint64_t number = 0;
         shared_bytes command;
         applied_handler applied;
     };
@@ -140,9 +139,15 @@ private:
         if (what == session_table::outcome::gap) lost(now);
         if (what != session_table::outcome::next) return std::nullopt;
         outbox_.decided(command.number, now);
-        auto mine = undecided_.extract(command.number);
-        bytes_ -= mine.mapped().command.size();
-        return std::move(mine.mapped().applied);
+        LOCKSTEP_ASSERT(!undecided_.empty() && undecided_.front().number == command.number);
+        return take_oldest();
+    }
+
+    applied_handler take_oldest() {
+        proposal oldest = std::move(undecided_.front());
+        undecided_.pop_front();
+        bytes_ -= oldest.command.size();
+        return std::move(oldest.applied);
     }
 
     void say(std::uint64_t number, const shared_bytes& command, time_point now) {
@@ -156,9 +161,9 @@ private:
     std::uint64_t run_;
     log_index session_;  // 0 until the session is open
     std::uint64_t last_number_ = 0;
-    std::map<std::uint64_t, proposal> undecided_;  // by number
-    std::size_t bytes_ = 0;                        // total size of the undecided commands
-    outbox outbox_;                                // number 0 is the command that opens the session
+    std::deque<proposal> undecided_;  // with consecutive numbers
+    std::size_t bytes_ = 0;           // total size of the undecided commands
+    outbox outbox_;                   // number 0 is the command that opens the session
 };
 
 }  // namespace lockstep

@@ -9,7 +9,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
+#include <deque>
 #include <utility>
 #include <vector>
 
@@ -29,20 +29,22 @@ public:
     /// Queues a command. Returns true if it is the first since take_leaving(). The caller must then call take_leaving()
     /// at the end of this turn of the event loop.
     bool add(std::uint64_t sequence, shared_bytes bytes, time_point now) {
-        undecided_[sequence] = bytes;
+        const auto at = place_of(sequence);
+        if (at != undecided_.end() && at->first == sequence) at->second = bytes;
+        else undecided_.emplace(at, sequence, bytes);
         if (resend_at_ == never) wait(now);
         leaving_.push_back(std::move(bytes));
         return leaving_.size() == 1;
     }
 
     void decided(std::uint64_t sequence, time_point now) {
-        undecided_.erase(sequence);
+        if (const auto at = place_of(sequence); at != undecided_.end() && at->first == sequence) undecided_.erase(at);
         heard(now);
     }
 
     /// Call when all commands up to sequence number `last` are committed and applied.
     void decided_up_to(std::uint64_t last, time_point now) {
-        undecided_.erase(undecided_.begin(), undecided_.upper_bound(last));
+        while (!undecided_.empty() && undecided_.front().first <= last) undecided_.pop_front();
         heard(now);
     }
 
@@ -66,6 +68,15 @@ public:
     }
 
 private:
+    using command_list = std::deque<std::pair<std::uint64_t, shared_bytes>>;
+
+    /// The first command whose sequence number is not lower. Commands usually come at the end, and go at the front.
+    command_list::iterator place_of(std::uint64_t sequence) {
+        if (undecided_.empty() || undecided_.back().first < sequence) return undecided_.end();
+        if (undecided_.front().first >= sequence) return undecided_.begin();
+        return std::ranges::lower_bound(undecided_, sequence, {}, &command_list::value_type::first);
+    }
+
     void wait(time_point now) { resend_at_ = now + patience_; }
     void heard(time_point now) {
         if (!undecided_.empty()) return wait(now);
@@ -88,8 +99,8 @@ private:
     }
 
     duration resend_after_;
-    duration patience_;                                ///< the current pause between resends
-    std::map<std::uint64_t, shared_bytes> undecided_;  // by sequence number
+    duration patience_;       ///< the current pause between resends
+    command_list undecided_;  ///< in the order of their sequence numbers
     piece leaving_;
     time_point resend_at_ = never;
 };

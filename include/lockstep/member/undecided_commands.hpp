@@ -8,40 +8,49 @@
 #include <lockstep/raft/entry.hpp>
 
 #include <cstdint>
-#include <map>
+#include <deque>
 #include <set>
 #include <vector>
 
 namespace lockstep {
 
 /// Compares commands by checksum. A collision only delays the second command: a resend succeeds once the first command
-/// is applied.
+/// is applied. Only a leader asks, so the set of checksums is filled on demand.
 class undecided_commands {
 public:
     /// Call after an append: the log now ends with these entries.
     void appended(const std::vector<raft::entry>& entries) {
         if (entries.empty()) return;
-        erase(known_.lower_bound(entries.front().index), known_.end());
-        for (const raft::entry& e : entries) {
-            if (e.kind != raft::entry_kind::command) continue;
-            const std::uint64_t sum = checksum(e.data.view());
-            known_.emplace(e.index, sum);
-            sums_.insert(sum);
+        while (!known_.empty() && known_.back().index >= entries.front().index) {
+            if (known_.size() == in_set_) forget(known_.back());
+            known_.pop_back();
+        }
+        for (const raft::entry& e : entries)
+            if (e.kind == raft::entry_kind::command) known_.push_back({e.index, checksum(e.data.view())});
+    }
+    void applied(log_index up_to) {
+        while (!known_.empty() && known_.front().index <= up_to) {
+            if (in_set_ != 0) forget(known_.front());
+            known_.pop_front();
         }
     }
-    void applied(log_index up_to) { erase(known_.begin(), known_.upper_bound(up_to)); }
-    bool contains(const shared_bytes& command) const {
+    bool contains(const shared_bytes& command) {
+        while (in_set_ < known_.size()) sums_.insert(known_[in_set_++].sum);
         return !sums_.empty() && sums_.contains(checksum(command.view()));
     }
 
 private:
-    using place = std::map<log_index, std::uint64_t>::iterator;
-    void erase(place from, place to) {
-        for (place at = from; at != to; ++at) sums_.erase(sums_.find(at->second));
-        known_.erase(from, to);
+    struct logged {
+        log_index index;
+        std::uint64_t sum = 0;
+    };
+    void forget(const logged& command) {
+        sums_.erase(sums_.find(command.sum));
+        --in_set_;
     }
 
-    std::map<log_index, std::uint64_t> known_;
+    std::deque<logged> known_;  ///< in the order of the log
+    std::size_t in_set_ = 0;    ///< `sums_` has this many of them, from the front
     std::multiset<std::uint64_t> sums_;
 };
 
