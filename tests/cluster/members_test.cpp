@@ -1,0 +1,88 @@
+// Members come and go by calls, and one directory can found a new cluster.
+#include <tests/cluster/nodes.hpp>
+
+#include <filesystem>
+
+using namespace cluster_test;
+
+namespace {
+
+/// Such as "1+2+4-": each member, and whether it votes.
+std::string roles(const cluster_status& status) {
+    std::string text;
+    for (const member_info& m : status.members) text += std::to_string(m.id.value) + (m.votes ? "+" : "-");
+    return text;
+}
+
+}  // namespace
+
+TEST_CASE("a dead member is replaced from a snapshot, with the sessions of clients") {
+    nodes n(3);
+    n.start_all();
+    const client_id client = get(n[3].async_open_session(use_future));
+    CHECK(get(n[3].async_apply_once({client, 1}, "once", use_future)) == 1);
+    n.destroy(3);
+    n.lead(1);
+    get(n[1].async_snapshot(use_future));
+
+    n.start(4);
+    get(n[2].async_replace_member(node_id(3), {node_id(4), n.address(4)}, use_future));
+    CHECK(roles(n.status(2)) == "1+2+4+");
+    get(n[1].async_replace_member(node_id(3), {node_id(4), n.address(4)}, use_future));
+    n.destroy(1);
+    CHECK(get(n[4].async_apply_once({client, 1}, "once", use_future)) == 1);
+    CHECK(lines_of(n[4]) == std::vector<std::string>{"once", "lead"});
+    CHECK(error_of(n.start(3).async_stopped(use_future)) == errc::removed);
+}
+
+TEST_CASE("a member is demoted and promoted, and a change that cannot work is refused with a reason") {
+    nodes n(2);
+    n.start_all();
+    get(n[1].async_demote(node_id(2), use_future));
+    CHECK(roles(n.status(1)) == "1+2-");
+    CHECK(n.write(2, "from a learner") == 1);
+    CHECK(error_of(n[2].async_remove_member(node_id(1), use_future)) == errc::refused);
+    CHECK(n.reported("node 1 is the last voter"));
+    CHECK(error_of(n[1].async_promote(node_id(7), use_future)) == errc::refused);
+    CHECK(error_of(n[1].async_invite(use_future)) == errc::refused);
+    get(n[2].async_promote(node_id(2), use_future));
+    CHECK(roles(n.status(2)) == "1+2+");
+}
+
+TEST_CASE("a leader that is stopped hands over") {
+    nodes n(3);
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+        auto options = n.options(id);
+        options.raft.election_timeout_min = options.raft.election_timeout_max = id == 1 ? 2s : 1h;
+        n.start(options);
+    }
+    for (std::uint64_t id = 1; id <= 3; ++id) n.write(id, "line");
+    REQUIRE(n.status(1).leader == node_id(1));
+    get(n[1].async_stop(use_future));
+    CHECK(n.write(2, "line") == 4);
+}
+
+TEST_CASE("the backup of one node founds a new cluster, which grows again") {
+    nodes n(3);
+    n.start_all();
+    n.write(2, "in the snapshot");
+    if (GENERATE(false, true)) get(n[2].async_snapshot(use_future));
+    n.write(2, "in the log");
+    n.destroy(2);
+    auto options = n.options(2);
+    options.directory = n.directory(20);
+    options.found_anew = "from the backup";
+    std::filesystem::copy(n.directory(2), options.directory, std::filesystem::copy_options::recursive);
+
+    n.start(options);
+    CHECK(n.write(2, "new") == 3);
+    CHECK(roles(n.status(2)) == "2+");
+    auto newcomer = n.options(4);
+    newcomer.founders = {{node_id(2), n.address(2)}};
+    n.start(newcomer);
+    get(n[2].async_add_member({node_id(4), n.address(4)}, use_future));
+    n.destroy(2);
+    n.start(options);
+    CHECK(n.write(4, "newer") == 4);
+    CHECK(n.write(1, "old") == 3);
+}
