@@ -128,7 +128,7 @@ TEST_CASE("a relay of single bytes sees no plain text, and a byte that it change
     const shared_bytes frame = shared_bytes::copy_of("the name of a file");
     p.two.link->send(node_id(1), channel::control, frame);
     REQUIRE(p.drive([&] { return !p.one.frames.empty(); }));
-    CHECK(p.one.frames[0] == frame);
+    CHECK(p.one.frames[0].second == frame);
     CHECK(starts_like_tls(as_bytes(relay.seen)));
     for (const char* text : {"name of a file", "LOCKSTEP", "lockstep"})
         CHECK(relay.seen.find(text) == std::string::npos);
