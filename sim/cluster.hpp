@@ -120,7 +120,7 @@ public:
 
 protected:
     static constexpr const char* root_path = "/data";  ///< on each machine; durable and empty before the run
-    static std::string address_of(std::uint64_t id) { return "node" + std::to_string(id) + ":8000"; }
+    static std::string address_of(std::uint64_t id) { return machine_address(id); }
 
     // --- implemented by derived clusters ---
 

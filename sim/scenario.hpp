@@ -25,6 +25,8 @@ struct scenario {
     std::uint64_t nodes = 3;  ///< machines
     bool keys =
         false;  ///< the first machine founds a cluster with keys, and the others are spare; else all found an open one
+    /// If not 0, this many machines found an open cluster by the option `founders`, and the others are spare.
+    std::uint64_t founders = 0;
     duration faulty = std::chrono::seconds(20);  ///< length of the phase with workload and faults
     duration calm = std::chrono::seconds(120);   ///< time limit for settling after that phase
     std::set<node_id> without;                   ///< nodes left out until the remaining majority has settled
@@ -55,7 +57,8 @@ struct drawing {
 /// The nodes that vote from the beginning, and those that may join later.
 inline std::vector<node_id> founders_of(const scenario& s) {
     std::vector<node_id> nodes;
-    for (std::uint64_t id = 1; id <= (s.keys ? 1 : s.nodes); ++id) nodes.push_back(node_id(id));
+    const std::uint64_t open = s.founders != 0 ? s.founders : s.nodes;
+    for (std::uint64_t id = 1; id <= (s.keys ? 1 : open); ++id) nodes.push_back(node_id(id));
     return nodes;
 }
 inline std::vector<node_id> spares_of(const scenario& s) {

@@ -72,6 +72,7 @@ private:
     /// Removes node `gone` and all references to it, and renumbers the nodes with higher ids.
     static scenario without(scenario s, node_id gone) {
         --s.nodes;
+        if (gone.value <= s.founders && s.founders > 1) --s.founders;
         const auto moved = [&](node_id id) { return id > gone ? node_id(id.value - 1) : id; };
         const auto move_up = [&](auto& list) {
             std::erase_if(list, [&](const auto& item) { return item.node == gone; });

@@ -51,8 +51,8 @@ enum class fault_kind : std::uint8_t {
     stop_proposing,  ///< a process crashes at its `by`-th file-system call with an undecided edit; down for `lasts`
     restore,         ///< a node is restored from a backup of age `lasts`; `by` selects the parts (restore_faults.hpp)
     remove_control,  ///< a user removes `.lockstep` from the directory of a node whose state is elsewhere
-    invite,          ///< a member invites the next spare machine
-    replace,         ///< the next spare machine is invited to replace a member
+    invite,          ///< the next spare machine is invited, or added to an open cluster
+    replace,         ///< the next spare machine replaces a member
     remove,          ///< a member is removed
     transfer,        ///< the leader is asked to give its role to this node, or to any
     hand_over,       ///< a node stops as on SIGTERM, and is down for `lasts`
@@ -60,13 +60,14 @@ enum class fault_kind : std::uint8_t {
     intrude,         ///< a spare machine tries a bad invitation; `by` selects the kind (members/strangers.hpp)
     come_back,       ///< the removed nodes start again
     crash_changing,  ///< power fails when the `by`-th new configuration first reaches any disk; down for `lasts`
+    promote,         ///< a member is made a voter; only in scenarios
+    demote,          ///< a member is made a learner; only in scenarios
 };
 
 /// Whether the administrator carries out this kind of fault (members/administrator.hpp).
 inline bool is_of_members(fault_kind kind) noexcept { return kind >= fault_kind::invite; }
-inline bool needs_keys(fault_kind kind) noexcept {
-    return kind == fault_kind::invite || kind == fault_kind::replace || kind == fault_kind::intrude;
-}
+inline bool needs_keys(fault_kind kind) noexcept { return kind == fault_kind::intrude; }
+inline bool needs_spares(fault_kind kind) noexcept { return kind == fault_kind::invite || kind == fault_kind::replace; }
 
 inline bool is_of_disks(fault_kind kind) noexcept { return kind >= fault_kind::rot && kind <= fault_kind::older; }
 /// Whether this kind of fault destroys or corrupts a node's state.
@@ -136,6 +137,8 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "intrude", .by = true, .anybody = true, .low = 0, .high = 3},
     {.name = "come-back", .anybody = true},
     {.name = "crash-changing", .by = true, .lasts = true, .low = 1, .high = 100},
+    {.name = "promote"},
+    {.name = "demote"},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

@@ -125,6 +125,7 @@ LOCKSTEP_DECL std::string to_text(const scenario& s) {
     text += "seed " + std::to_string(s.seed) + "\nnodes " + std::to_string(s.nodes) + "\nfaulty " + to_text(s.faulty) +
             "\ncalm " + to_text(s.calm) + "\n";
     if (s.keys) text += "keys\n";
+    if (s.founders != 0) text += "founders " + std::to_string(s.founders) + "\n";
     if (!s.without.empty())
         text += "without" + detail::to_text(some_nodes{.ids = s.without}) + (s.without_power ? " down\n" : "\n");
     if (s.idle != duration::zero()) text += "idle " + to_text(s.idle) + "\n";

@@ -108,6 +108,13 @@ private:
         } else if (what == "keys") {
             s.keys = true;
             check_later([this] { return is_consensus() ? "keys: not available with \"workload consensus\"" : ""; });
+        } else if (what == "founders") {
+            ok = parse_whole(next(), s.founders) && s.founders >= 1;
+            check_later([this] {
+                if (is_consensus() || out_.what.keys)
+                    return "founders: not available with \"keys\" or \"workload consensus\"";
+                return out_.what.founders > out_.what.nodes ? "founders: more than there are nodes" : "";
+            });
         } else if (what == "faulty") {
             ok = parse_duration(next(), s.faulty);
         } else if (what == "calm") {
@@ -385,6 +392,8 @@ private:
             if (is_consensus() && is_of_folders(f.kind))
                 return "this fault is not available with \"workload consensus\"";
             if (needs_keys(f.kind) && !out_.what.keys) return "this fault needs the line \"keys\"";
+            if (needs_spares(f.kind) && !out_.what.keys && out_.what.founders == 0)
+                return "this fault needs the line \"keys\" or \"founders\"";
             return f.at < out_.what.faulty ? "" : after_the_end;
         });
         out_.what.faults.push_back(std::move(f));

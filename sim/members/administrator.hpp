@@ -1,10 +1,11 @@
-// Simulates the person who changes the members of a cluster. Carries out the scenario's joins, replacements, removals
-// and transfers with the node's public functions, and repeats each until it succeeds. Fails the run if a stranger is
+// Simulates the person who changes the members of a cluster. Carries out the scenario's joins, replacements, removals,
+// promotions, demotions and transfers with the node's public functions, and repeats each until it succeeds. Fails the run if a stranger is
 // admitted, or if a member is demoted or told that it was removed without a request.
 #pragma once
 
 #include <sim/faults/fault_plan.hpp>
 #include <sim/members/change_crashes.hpp>
+#include <sim/members/named_changes.hpp>
 #include <sim/members/removals.hpp>
 #include <sim/members/strangers.hpp>
 #include <sim/members/unfinished_change.hpp>
@@ -21,8 +22,9 @@ public:
     /// With keys, only the first machine is in service at the beginning.
     administrator(site& s, fault_plan& plan, const scenario& what)
         : site_(s), world_(s.in_world()), members_(s.members()), plan_(plan), keys_(what.keys),
-          joins_(s, what.keys ? 1 : what.nodes), strangers_(s, joins_, what.tuned.node.invitation_lifetime),
-          removals_(s), crashes_(s) {
+          founders_(what.founders), joins_(s, what.keys ? 1 : what.nodes),
+          strangers_(s, joins_, what.tuned.node.invitation_lifetime), removals_(s), named_(s, founders_of(what).size()),
+          crashes_(s) {
         for (const auto& m : s.machines()) m->set_in_service(members_.has_joined(m->id()));
         plan.set_members([this](const fault& f, node_id id) { return carry_out(f, id); });
     }
@@ -44,8 +46,11 @@ public:
         crashes_.disarm();
     }
 
-    /// Adapts the options of a founder of an open cluster to a cluster with keys.
+    /// Adapts the options of a node that lists all other machines as its peers.
     void configure(node_options& options) const {
+        for (std::uint64_t id = 1; id <= founders_; ++id)
+            options.founders.push_back({node_id(id), machine_address(id)});
+        if (founders_ != 0) options.peers.clear();
         if (!keys_) return;
         if (const auto join = site_.join_options.find(options.id); join != site_.join_options.end())
             options.join = join->second;
@@ -87,6 +92,7 @@ public:
     std::string stuck() const {
         if (!joins_.idle()) return "a newcomer is not admitted";
         if (!removals_.idle()) return "a removal is not done";
+        if (!named_.idle()) return "an addition, a promotion or a demotion is not done";
         if (!strangers_.idle()) return "a stranger gets no answer";
         for (const auto& [old, successor] : joins_.successors())
             if (!members_.is_removed(old) && !members_.is_leaving(successor) && !members_.is_lost(successor))
@@ -105,13 +111,15 @@ private:
         if (!std::exchange(is_looking_, true)) world_.schedule({}, trace_kind::user, nullptr, 0, [this] { look(); });
         switch (f.kind) {
             case fault_kind::invite:
-                if (!joins_.has_spare()) return false;
-                joins_.add(id, no_node);
+                if (!has_spare()) return false;
+                add(id, no_node);
                 return true;
             case fault_kind::replace:
-                if (!joins_.has_spare() || !ask_to_leave(id)) return false;
-                joins_.add(no_node, id);
+                if (!has_spare() || !ask_to_leave(id)) return false;
+                add(no_node, id);
                 return true;
+            case fault_kind::promote: return change_role(member_change::what::promote, id);
+            case fault_kind::demote: return change_role(member_change::what::demote, id);
             case fault_kind::remove:
                 if (!has_another_voter(id) || !ask_to_leave(id)) return false;
                 removals_.add(id);
@@ -136,6 +144,7 @@ private:
             joins_.turn();
             strangers_.turn();
             removals_.turn();
+            named_.turn();
         }
         world_.after(look_every, trace_kind::user, nullptr, 0, [this] { look(); });
     }
@@ -143,7 +152,8 @@ private:
     void check_voters() {
         for (const auto& [id, disk] : members_.committed().voters) voted_.insert(id);
         for (const node_id id : voted_)
-            if (!members_.committed().voters.contains(id) && !members_.is_leaving(id)) fail(id, "was demoted unasked");
+            if (!members_.committed().voters.contains(id) && !members_.may_lose_vote(id))
+                fail(id, "was demoted unasked");
         for (const node_id id : departed_)
             if (members_.is_removed(id) && !members_.is_leaving(id)) fail(id, "was dropped unasked");
     }
@@ -154,6 +164,18 @@ private:
         if (!joins_.is_joining(id)) return;
         if (!members_.committed().members.contains(id)) return fail(id, "was admitted before its entry was committed");
         joins_.admitted();
+    }
+
+    bool has_spare() const { return keys_ ? joins_.has_spare() : named_.has_spare(); }
+    void add(node_id inviter, node_id replaces) {
+        if (keys_) joins_.add(inviter, replaces);
+        else named_.add(replaces);
+    }
+    bool change_role(member_change::what kind, node_id id) {
+        if (!members_.is_present(id) || !plan_.atlas().can_demote(id)) return false;
+        members_.asked_for_role(id);
+        named_.change_role(kind, id);
+        return true;
     }
 
     bool ask_to_leave(node_id id) {
@@ -229,9 +251,11 @@ private:
     census& members_;
     fault_plan& plan_;
     bool keys_;
+    std::uint64_t founders_;
     newcomers joins_;
     strangers strangers_;
     removals removals_;
+    named_changes named_;
     change_crashes crashes_;
     bool is_looking_ = false;  ///< a run without changes has no events of the administrator
     std::set<node_id> voted_;  ///< the voters of the committed configurations so far

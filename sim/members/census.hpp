@@ -6,28 +6,36 @@
 #include <sim/faults/fault_atlas.hpp>
 
 #include <algorithm>
+#include <cstdint>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace lockstep::sim {
+
+inline std::string machine_address(std::uint64_t id) { return "node" + std::to_string(id) + ":8000"; }
 
 class census {
 public:
     census(const raft_record& record, const std::vector<node_id>& founders)
         : record_(record), joined_(founders.begin(), founders.end()) {}
 
-    /// A newcomer has stored its id.
+    /// A newcomer has stored its id, or has started with one.
     void joined(node_id id) { joined_.insert(id); }
     /// The member will never run again with its key.
     void lost(node_id id) { lost_.insert(id); }
     /// A removal or a replacement of the member was asked for.
     void asked_to_leave(node_id id) { leaving_.insert(id); }
 
+    /// A demotion or a promotion of the member was asked for. A promotion demotes a voter that has lost its disk.
+    void asked_for_role(node_id id) { recast_.insert(id); }
+
     const raft_record& record() const noexcept { return record_; }
     const raft::configuration& committed() const { return record_.committed_configuration().value; }
     bool has_joined(node_id id) const { return joined_.contains(id); }
     bool is_lost(node_id id) const { return lost_.contains(id); }
     bool is_leaving(node_id id) const { return leaving_.contains(id); }
+    bool may_lose_vote(node_id id) const { return is_leaving(id) || recast_.contains(id); }
     bool is_removed(node_id id) const { return committed().has_removed(id); }
     /// Whether the machine is a member that can run. Its directory must equal those of the others in the end.
     bool is_present(node_id id) const { return has_joined(id) && !is_lost(id) && !is_removed(id); }
@@ -49,7 +57,7 @@ public:
             if (is_removed(id)) continue;
             bounds.possible.insert(id);
             const bool in_each_set = now.voters.contains(id) && (!now.is_joint() || now.outgoing.contains(id));
-            if (in_each_set && !is_leaving(id) && knows_members(id)) bounds.steady.insert(id);
+            if (in_each_set && !may_lose_vote(id) && knows_members(id)) bounds.steady.insert(id);
         }
         return bounds;
     }
@@ -59,6 +67,7 @@ private:
     std::set<node_id> joined_;
     std::set<node_id> lost_;
     std::set<node_id> leaving_;
+    std::set<node_id> recast_;
 };
 
 }  // namespace lockstep::sim

@@ -19,7 +19,9 @@ inline std::string unfinished_change(const census& members) {
         if (member.goal == raft::member_goal::gone) return "a member that is to go stays";
         if (members.is_present(id) && member.joining) return "a newcomer does not finish its first copy";
         if (c.is_voter(id)) all_voters_answer &= members.is_present(id) && members.record().counts(id);
-        else candidates += members.is_present(id) && !members.is_leaving(id);
+        else
+            candidates +=
+                members.is_present(id) && !members.is_leaving(id) && member.goal != raft::member_goal::learner;
     }
     for (const std::size_t wanted : {3U, 5U})
         if (all_voters_answer && c.voters.size() < wanted && c.voters.size() + candidates >= wanted)

@@ -56,7 +56,7 @@ TEST_CASE("drawn changes of members use every kind, and survive a round trip thr
         CHECK(read.what.faults == drawn.faults);
         for (const fault& f : drawn.faults) kinds.insert(f.kind);
     }
-    for (auto k = static_cast<std::size_t>(fault_kind::invite); k < fault_kind_count; ++k)
+    for (auto k = static_cast<std::size_t>(fault_kind::invite); k < static_cast<std::size_t>(fault_kind::promote); ++k)
         CHECK(kinds.contains(static_cast<fault_kind>(k)));
 }
 
@@ -105,7 +105,8 @@ TEST_CASE("an invalid scenario is refused with the line number") {
         {"scenario 1\nquiet\nset depth 2\nset names 2\nset depth 3", "line 5: depth is set twice"},
         {"scenario 1\nat 1s crash 1 power call 0 down 1s", "line 2: crash: calls are counted from 1"},
         {"scenario 1\nat 1s cut 1 | 1 for 1s", "line 2: cut: both sides are the same node"},
-        {"scenario 1\nat 1s invite", "line 2: this fault needs the line \"keys\""},
+        {"scenario 1\nat 1s invite", "line 2: this fault needs the line \"keys\" or \"founders\""},
+        {"scenario 1\nfounders 4", "line 2: founders: more than there are nodes"},
         {"scenario 1\nkeys\nat 1s come-back 2", "line 3: come-back takes no target"},
         {"scenario 1\nkeys\nat 1s intrude by 4", "line 3: intrude: want a number from 0 to 3"},
         {"scenario 1\nkeys\nworkload consensus", "line 2: keys: not available with \"workload consensus\""},
