@@ -193,3 +193,9 @@ TEST_CASE("asio_streams rejects a connection to itself") {
     plain.connect(listening.local_endpoint());
     CHECK(check_connected(plain) == error_code());
 }
+
+TEST_CASE("an address without a host or a port of its own cannot be dialled") {
+    for (const char* address : {"localhost:80", "10.0.0.0:1", "[::1]:80"}) CHECK(asio_streams::can_dial(address));
+    for (const char* address : {"localhost", "localhost:0", "0.0.0.0:80", "[::]:80", ":80"})
+        CHECK_FALSE(asio_streams::can_dial(address));
+}

@@ -77,3 +77,14 @@ TEST_CASE("a released program is refused with a higher protocol version") {
     CHECK(rejected->answer.reason == refusal_reason::protocol);
     CHECK(rejected->answer.version > protocol_version);
 }
+
+TEST_CASE("a node that waits to be added admits only unlisted nodes that have a cluster") {
+    const auto admits = [](const hello& from, bool guests) {
+        const peer_list nobody{{}, false, no_node, first_log_format, guests};
+        return !judge_hello({protocol_version, from, node_id(9)}, {}, identity(9, 0), nobody);
+    };
+    CHECK(admits(identity(7), true));
+    CHECK_FALSE(admits(identity(7), false));
+    CHECK_FALSE(admits(identity(7, 0), true));
+    CHECK_FALSE(admits(identity(0), true));
+}
