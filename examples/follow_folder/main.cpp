@@ -11,9 +11,9 @@
 #include <string>
 
 namespace asio = boost::asio;
-using kind = lockstep::folder_change::kind;
 
 asio::awaitable<void> follow(lockstep::shared_folder<>& folder) {
+    using kind = lockstep::folder_change::kind;
     co_await folder.async_start(asio::use_awaitable);
     for (lockstep::folder_changes seen;;) {
         seen = co_await folder.async_changes(seen.cursor, asio::use_awaitable);
