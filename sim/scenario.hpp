@@ -17,6 +17,7 @@ namespace lockstep::sim {
 enum class workload_kind : std::uint8_t {
     folder,     ///< users edit replicated directories
     consensus,  ///< clients propose to replicated state machines, and read
+    machine,    ///< clients use a `cluster` of a plain struct, with snapshots, sessions and changes of members
 };
 
 struct scenario {
@@ -50,7 +51,7 @@ struct drawing {
     /// faults such as crashes, partitions and full disks; consensus runs also have the other process, network and clock
     /// faults.
     bool swarm = false;
-    /// Change the members of a folder run. If false, one swarm run in three does.
+    /// Change the members. If false, one folder run in three does with `swarm`, and every other run of a machine.
     bool members = false;
 };
 

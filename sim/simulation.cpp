@@ -17,6 +17,7 @@
 #include <sim/folder_program.hpp>
 #include <sim/members/administrator.hpp>
 #include <sim/replicated/consensus.hpp>
+#include <sim/user_machine/word_lists.hpp>
 #include <sim/workload/lost_state.hpp>
 #include <sim/workload/machine_users.hpp>
 #include <sim/workload/mount_points.hpp>
@@ -525,6 +526,7 @@ private:
 
 run_result simulate(const scenario& what, const run_hooks& hooks) {
     if (what.workload == workload_kind::consensus) return simulate_consensus(what, hooks);
+    if (what.workload == workload_kind::machine) return simulate_word_lists(what, hooks);
     return folder_cluster(what, hooks).run();
 }
 

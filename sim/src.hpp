@@ -23,6 +23,7 @@
 #include <sim/trace/impl/messages.ipp>
 #include <sim/trace/impl/trace_file.ipp>
 #include <sim/trace/impl/trace_reader.ipp>
+#include <sim/user_machine/impl/machine_runs.ipp>
 #include <sim/workload/impl/choose_edit.ipp>
 #include <sim/workload/impl/sim_user.ipp>
 #include <sim/workload/impl/user_edits.ipp>

@@ -30,7 +30,7 @@ struct tunables {
     runtime_options runtime;
     kernel_event_options kernel_events;
     user_options user;
-    client_options clients;                    ///< for the consensus workload
+    client_options clients;                    ///< for the consensus and machine workloads
     std::uint64_t users_at_calls_one_in = 12;  ///< odds that a user's call runs just before a node's file-system call
     std::uint64_t races_one_in = 0;      ///< odds per call that a racing user edits the node's current path; 0: never
     duration barrier_pause_max{};        ///< longest pause between barrier requests to a node; 0: no barriers
@@ -54,8 +54,9 @@ struct tunables {
     std::uint64_t shared_disks = 0;            ///< the first N machines use a network file system
     /// The first N machines ignore rename flags, until their node refuses to start on that file system.
     std::uint64_t unsafe_disks = 0;
-    std::uint64_t savers = 0;  ///< the first N machines run a saver in addition to the user
-    std::uint64_t mounts = 0;  ///< the first N machines have two nested mounts below the replicated directory
+    std::uint64_t savers = 0;           ///< the first N machines run a saver in addition to the user
+    std::uint64_t mounts = 0;           ///< the first N machines have two nested mounts below the replicated directory
+    std::uint64_t sessions_max = 4096;  ///< for the machine workload
     bool state_apart = false;  ///< nodes keep their state outside the replicated directory, and check their files
 };
 
@@ -226,6 +227,7 @@ void for_each_tunable(T& t, F f) {
     number("reserve-bytes", t.node.reserve_bytes, 4 << 10, 256 << 10);
     flag("state-apart", t.state_apart);
     time("invitation-lifetime", t.node.invitation_lifetime, seconds(2), std::chrono::hours(1));
+    number("sessions-max", t.sessions_max, 1, 4096);
 }
 
 /// Disables random faults.

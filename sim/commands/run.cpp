@@ -1,4 +1,4 @@
-// The commands `run` and `consensus`: run seeds or scenarios, print how they ended, and shrink a failing run.
+// The commands `run`, `consensus` and `machine`: run seeds or scenarios, print how they ended, and shrink a failing run.
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
 #include <sim/commands/isolated_run.hpp>
@@ -354,11 +354,12 @@ std::string check(run_request& r) {
     return {};
 }
 
-/// Both commands have the same options.
+/// All these commands have the same options.
 int run_workload(workload_kind workload, const char* what, const char* name, int argc, char** argv) {
     CLI::App app{what, name};
     run_request r;
     r.how.workload = workload;
+    r.word = workload == workload_kind::folder ? "" : argv[0];
     r.invoked = name;
     for (int i = 1; i < argc; ++i) r.invoked += " " + shell_word(argv[i]);
     app.add_option("seed", r.seed_text, "run this seed (default: 0)");
@@ -393,7 +394,7 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     app.set_version_flag("--version", version());
     app.footer("Exit status: 0 all runs passed; 1 wrong usage, or a file cannot be read or written;\n"
                "127 a node crashed; 128 something did not happen in time; 129 a property was violated.\n\n"
-               "Other commands, each with --help: lockstep-sim consensus, explore, view, check-history.\n"
+               "Other commands, each with --help: lockstep-sim consensus, machine, explore, view, check-history.\n"
                "`lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
@@ -425,8 +426,8 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     if (!r.scenario_file.empty()) {
         scenario s;
         if (const std::string wrong = read_scenario(r.scenario_file, s); !wrong.empty()) return complain(wrong);
-        if (workload == workload_kind::consensus && s.workload != workload)
-            return complain(r.scenario_file + ": is for `lockstep-sim --scenario`, not for `consensus`");
+        if (workload != workload_kind::folder && s.workload != workload)
+            return complain(r.scenario_file + ": is for `lockstep-sim --scenario`, not for `" + r.word + "`");
         return run_one(r, s);
     }
     return r.is_many() ? run_many(r) : run_one(r, draw_scenario(r.from, r.how));
@@ -444,6 +445,12 @@ int run_consensus(int argc, char** argv) {
     constexpr const char* what =
         "Runs replicated registers on simulated disks, networks and clocks, and checks the clients' results.";
     return run_workload(workload_kind::consensus, what, "lockstep-sim consensus", argc, argv);
+}
+
+int run_machine(int argc, char** argv) {
+    constexpr const char* what =
+        "Runs the node of lockstep::cluster on simulated disks, networks and clocks, and checks every call.";
+    return run_workload(workload_kind::machine, what, "lockstep-sim machine", argc, argv);
 }
 
 }  // namespace lockstep::sim::commands

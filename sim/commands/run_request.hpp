@@ -17,6 +17,7 @@ struct run_request {
     std::vector<std::string> more_files;
     std::vector<scenario> more_scenarios;  ///< read from more_files by check()
     std::string invoked;                   ///< the whole command line
+    std::string word;                      ///< the name of the command; empty for `run`
     std::uint64_t from = 0, to = 0;
     std::uint64_t shard = 0, shards = 1;
     std::uint64_t faulty_s = 20, jobs = 1, shrink_runs = 0;
@@ -28,8 +29,7 @@ struct run_request {
 
     /// The command that repeats a run.
     std::string command_of(std::uint64_t seed) const {
-        std::string text = std::string("lockstep-sim ") +
-                           (how.workload == workload_kind::consensus ? "consensus " : "") + std::to_string(seed);
+        std::string text = std::string("lockstep-sim ") + (word.empty() ? "" : word + " ") + std::to_string(seed);
         if (how.nodes) text += " --nodes " + std::to_string(*how.nodes);
         if (faulty_s != 20) text += " --faulty " + std::to_string(faulty_s);
         if (no_faults) text += " --no-faults";
@@ -46,7 +46,7 @@ struct run_request {
     }
     /// Describes the runs.
     std::string asked() const {
-        std::string text = how.workload == workload_kind::consensus ? "consensus, seeds " : "seeds ";
+        std::string text = word.empty() ? "seeds " : word + ", seeds ";
         text += has_seeds() ? std::to_string(from) + ".." + std::to_string(to) : "none";
         if (how.nodes) text += ", " + std::to_string(*how.nodes) + " nodes";
         if (faulty_s != 20) text += ", " + std::to_string(faulty_s) + " s of faults";

@@ -60,8 +60,8 @@ enum class fault_kind : std::uint8_t {
     intrude,         ///< a spare machine tries a bad invitation; `by` selects the kind (members/strangers.hpp)
     come_back,       ///< the removed nodes start again
     crash_changing,  ///< power fails when the `by`-th new configuration first reaches any disk; down for `lasts`
-    promote,         ///< a member is made a voter; only in scenarios
-    demote,          ///< a member is made a learner; only in scenarios
+    promote,         ///< a member is made a voter; not drawn for folders
+    demote,          ///< a member is made a learner; not drawn for folders
 };
 
 /// Whether the administrator carries out this kind of fault (members/administrator.hpp).
@@ -75,12 +75,18 @@ inline bool damages(fault_kind kind) noexcept {
     return (kind >= fault_kind::rot && kind <= fault_kind::misdirect) || kind == fault_kind::wipe;
 }
 
-/// Whether this kind of fault applies only to the folder workload.
+/// Whether this kind of fault is unavailable in the consensus workload.
 inline bool is_of_folders(fault_kind kind) noexcept {
     return damages(kind) || kind == fault_kind::older || kind == fault_kind::lose_events || kind == fault_kind::deny ||
            kind == fault_kind::root_gone || kind == fault_kind::unmount || kind == fault_kind::cover ||
            kind == fault_kind::stop_proposing || kind == fault_kind::restore || kind == fault_kind::remove_control ||
            is_of_members(kind);
+}
+
+/// Whether this kind of fault applies to the machine workload.
+inline bool is_of_machines(fault_kind kind) noexcept {
+    return !is_of_folders(kind) || damages(kind) || (kind >= fault_kind::invite && kind <= fault_kind::hand_over) ||
+           kind == fault_kind::promote || kind == fault_kind::demote;
 }
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.

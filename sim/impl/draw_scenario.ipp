@@ -2,6 +2,7 @@
 
 #include <sim/faults/draw_changes.hpp>
 #include <sim/scenario.hpp>
+#include <sim/user_machine/draw_machine_changes.hpp>
 
 #include <algorithm>
 #include <array>
@@ -49,7 +50,9 @@ inline std::uint64_t draw_nodes(const world& w, const drawing& how) {
     constexpr std::uint64_t others[] = {1, 2, 4, 5, 5, 7};
     random_generator random = w.fork("nodes");
     if (how.nodes) return *how.nodes;
-    return how.swarm && random.one_in(4) ? others[random.below(std::size(others))] : 3;
+    return (how.swarm || how.workload == workload_kind::machine) && random.one_in(4)
+               ? others[random.below(std::size(others))]
+               : 3;
 }
 
 /// Draws optional kinds of edits, and the actors that run in addition to each machine's user.
@@ -83,7 +86,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "disks-without-case",
                                           "capitals",
                                           "state-apart",
-                                          "invitation-lifetime"};
+                                          "invitation-lifetime",
+                                          "sessions-max"};
     return std::ranges::find(apart, name) != std::end(apart);
 }
 
@@ -187,6 +191,46 @@ inline void keep_to_consensus(const world& w, tunables& t, fault_rates& rates) {
     if (w.fork("leases").one_in(3)) t.node.raft.lease_drift_ppm = 50'000;
 }
 
+/// Adapts a run to the machine workload. Its runs are short, so faults are frequent and brief. The log holds a few dozen
+/// commands, so snapshots are saved, installed and collected all the time.
+inline void keep_to_machine(const world& w, tunables& t, fault_rates& rates) {
+    using std::chrono::milliseconds;
+    rates.lose_events_every = rates.deny_every = rates.root_gone_every = rates.older_every = duration::zero();
+    rates.crash_every /= 2;
+    rates.wipe_every /= 2;
+    rates.down_max /= 2;
+    rates.cut_max /= 2;
+    rates.calls_max /= 4;
+    rates.room_max /= 8;
+    rates.aimed_one_in = 5;
+    random_generator random = w.fork("machine workload");
+    t.messages = !random.one_in(8);
+    t.clients.pause_max = std::min<duration>(t.clients.pause_max, t.clients.clients * milliseconds(100));
+    t.node.cuts = {32, 128, 512};
+    t.node.piece_bytes = 1024;
+    t.node.log_bytes_max = random.between(2 << 10, 4 << 10);
+    t.node.log_tail_bytes = random.one_in(2) ? 0 : random.below(1 << 10);
+    t.node.pack_bytes = 4 << 10;
+    t.node.collect_after_bytes = random.between(1 << 10, 8 << 10);
+    t.node.digest_interval = 16;
+    if (random.one_in(2)) t.sessions_max = random.between(1, 4);
+    if (random.one_in(4)) t.node.proposals_max = random.between(2, 16);
+    if (random.one_in(4)) t.members.reads_max = random.between(2, 8);
+    if (random.one_in(4)) t.node.raft.lease_drift_ppm = 50'000;
+    if (random.one_in(4)) t.upgraded_max = milliseconds(random.between(2000, 8000));
+}
+
+/// Adds the changes of members to a run of a machine, and the spare machines that they need.
+inline void add_machine_changes(const world& w, const drawing& how, scenario& s) {
+    if (!how.members && (!how.faults || w.fork("members").one_in(2))) return;
+    s.founders = s.nodes;
+    const std::vector<fault> changes = draw_machine_changes(w, s.nodes, s.faulty);
+    // A newcomer is told of the members once on each connection, so it needs connections that lose no frame.
+    if (s.nodes != s.founders) s.tuned.messages = false;
+    s.faults.insert(s.faults.end(), changes.begin(), changes.end());
+    order_by_time(s.faults);
+}
+
 /// Draws the final phases. In half of the runs with three or more nodes, a majority must first settle on its own.
 inline void draw_end(const world& w, scenario& s) {
     if (random_generator random = w.fork("left out"); random.one_in(2) && s.nodes > 2) {
@@ -194,11 +238,11 @@ inline void draw_end(const world& w, scenario& s) {
         while (s.without.size() < count) s.without.insert(node_id(random.between(1, s.nodes)));
         s.without_power = random.one_in(2);
     }
-    if (w.fork("idle").one_in(6)) s.idle = std::chrono::seconds(30);
+    if (w.fork("idle").one_in(6)) s.idle = std::chrono::seconds(s.workload == workload_kind::machine ? 5 : 30);
 }
 
 inline void draw_workload(const world& w, scenario& s) {
-    if (s.workload == workload_kind::consensus) {
+    if (s.workload != workload_kind::folder) {
         for (std::uint64_t c = 0; c < s.tuned.clients.clients; ++c) {
             const auto asked = draw_operations(w, c, s.tuned.clients, s.nodes, s.faulty);
             s.operations.insert(s.operations.end(), asked.begin(), asked.end());
@@ -309,12 +353,13 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         detail::draw_tunables(w, random, s.tuned);
         detail::draw_rates(w, random, rates);
     }
-    if (!how.swarm)
+    if (!how.swarm && how.workload != workload_kind::machine)
         for (duration* every : detail::disk_rates(rates)) *every = duration::zero();
     if (how.workload == workload_kind::consensus) detail::keep_to_consensus(w, s.tuned, rates);
+    else if (how.workload == workload_kind::machine) detail::keep_to_machine(w, s.tuned, rates);
     else if (!how.swarm) detail::leave_out_the_rest(rates);
     if (how.swarm) rates.aimed_one_in = 5;
-    if (how.swarm && how.workload != workload_kind::consensus) {
+    if (how.swarm && how.workload == workload_kind::folder) {
         detail::draw_disks(w, s.nodes, s.tuned);
         // The last member must keep case, and the disks that are mounted on a node must stay in the cluster.
         if (changes) s.tuned.disks_without_case = 0;
@@ -325,7 +370,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         if (s.tuned.mounts == 0 && s.tuned.savers == 0 && s.tuned.shared_disks == 0) detail::draw_restores(w, rates);
         detail::draw_state_apart(w, s.tuned, rates);
     }
-    if (how.workload != workload_kind::consensus) detail::draw_users(w, how, s.nodes, s.tuned);
+    if (how.workload == workload_kind::folder) detail::draw_users(w, how, s.nodes, s.tuned);
     // Each edit causes work on every machine. Lower the edit rate in larger clusters, or a run takes minutes.
     s.tuned.user.pause_max =
         std::max<duration>(s.tuned.user.pause_max, s.nodes * s.nodes * std::chrono::milliseconds(2));
@@ -338,6 +383,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     if (how.faults) s.faults = fault_drawer(w, s.nodes, how.faulty, rates).draw();
     else make_quiet(s.tuned);
     detail::keep_to_claimed_drift(s);
+    if (how.workload == workload_kind::machine) detail::add_machine_changes(w, how, s);
     detail::draw_workload(w, s);
     if (changes) detail::add_changes(w, *changes, s);
     detail::draw_end(w, s);

@@ -107,7 +107,7 @@ private:
             ok = parse_whole(next(), s.nodes) && s.nodes >= 1 && s.nodes <= 9;
         } else if (what == "keys") {
             s.keys = true;
-            check_later([this] { return is_consensus() ? "keys: not available with \"workload consensus\"" : ""; });
+            check_later([this] { return has_clients() ? unavailable("keys:") : ""; });
         } else if (what == "founders") {
             ok = parse_whole(next(), s.founders) && s.founders >= 1;
             check_later([this] {
@@ -223,8 +223,8 @@ private:
         if (!node_and_number('n', e.node, e.number)) return "edit: want a node id and an edit number, such as 1 n7";
         if (at_ < words_.size())
             if (const std::string wrong = order(e); !wrong.empty()) return wrong;
-        check_later([this, e] {
-            if (is_consensus()) return "edit: not available with \"workload consensus\"";
+        check_later([this, e]() -> std::string {
+            if (has_clients()) return unavailable("edit:");
             if (!is_node(e.node)) return no_such_node;
             return e.at < out_.what.faulty ? "" : after_the_end;
         });
@@ -270,7 +270,7 @@ private:
         if (!node_and_number('o', o.node, o.number))
             return std::string(name_of(kind)) + ": want a node id and an operation number, such as 1 o7";
         check_later([this, o] {
-            if (!is_consensus()) return "client operations need \"workload consensus\"";
+            if (!has_clients()) return "client operations need \"workload consensus\" or \"workload machine\"";
             if (!is_node(o.node)) return no_such_node;
             return o.at < out_.what.faulty ? "" : after_the_end;
         });
@@ -310,13 +310,12 @@ private:
             e.path = next();
             if (!is_edited_path(e.path)) return "expect has: want a path below the directory";
         }
-        check_later([this, e] {
-            if (e.of_operation() && !is_consensus()) return "expect: client operations need \"workload consensus\"";
+        check_later([this, e]() -> std::string {
+            if (e.of_operation() && !has_clients())
+                return "expect: client operations need \"workload consensus\" or \"workload machine\"";
             if (!e.of_operation() && !is_node(e.node)) return no_such_node;
-            if (e.kind == expectation::what::synced && is_consensus())
-                return "expect synced: not available with \"workload consensus\"";
-            if (e.kind == expectation::what::has && is_consensus())
-                return "expect has: not available with \"workload consensus\"";
+            if (e.kind == expectation::what::synced && has_clients()) return unavailable("expect synced:");
+            if (e.kind == expectation::what::has && has_clients()) return unavailable("expect has:");
             return e.at <= out_.what.faulty + out_.what.calm
                        ? ""
                        : "expect: the time must not exceed \"faulty\" plus \"calm\"";
@@ -384,13 +383,13 @@ private:
         if (f.kind == fault_kind::come_back && f.who != some_nodes{}) return "come-back takes no target";
         if (!fault_grammars[static_cast<std::size_t>(f.kind)].anybody && f.who == some_nodes{})
             return "the fault needs a target, such as a node id or \"leader\"";
-        check_later([this, f] {
+        check_later([this, f]() -> std::string {
             const auto there = [&](const some_nodes& whom) {
                 return std::ranges::all_of(whom.ids, [&](node_id id) { return is_node(id); });
             };
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
-            if (is_consensus() && is_of_folders(f.kind))
-                return "this fault is not available with \"workload consensus\"";
+            if (is_consensus() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
+                return unavailable("this fault is");
             if (needs_keys(f.kind) && !out_.what.keys) return "this fault needs the line \"keys\"";
             if (needs_spares(f.kind) && !out_.what.keys && out_.what.founders == 0)
                 return "this fault needs the line \"keys\" or \"founders\"";
@@ -406,6 +405,10 @@ private:
         later_.emplace_back(line_number_, std::move(wrong));
     }
     bool is_consensus() const { return out_.what.workload == workload_kind::consensus; }
+    bool has_clients() const { return out_.what.workload != workload_kind::folder; }
+    std::string unavailable(const std::string& what) const {
+        return what + " not available with \"workload " + std::string(name_of(out_.what.workload)) + "\"";
+    }
     bool is_node(node_id id) const { return id != no_node && id.value <= out_.what.nodes; }
     static constexpr const char* no_such_node = "there is no such node";
     static constexpr const char* after_the_end =
@@ -414,7 +417,7 @@ private:
     void check() {
         for (const auto& [number, wrong] : later_) {
             if (!out_.wrong.empty()) return;
-            if (const std::string_view why = wrong(); !why.empty()) refuse(number, std::string(why));
+            if (const std::string why = wrong(); !why.empty()) refuse(number, why);
         }
         if (!out_.wrong.empty()) return;
         order_by_time(out_.what.faults);
@@ -430,7 +433,7 @@ private:
     std::uint64_t line_number_ = 0;
     bool begun_ = false;
     std::set<std::string> said_;
-    std::vector<std::pair<std::uint64_t, std::function<std::string_view()>>> later_;
+    std::vector<std::pair<std::uint64_t, std::function<std::string()>>> later_;
 };
 
 }  // namespace detail

@@ -141,7 +141,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"embed", {with(below_node, {"node", "os"}), {"boost/asio"}, false}},
         {"http", {{"base", "concepts", "node", "os"}, {"boost/"}, false}},
         {"testing", {{"base", "concepts"}, {}, false}},
-        {"sim", {simulated, {}}},
+        {"sim", {simulated, {"cereal/"}}},
         {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
         {"", {with(simulated, {"os", "embed", "http"}), {"boost/system", "boost/asio"}, false}},
     };

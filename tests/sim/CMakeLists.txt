@@ -25,6 +25,7 @@ endforeach()
 
 add_sim_test(long sim_repeats sim ${sim} --seeds 40..44 --swarm-seeds 210..214 --jobs 2 --check-determinism)
 add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds 0..39 --jobs 2 --check-determinism)
+add_sim_test("everyday;address" sim_machine sim ${sim} machine --seeds ${LOCKSTEP_PLAIN_SEEDS} --faulty 8 --jobs 2)
 # Tests the command line, including the messages for bad usage.
 add_sim_test(long sim_commands sim ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
 add_sim_test(long sim_costs sim ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
@@ -45,6 +46,7 @@ endif()
 add_sim_test(thorough sim_repeats_more sim
     ${sim} --seeds 0..299 --swarm-seeds 200..315 --scenarios ${scenarios} --check-determinism --all-probes --jobs 2)
 add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --jobs 2 --check-determinism)
+add_sim_test(thorough sim_machine_more sim ${sim} machine --seeds 40..299 --swarm-seeds 0..39 --jobs 2 --check-determinism)
 add_sim_test(thorough explore_more explore ${sim} explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048 --quiet)
 
 # Tests the trace viewer in a real browser. It measures load and drawing times, so it runs alone.
@@ -63,4 +65,4 @@ add_sim_test(thorough mutants mutants
     vote_not_durable own_disk_counted_early append_cuts_what_is_there acknowledged_before_durable
     covered_entries_applied_again read_before_own_term_commit lease_before_own_term_commit conflict_name_of_ones_own
     damaged_frame_believed)
-set_tests_properties(sim_repeats_more sim_consensus_more mutants PROPERTIES PROCESSORS 2)
+set_tests_properties(sim_repeats_more sim_consensus_more sim_machine_more mutants PROPERTIES PROCESSORS 2)

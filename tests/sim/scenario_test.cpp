@@ -113,7 +113,7 @@ TEST_CASE("an invalid scenario is refused with the line number") {
         {"scenario 1\nwithout", "line 2: without: want node ids"},
         {"scenario 1\nwithout 1 2", "line 2: without: the remaining nodes are not a majority"},
         {"scenario 1\nwithout 4 down", "line 2: there is no such node"},
-        {"scenario 1\nat 1s ask 1 o1", "line 2: client operations need \"workload consensus\""},
+        {"scenario 1\nat 1s ask 1 o1", "line 2: client operations need \"workload consensus\" or \"workload machine\""},
         {"scenario 1\nat 1s expect 1 has", "line 2: expect has: want a path below the directory"},
         {"scenario 1\nat 1s expect 1 has ../a", "line 2: expect has: want a path below the directory"},
         {"scenario 1\nworkload consensus\nat 1s expect 1 has a",

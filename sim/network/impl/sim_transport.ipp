@@ -133,7 +133,7 @@ LOCKSTEP_DECL void sim_transport::connect(node_id to, peer& p) {
     ++counters_.connects;
     const auto tell = [](sim_transport& whom, hello said, public_key proven) {
         whom.call([&whom, callbacks = whom.callbacks_, said, proven] {
-            if (!framing::still_admitted(whom.list_, said, proven)) return;
+            if (!whom.list_.admits_guests && !framing::still_admitted(whom.list_, said, proven)) return;
             whom.introduced_[said.node] = said.disk;
             if (callbacks->connected) callbacks->connected(said);
         });

@@ -1,0 +1,39 @@
+// Draws the changes of members for a run of the user's machine. The operator skips those that make no sense by then.
+#pragma once
+
+#include <sim/faults/fault.hpp>
+#include <sim/world.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <iterator>
+#include <vector>
+
+namespace lockstep::sim {
+
+/// Returns faults before `end`, sorted by time. Raises `machines` by the spare ones that they need.
+inline std::vector<fault> draw_machine_changes(const world& w, std::uint64_t& machines, duration end) {
+    using enum fault_kind;
+    constexpr fault_kind kinds[] = {invite, invite, replace, replace, remove, promote, demote, transfer, hand_over};
+    constexpr std::uint64_t spares_max = 2, machines_max = 9;
+    const std::uint64_t last = std::min(machines + spares_max, machines_max);
+    random_generator random = w.fork("changes of a machine's members");
+    const duration pause_max = std::chrono::seconds(random.between(2, 5));
+    std::vector<fault> faults;
+    for (duration at = draw(random, {}, pause_max); at < end; at += draw(random, {}, pause_max)) {
+        fault f;
+        f.at = at;
+        f.kind = kinds[random.below(std::size(kinds))];
+        if (needs_spares(f.kind) && machines == last) continue;
+        if (f.kind == hand_over || (f.kind != invite && random.one_in(4))) f.who.leader = true;
+        else if (f.kind != invite) f.who.ids = {node_id(random.between(1, machines))};
+        if (f.kind == transfer && f.who.leader) f.who = {};
+        if (f.kind == hand_over) f.lasts = draw(random, std::chrono::milliseconds(1), std::chrono::seconds(2));
+        machines += needs_spares(f.kind) ? 1U : 0U;
+        faults.push_back(f);
+    }
+    return faults;
+}
+
+}  // namespace lockstep::sim

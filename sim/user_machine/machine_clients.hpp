@@ -1,0 +1,223 @@
+// The clients of a simulated cluster of the user's machine. A planned operation becomes commands, a request of a
+// session, a read or a snapshot. Many calls have a short time limit or are cancelled. No operation waits for another.
+#pragma once
+
+#include <sim/checkers/raft_record.hpp>
+#include <sim/user_machine/machine_program.hpp>
+#include <sim/user_machine/watched_machine.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// Lifetime: outlives the events of the world.
+class machine_clients {
+public:
+    machine_clients(world& w, const scenario& what, const machine_site& site, const raft_record& record,
+                    const machine_subject& subject, same_machine& same, call_promises& promises)
+        : world_(w), what_(what), site_(site), record_(record), subject_(subject), same_(same), promises_(promises) {}
+    machine_clients(const machine_clients&) = delete;
+    machine_clients& operator=(const machine_clients&) = delete;
+
+    void start() {
+        for (const planned_operation& o : what_.operations)
+            if (o.at < what_.faulty) world_.after(o.at, trace_kind::user, nullptr, o.number, [this, &o] { begin(o); });
+    }
+    /// From now on, a failed request is not repeated.
+    void stop() { is_stopped_ = true; }
+
+    /// Gives the node a command, and then a linearizable read, without a time limit. Repeats both after an error or a
+    /// restart. Returns whether its present process has answered both.
+    bool has_served(node_id id) {
+        last_calls& last = last_[id];
+        if (last.start == site_.at(id).starts()) return last.are_answered;
+        last = {site_.at(id).starts(), false};
+        const auto op = operation_of({{}, id, last_numbers + last_count_++, operation_kind::propose});
+        const auto ended = [&last](error_code error) { last = {error ? 0 : last.start, !error}; };
+        send(op, id, promises_.add(subject_.draw(op->random)), [this, op, id, ended](error_code error) {
+            if (error || !site_.serving(id)) return ended(errc::halted);
+            read(op, id, read_kind::linearizable, ended);
+        });
+        return false;
+    }
+    /// Compares the node's whole state with that of the reference machine, if both are equally far.
+    void look_at(node_id id) {
+        read(operation_of({{}, id, last_numbers, operation_kind::read}), id, read_kind::local, {});
+    }
+
+    bool is_answered(std::uint64_t number) const { return answered_.contains(number); }
+
+private:
+    using continuation = call_promises::continuation;
+
+    struct operation {
+        std::uint64_t number = 0;
+        random_generator random;
+        bool is_patient = false;  ///< its calls have no time limit, and are not cancelled
+    };
+    using operation_ptr = std::shared_ptr<operation>;
+    struct client {
+        client_id session;  ///< 0 if it has none
+        std::uint64_t requests = 0;
+        bool is_busy = false;
+        std::optional<std::uint64_t> previous;  ///< the command of an earlier request
+    };
+    struct last_calls {
+        std::uint64_t start = 0;  ///< machine::starts() of the process that got them
+        bool are_answered = false;
+    };
+
+    static constexpr std::uint64_t last_numbers = std::uint64_t{1} << 48;  ///< above all planned operations
+    static constexpr std::uint64_t burst_max = 6;
+    static constexpr std::uint64_t repeats_max = 4;
+
+    operation_ptr operation_of(const planned_operation& o) const {
+        return std::make_shared<operation>(
+            operation{o.number, world_.fork("operation", o.number), o.kind != operation_kind::any});
+    }
+
+    void begin(const planned_operation& o) {
+        const operation_ptr op = operation_of(o);
+        const node_id id = site_.serving_from(o.node);
+        if (id == no_node) return;
+        const continuation note = [this, number = o.number](error_code error) {
+            if (!error) answered_.insert(number);
+        };
+        if (o.kind == operation_kind::propose) return send(op, id, promises_.add(subject_.draw(op->random)), note);
+        const std::uint64_t percent = op->random.below(100);
+        client& c = clients_[o.number % what_.tuned.clients.clients];
+        if (o.kind == operation_kind::read || percent < 20) return read(op, id, read_kind::linearizable, note);
+        if (percent < 24) return read(op, id, read_kind::local, note);
+        if (percent < 27) return read(op, id, read_kind::until_true, note);
+        if (percent < 31) return snapshot(op, id, note);
+        if (percent < 65 && !c.is_busy) return use_session(op, id, c);
+        for (std::uint64_t left = percent < 90 ? 1 : op->random.between(2, burst_max); left > 0; --left)
+            send(op, id, promises_.add(subject_.draw(op->random)), note);
+    }
+
+    // --- sessions ----------------------------------------------------------------------------------------------------
+
+    void use_session(const operation_ptr& op, node_id id, client& c) {
+        c.is_busy = true;
+        if (c.session != client_id{} && !op->random.one_in(12)) return request(op, id, c);
+        const auto opened = std::make_shared<client_id>();
+        const continuation then = [this, op, &c, opened](error_code error) {
+            c = {*opened, 0, false, std::nullopt};
+            if (const node_id next = any_node(*op); !error && next != no_node) request(op, next, c);
+        };
+        call(op, id, call_kind::opening, then, 0, [&](std::uint64_t number, duration timeout, const life& who) {
+            return site_.serving(id)->node.apply(
+                {.kind = machine_command::what::open_session}, timeout,
+                [this, number, who, opened](error_code error, const machine_answer& a) {
+                    if (!who->alive) return;
+                    if (!error) *opened = client_id(a.index.value);
+                    promises_.command_ended(number, error, a);
+                });
+        });
+    }
+
+    void request(const operation_ptr& op, node_id id, client& c) {
+        c.is_busy = true;
+        drawn_command command = subject_.draw(op->random);
+        command.encoded.kind = machine_command::what::request;
+        command.encoded.request = {c.session, ++c.requests};
+        const std::uint64_t number = promises_.add(std::move(command));
+        repeat(op, id, c, number, repeats_max);
+        // A copy of the previous request was delayed on its way to another node.
+        if (const auto previous = std::exchange(c.previous, number); previous && op->random.one_in(6))
+            send(op, any_node(*op), *previous, {});
+    }
+
+    /// Sends a request again through any node after an error, and sometimes as if the answer was lost.
+    void repeat(const operation_ptr& op, node_id id, client& c, std::uint64_t command, std::uint64_t left) {
+        send(op, id, command, [this, op, &c, command, left](error_code error) {
+            if (!error) answered_.insert(op->number);
+            if (error == errc::session_expired) c.session = {};
+            const bool again = error ? error != errc::session_expired : op->random.one_in(4);
+            const node_id next = any_node(*op);
+            if (again && left > 0 && next != no_node && !is_stopped_) repeat(op, next, c, command, left - 1);
+            else c.is_busy = false;
+        });
+    }
+    node_id any_node(operation& op) const { return site_.serving_from(node_id(op.random.between(1, what_.nodes))); }
+
+    // --- single calls ------------------------------------------------------------------------------------------------
+
+    void send(const operation_ptr& op, node_id id, std::uint64_t command, const continuation& then) {
+        call(op, id, call_kind::command, then, command, [&](std::uint64_t number, duration timeout, const life& who) {
+            return site_.serving(id)->node.apply(numbered(promises_.command(command).encoded, command), timeout,
+                                                 [this, number, who](error_code error, const machine_answer& a) {
+                                                     if (who->alive) promises_.command_ended(number, error, a);
+                                                 });
+        });
+    }
+
+    /// A read of the kind `until_true` waits for the commands that any node has applied by now.
+    void read(const operation_ptr& op, node_id id, read_kind kind, const continuation& then) {
+        const auto seen = std::make_shared<std::size_t>(0);
+        const std::size_t wanted = kind == read_kind::until_true ? same_.history().size() : 0;
+        const auto reader = [this, seen, wanted](const void* m) {
+            const auto& copy = *static_cast<const machine_copy*>(m);
+            same_.compare(copy);
+            *seen = copy.commands;
+            return copy.commands >= wanted;
+        };
+        const call_kind what = kind == read_kind::linearizable ? call_kind::read : call_kind::local_read;
+        call(op, id, what, then, 0, [&](std::uint64_t number, duration timeout, const life& who) {
+            promises_.must_see(number, wanted);
+            return site_.serving(id)->node.read(kind, reader, timeout, [this, number, who, seen](error_code error) {
+                if (who->alive) promises_.read_ended(number, error, *seen);
+            });
+        });
+    }
+
+    void snapshot(const operation_ptr& op, node_id id, const continuation& then) {
+        auto& node = site_.serving(id)->node;
+        const log_index applied = node.core() ? node.core()->applied_index() : log_index{};
+        call(op, id, call_kind::snapshot, then, 0, [&](std::uint64_t number, duration, const life& who) {
+            return node.snapshot([this, number, who, id, applied](error_code error, log_index at) {
+                if (who->alive) promises_.snapshot_ended(number, error, at, applied, record_.snapshot(id).index);
+            });
+        });
+    }
+
+    /// `make(number, timeout, process)` calls the node, and returns the ticket.
+    template <class Make>
+    void call(const operation_ptr& op, node_id id, call_kind kind, const continuation& then, std::uint64_t command,
+              Make make) {
+        const life who = site_.at(id).system()->who;
+        const bool is_hasty = !op->is_patient && op->random.one_in(4);
+        const bool cancels = is_hasty && op->random.one_in(2);
+        const duration soon = draw(op->random, {}, std::chrono::milliseconds(1 << op->random.below(9)));
+        const duration usual = op->is_patient || op->random.one_in(4) ? duration::max() : what_.tuned.clients.timeout;
+        const duration timeout = is_hasty && !cancels ? soon : usual;
+        const std::uint64_t number = promises_.begin(site_.at(id), kind, timeout, then, command);
+        const std::uint64_t ticket = make(number, timeout, who);
+        if (!cancels) return;
+        world_.after(soon, trace_kind::user, who, number, [this, id, number, ticket] {
+            promises_.cancelling(number);
+            if (machine_program* const p = site_.serving(id)) p->node.give_up(ticket, errc::cancelled);
+        });
+    }
+
+    world& world_;
+    const scenario& what_;
+    const machine_site& site_;
+    const raft_record& record_;
+    const machine_subject& subject_;
+    same_machine& same_;
+    call_promises& promises_;
+    std::map<std::uint64_t, client> clients_;
+    std::map<node_id, last_calls> last_;
+    std::uint64_t last_count_ = 0;
+    std::set<std::uint64_t> answered_;
+    bool is_stopped_ = false;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,196 @@
+// Simulates a cluster of the user's machine: the shipped machine_node with its log, transport and snapshots, plus
+// clients, an operator, faults and checkers.
+#pragma once
+
+#include <sim/checkers/bounds.hpp>
+#include <sim/checkers/node_sizes.hpp>
+#include <sim/cluster.hpp>
+#include <sim/user_machine/machine_clients.hpp>
+#include <sim/user_machine/machine_operator.hpp>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace lockstep::sim {
+
+class machine_cluster final : public cluster<machine_program> {
+public:
+    /// `subject` must outlive the cluster.
+    machine_cluster(const machine_subject& subject, const scenario& what, const run_hooks& hooks)
+        : cluster(what, hooks), subject_(subject) {
+        for (const auto& m : machines()) m->set_state(state_path);
+        watch_logs(state_path);
+        add_witness(promises_);
+        add_witness(operator_);
+        add_checker(bounds_);
+        plan_upgrades();
+    }
+
+private:
+    static constexpr const char* state_path = "/data/state";
+    static constexpr std::size_t entry_bytes_besides_command = 1024;  ///< also enough for a configuration
+
+    std::shared_ptr<machine_program> make_program(machine& m, node_system& s) override {
+        const node_id id = m.id();
+        cluster_options o = cluster_options_of(what_.tuned);
+        o.id = id;
+        o.directory = state_path;
+        o.listen = address_of(id.value);
+        for (const node_id founder : founders_of(what_)) o.founders.push_back({founder, address_of(founder.value)});
+        const auto tell = [this, &m, who = s.who](const report& r) {
+            if (who->alive && r.severity == report::level::fatal) stop_soon(m.id(), who);
+            reported(m, who, r);
+        };
+        auto p = std::make_shared<machine_program>(std::move(o), watched_kind(id), machine_tuning_of(what_.tuned.node),
+                                                   s, tell);
+        // same_machine compares the states.
+        p->node.on_applied = [this, id](const raft::entry& e) { applied(id, e, 0); };
+        p->node.on_installed = [this, id](log_position at) {
+            ++installed_;
+            installed(id, at, 0);
+        };
+        p->node.start([this, &m, who = s.who](const start_result& what) {
+            if (!who->alive) return;
+            if (what.code) stop_soon(m.id(), who);
+            if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
+            if (!what.code || !is_meant_to_stop(m, what.text)) started(m, who, what);
+        });
+        return p;
+    }
+
+    machine_kind watched_kind(node_id id) {
+        const machine_kind& kind = upgrades_.contains(id) ? *subject_.older : subject_.kind;
+        const auto make = [this, id, &kind] {
+            return std::make_unique<watched_machine>(w_, same_, promises_, id, kind);
+        };
+        return {make, kind.version, kind.takes_bytes};
+    }
+
+    // --- stops and upgrades ------------------------------------------------------------------------------------------
+
+    void stop(node_id id) {
+        machine_program& p = *program_of(id);
+        p.has_stopped = true;
+        promises_.stop(id, [&] {
+            p.node.stop();
+            p.node.abandon_calls();
+        });
+    }
+    /// For a node that has stopped by itself, and is still within one of its functions.
+    void stop_soon(node_id id, const life& who) {
+        program_of(id)->has_stopped = true;
+        w_.schedule({}, trace_kind::fault, nullptr, id.value, [this, id, who] {
+            if (who->alive) stop(id);
+        });
+    }
+
+    bool is_meant_to_stop(machine& m, const std::string& why) override {
+        const auto says = [&](std::string_view words) { return why.find(words) != std::string::npos; };
+        const bool is_outdated = program_of(m.id())->version < subject_.kind.version && says("has a newer format");
+        if (members().is_removed(m.id()) && (is_outdated || says("was removed from the cluster"))) {
+            m.set_in_service(false);
+        } else if (is_outdated && says("the snapshot at index")) {
+            upgrades_.erase(m.id());  // as the message asks: only that version reads an upgraded node's snapshot
+        } else {
+            return false;
+        }
+        begin_anew(m);
+        return true;
+    }
+
+    /// A restart upgrades each founder. A newcomer has the new version.
+    void plan_upgrades() {
+        const duration last = std::min(what_.tuned.upgraded_max, what_.faulty);
+        if (!subject_.older || last == duration::zero()) return;
+        for (const node_id id : founders_of(what_)) {
+            random_generator random = w_.fork("upgrade", id.value);
+            upgrades_.insert(id);
+            w_.after(draw(random, {}, last - duration(1)), trace_kind::fault, nullptr, id.value, [this, id] {
+                machine& m = site_.at(id);
+                if (upgrades_.erase(id) != 0 && m.running()) m.crash_loop(1, duration(1), crash_kind::process);
+            });
+        }
+    }
+
+    // --- the phases of a run -----------------------------------------------------------------------------------------
+
+    void begin_workload() override { clients_.start(); }
+    void end_workload() override { clients_.stop(); }
+
+    std::string stuck() override {
+        if (leader() == no_node) return "no leader";
+        if (std::string why = operator_.stuck(); !why.empty() && !are_some_left_out()) return why;
+        std::string why;
+        for (const auto& m : machines()) {
+            if (!takes_part(m->id())) continue;
+            const machine_program* const p = site_.serving(m->id());
+            if (!p || !p->core()) return "a node is down";
+            if (!clients_.has_served(m->id()) || promises_.has_pending(m->id())) why = "calls do not end";
+            if (why.empty() && p->core()->applied_index() != record().committed().index)
+                why = "committed entries are not applied";
+        }
+        return why;
+    }
+
+    void before_end() override {
+        const auto present = members().present();
+        for (const node_id id : present)
+            if (site_.serving(id)) clients_.look_at(id);
+        const auto is_read = [&] {
+            return std::ranges::none_of(present, [this](node_id id) { return promises_.has_pending(id); });
+        };
+        w_.run_until(is_read, w_.now() + what_.calm);
+        same_.go_on_alone();
+    }
+
+    std::string standings() override {
+        std::string text;
+        if (record().committed_configuration().index != log_index{} || !operator_.last_refusal().empty())
+            text = members_in_words(members()) + "last refusal: " + operator_.last_refusal() + "; ";
+        for (const auto& m : machines()) {
+            if (!m->in_service()) continue;
+            const machine_program* const p = program_of(m->id());
+            text += "node " + std::to_string(m->id().value) + (is_left_out(m->id()) ? " left out" : "") +
+                    out_of_reach(m->id()) + " " +
+                    (!p          ? "down"
+                     : p->core() ? standing_in_words(p->core())
+                                 : "starts");
+            if (const std::string waits = p ? p->node.status().waiting_for : ""; !waits.empty())
+                text += ", waits for " + waits;
+            text += promises_.has_pending(m->id()) ? ", has pending calls; " : "; ";
+        }
+        return text;
+    }
+
+    void measure(std::vector<bounded_size>& sizes) const {
+        const std::size_t entry_bytes = promises_.command_bytes_max() + entry_bytes_besides_command;
+        for (const auto& m : machines())
+            if (const machine_program* const p = program_of(m->id()); p && p->core())
+                add_sizes_of(*p->core(), p->node.transport(), what_.tuned, entry_bytes, sizes);
+    }
+
+    bool is_answered(std::uint64_t number) const override { return clients_.is_answered(number); }
+
+    void add_to(run_result& r) override {
+        r.operations = promises_.calls();
+        r.unanswered = promises_.unknown();
+        r.installed = installed_;
+        r.configurations = record().configurations().size();
+    }
+
+    const machine_subject& subject_;
+    const machine_site site_{machines(), [this](node_id id) { return program_of(id); }};
+    same_machine same_{w_, subject_};
+    call_promises promises_{w_, same_.history(), cluster_options_of(what_.tuned)};
+    machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_};
+    machine_operator operator_{
+        w_, site_, members(), *faults_, [this](node_id id) { stop(id); }, [this] { return are_some_left_out(); }};
+    bounds bounds_{[this](std::vector<bounded_size>& sizes) { measure(sizes); }};
+    std::set<node_id> upgrades_;  ///< the nodes that still run the older version
+    std::uint64_t installed_ = 0;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,155 @@
+// Simulates the program that changes the members of a cluster of the user's machine. It asks for one change at a time,
+// at any member, until that is done or refused. Fails the run if a change is reported as done before it is committed.
+#pragma once
+
+#include <sim/checkers/witness.hpp>
+#include <sim/faults/fault_plan.hpp>
+#include <sim/members/unfinished_change.hpp>
+#include <sim/user_machine/machine_program.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// Lifetime: outlives the events of the world.
+class machine_operator final : public witness {
+public:
+    /// `stop` stops a node and ends its calls. While `holds_back` returns true, no request is made.
+    machine_operator(world& w, const machine_site& site, census& members, fault_plan& plan,
+                     std::function<void(node_id)> stop, std::function<bool()> holds_back)
+        : witness(w), site_(site), members_(members), plan_(plan), stop_(std::move(stop)),
+          holds_back_(std::move(holds_back)), random_(w.fork("operator")), last_(members.present().size()) {
+        for (const auto& m : site.machines) m->set_in_service(members.has_joined(m->id()));
+        plan.set_members([this](const fault& f, node_id id) { return carry_out(f, id); });
+    }
+
+    void persisted(const seen_write&) override {
+        if (!waiting_.empty() && members_.committed().members.contains(waiting_.front().node))
+            members_.joined(waiting_.front().node);
+    }
+
+    /// What is still to be done once the faults are over, or an empty string.
+    std::string stuck() const {
+        return waiting_.empty() ? unfinished_change(members_) : "a change of members is not done";
+    }
+    const std::string& last_refusal() const noexcept { return last_refusal_; }
+
+private:
+    using what = member_change::what;
+    static constexpr duration look_every = std::chrono::milliseconds(100);
+    static constexpr duration timeout = std::chrono::seconds(2);
+
+    /// `id` is the fault's target, or no_node. Returns whether the fault has an effect.
+    bool carry_out(const fault& f, node_id id) {
+        switch (f.kind) {
+            case fault_kind::invite: return add(no_node);
+            case fault_kind::replace: return may_lose_vote(id) && add(id);
+            case fault_kind::remove:
+                if (!may_lose_vote(id)) return false;
+                members_.asked_to_leave(id);
+                return queue({what::remove, id});
+            case fault_kind::promote:
+            case fault_kind::demote:
+                if (!may_lose_vote(id)) return false;
+                members_.asked_for_role(id);
+                return queue({f.kind == fault_kind::promote ? what::promote : what::demote, id});
+            case fault_kind::transfer: return ask({what::transfer, id}, [](const change_result&) {});
+            case fault_kind::hand_over: return hand_over(id, f.lasts);
+            default: return false;
+        }
+    }
+    bool may_lose_vote(node_id id) const {
+        return members_.is_present(id) && !members_.is_leaving(id) && plan_.atlas().can_demote(id);
+    }
+
+    bool add(node_id replaces) {
+        if (last_.value == site_.machines.size()) return false;
+        if (replaces != no_node) members_.asked_to_leave(replaces);
+        machine& spare = site_.at(++last_);
+        spare.set_in_service(true);
+        spare.start();
+        return queue(
+            {replaces == no_node ? what::add : what::replace, last_, false, machine_address(last_.value), replaces});
+    }
+
+    bool queue(member_change change) {
+        waiting_.push_back(std::move(change));
+        if (!std::exchange(is_looking_, true)) look();
+        return true;
+    }
+    void look() {
+        is_looking_ = !waiting_.empty();
+        if (!is_looking_) return;
+        world_.after(look_every, trace_kind::user, nullptr, 0, [this] { look(); });
+        if (world_.now() < due_ || holds_back_()) return;
+        // A process that ends gives no answer.
+        if (ask(waiting_.front(), [this, number = ended_](const change_result& r) { answered(number, r); }))
+            due_ = world_.now() + timeout;
+    }
+
+    bool ask(const member_change& change, unique_function<void(change_result)> done) {
+        const node_id id = site_.serving_from(node_id(random_.between(1, site_.machines.size())));
+        if (id == no_node || !members_.is_present(id) || !site_.serving(id)->core()) return false;
+        site_.serving(id)->node.change_members(change, timeout, std::move(done));
+        return true;
+    }
+
+    void answered(std::uint64_t number, const change_result& r) {
+        if (number != ended_) return;
+        const member_change& change = waiting_.front();
+        const bool is_done = r.outcome == change_result::what::done;
+        if (is_done && !is_committed(change))
+            wrong(change.node, "has a change that is reported as done, but not committed");
+        if (!is_done) last_refusal_ = r.text;
+        // An addition must succeed, or the run does not settle.
+        if (!is_done && (r.outcome != change_result::what::refused || !change.address.empty())) return;
+        waiting_.pop_front();
+        ++ended_;
+        due_ = {};
+    }
+    bool is_committed(const member_change& change) const {
+        const raft::configuration& c = members_.committed();
+        if (change.kind == what::remove) return c.has_removed(change.node);
+        if (members_.is_leaving(change.node)) return true;  // a refused removal may arrive late
+        if (change.kind == what::promote) return c.voters.contains(change.node);
+        if (change.kind == what::demote) return !c.is_voter(change.node);
+        return c.members.contains(change.node) && (change.replaces == no_node || c.has_removed(change.replaces));
+    }
+
+    /// Stops a node as async_stop() does.
+    bool hand_over(node_id id, duration down) {
+        machine_program* const p = site_.serving(id);
+        if (!p) return false;
+        machine& m = site_.at(id);
+        const auto end = [this, &m, down] {
+            if (world_.now() >= plan_.end() || !site_.serving(m.id())) return;
+            stop_(m.id());
+            m.crash(crash_kind::process);
+            world_.after(down, trace_kind::fault, nullptr, m.id().value, [this, &m] {
+                if (world_.now() < plan_.end()) m.start();
+            });
+        };
+        p->node.hand_over([this, end, who = m.system()->who] { world_.schedule({}, trace_kind::fault, who, 0, end); });
+        return true;
+    }
+
+    const machine_site& site_;
+    census& members_;
+    fault_plan& plan_;
+    std::function<void(node_id)> stop_;
+    std::function<bool()> holds_back_;
+    random_generator random_;
+    node_id last_;  ///< the last computer that is a founder or was switched on
+    std::deque<member_change> waiting_;
+    std::uint64_t ended_ = 0;  ///< the number of the first waiting change; answers to earlier ones are ignored
+    time_point due_{};
+    bool is_looking_ = false;
+    std::string last_refusal_;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,34 @@
+// Runs seeds and scenarios on a machine whose type is erased. Nothing here depends on the user's types, so with
+// LOCKSTEP_SEPARATE_COMPILATION a user's file does not compile the simulated node.
+#pragma once
+
+#include <sim/run_result.hpp>
+#include <sim/scenario.hpp>
+#include <sim/user_machine/machine_subject.hpp>
+
+#include <cstdint>
+#include <string>
+
+namespace lockstep::sim {
+
+struct machine_report {
+    bool passed = false;
+    std::uint64_t seed = 0;  ///< the seed that failed
+    std::string text;        ///< what happened, for a person
+    sim::scenario scenario;  ///< the smallest scenario found that fails in the same way
+};
+
+/// A pure function of the scenario, if the machine is deterministic. Precondition: its workload is `machine`.
+LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const scenario& what,
+                                          const run_hooks& hooks = {});
+
+/// Stops at the first seed that fails, and shrinks its scenario.
+LOCKSTEP_DECL machine_report check_seeds(const machine_subject& subject, std::uint64_t first, std::uint64_t count);
+LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, const scenario& what,
+                                            const run_hooks& hooks);
+
+}  // namespace lockstep::sim
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <sim/user_machine/impl/machine_runs.ipp>
+#endif

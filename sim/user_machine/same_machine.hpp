@@ -1,0 +1,176 @@
+// Checks that every copy of the user's machine behaves like the reference machine, throws nothing and satisfies `holds`.
+// A failure here is a fault of the user's code, so its text is for the user.
+#pragma once
+
+#include <sim/user_machine/machine_history.hpp>
+#include <sim/world.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep::sim {
+
+struct machine_copy {
+    std::string name;  ///< the subject of a sentence, such as "node 2"
+    std::uint32_t version = 1;
+    std::unique_ptr<any_machine> machine;
+    std::size_t commands = 0;                   ///< its state is that after this many commands of the history
+    std::optional<std::size_t> loaded_after{};  ///< the same for the snapshot that it has loaded
+};
+
+/// After a failure of the run, its functions do nothing.
+class same_machine {
+public:
+    static constexpr std::string_view name = "same_machine";  ///< failure::checker
+
+    same_machine(world& w, const machine_subject& subject) : world_(w), subject_(subject), history_(subject) {}
+
+    const machine_history& history() const noexcept { return history_; }
+
+    /// Call when a command is applied for the first time in the cluster.
+    void commit(log_index index, std::uint64_t number, const drawn_command& command) {
+        bool survives = true, holds = true;
+        const std::size_t count = history_.size() + 1;
+        if (const auto thrown = attempt([&] { survives = history_.append(index, number, command); }))
+            return fail("apply throws", "apply() throws an exception at " + command_text(count) + ": " + *thrown,
+                        "apply() refuses a command by throwing. That stops every node, at each start. Return the "
+                        "refusal in the answer.");
+        if (!survives)
+            return fail("answer", "the answer to " + command_text(count) + " changes on its way to the caller",
+                        "serialize() leaves out a field of the answer.");
+        const auto thrown = attempt([&] { holds = history_.holds(history_.reference()); });
+        if (thrown || !holds)
+            fail("holds",
+                 (thrown ? "`holds` throws (" + *thrown + ")" : "`holds` is false") + " after " + command_text(count),
+                 "apply() breaks the invariant. It does so on a single machine too, without faults or snapshots.");
+    }
+
+    /// Gives `copy` the next command of the history.
+    void apply(machine_copy& copy, byte_sink& answer) {
+        if (world_.failed()) return;
+        const history_step& step = history_[copy.commands++];
+        const machine_command& command = step.command.encoded;
+        if (const auto thrown =
+                attempt([&] { copy.machine->apply(step.index, command.bytes, command.version, answer); }))
+            return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
+        if (!std::ranges::equal(answer.held(), step.answer.view()))
+            return differs(copy, "answer differs",
+                           "answers " + command_text(copy.commands) + " with " +
+                               answer_text(shared_bytes::copy_of(byte_view(answer.held()))) +
+                               ", but the reference machine answers " + answer_text(step.answer));
+        check_invariants(copy, "after ");
+    }
+
+    /// Precondition: `copy.commands` is that of the snapshot.
+    void load(machine_copy& copy, byte_source& from, std::uint32_t version) {
+        copy.loaded_after = copy.commands;
+        if (const auto thrown = attempt([&] { copy.machine->load(from, version); }))
+            return fail("load throws", copy.name + " cannot load a snapshot: " + *thrown,
+                        "serialize() does not read the same fields as it, or snapshot(), writes.");
+        check_invariants(copy, "after loading a snapshot that ends with ");
+    }
+    void save(const std::string& who, const unique_function<void()>& step) {
+        if (const auto thrown = attempt(step))
+            fail("save throws", who + " cannot save a snapshot: " + *thrown,
+                 "serialize(), snapshot() or the copy constructor throws.");
+    }
+
+    /// Compares the whole state, if `copy` is as far as the reference.
+    void compare(const machine_copy& copy) {
+        if (copy.commands != history_.size() || copy.version != subject_.kind.version) return;
+        std::string how;
+        if (const auto thrown = attempt([&] { how = history_.difference(*copy.machine); }))
+            return fail("round trip throws", "the machine of " + copy.name + " cannot be saved and loaded: " + *thrown,
+                        "serialize() throws, or does not read the same fields as it, or snapshot(), writes.");
+        if (!how.empty())
+            differs(copy, "state differs",
+                    "has another state than the reference machine after " + command_text(copy.commands) + ": " + how);
+    }
+
+    /// Call at the end. Commands cost little without a cluster, and a lost field may show only much later.
+    void go_on_alone() {
+        is_alone_ = true;
+        machine_copy copy{"a copy of the machine", subject_.kind.version, subject_.kind.make(), history_.size()};
+        byte_sink saved;
+        save(copy.name, [&] { history_.reference().freeze()(saved); });
+        byte_source from(saved.held());
+        load(copy, from, copy.version);
+        compare(copy);
+        random_generator random = world_.fork("commands without a cluster");
+        log_index index = history_.size() == 0 ? log_index{} : history_[history_.size() - 1].index;
+        for (std::size_t i = 0; i < commands_alone && !world_.failed(); ++i) {
+            commit(++index, 0, subject_.draw(random));
+            byte_sink answer;
+            apply(copy, answer);
+        }
+        compare(copy);
+    }
+
+private:
+    static constexpr std::size_t commands_alone = 256;
+    static constexpr std::size_t commands_shown = 8;
+
+    /// Returns the text of the exception that the user's code throws. A failing disk is the node's business.
+    std::optional<std::string> attempt(const unique_function<void()>& job) const {
+        if (world_.failed()) return std::nullopt;
+        storage_error error = run_guarded(job);
+        if (!error.code) return std::nullopt;
+        if (error.code != errc::machine_failed) throw broken_pipe{error.code};
+        return std::move(error.detail);
+    }
+
+    void check_invariants(const machine_copy& copy, const char* when) {
+        if (copy.commands == 0 || copy.version != subject_.kind.version) return;
+        bool holds = true, has_digest = true;
+        const auto thrown = attempt([&] {
+            holds = history_.holds(*copy.machine);
+            has_digest = copy.machine->digest() == history_[copy.commands - 1].digest;
+        });
+        if (!thrown && holds && has_digest) return;
+        const std::string what = thrown  ? "throws in `holds` or digest() (" + *thrown + ") "
+                                 : holds ? "has another digest() than the reference machine "
+                                         : "violates `holds`, unlike the reference machine, ";
+        differs(copy, holds ? "digest differs" : "holds differs", what + when + command_text(copy.commands));
+    }
+
+    void differs(const machine_copy& copy, const std::string& kind, const std::string& what) {
+        const std::string past = copy.loaded_after ? "It has loaded a snapshot of the state after command " +
+                                                         std::to_string(*copy.loaded_after)
+                                                   : "It has not loaded a snapshot";
+        fail(kind,
+             copy.name + " " + what + ".\n" + past +
+                 ". The reference machine gets the same commands, and never loads one",
+             history_.likely_cause(copy.loaded_after.has_value()));
+    }
+
+    void fail(const std::string& kind, const std::string& what, const std::string& cause) {
+        std::string text = what + ".\nLikely cause: " + cause;
+        if (history_.size() != 0) text += "\nThe last commands:";
+        for (std::size_t count = history_.size() - std::min(history_.size(), commands_shown); count < history_.size();)
+            text += "\n  " + command_text(++count);
+        world_.fail(exit_class::correctness, std::move(text), is_alone_ ? kind + ", without a cluster" : kind);
+    }
+
+    /// Counts from 1.
+    std::string command_text(std::size_t count) const {
+        if (count == 0) return "no command";
+        return "command " + std::to_string(count) + " " + history_[count - 1].command.text();
+    }
+    std::string answer_text(const shared_bytes& answer) const {
+        std::string text = "bytes that serialize() cannot read";
+        run_guarded([&] { text = subject_.answer_text(answer); });
+        return text;
+    }
+
+    world& world_;
+    const machine_subject& subject_;
+    machine_history history_;
+    bool is_alone_ = false;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,84 @@
+// Stands between a simulated node and the user's machine, and shows the checkers all that the node does to it. Checks
+// that every node applies the same commands, at the same log indexes.
+//
+// A command begins with its number, so that equal commands can be told apart. A snapshot begins with the number of
+// commands in it. The user's code sees neither.
+#pragma once
+
+#include <sim/user_machine/call_promises.hpp>
+#include <sim/user_machine/same_machine.hpp>
+
+#include <lockstep/base/byte_reader.hpp>
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// The command as a client gives it to a node.
+inline machine_command numbered(machine_command command, std::uint64_t number) {
+    byte_buffer bytes;
+    append_le(bytes, number);
+    append_bytes(bytes, command.bytes.view());
+    command.bytes = shared_bytes(std::move(bytes));
+    return command;
+}
+
+class watched_machine final : public any_machine {
+public:
+    watched_machine(world& w, same_machine& same, call_promises& promises, node_id node, const machine_kind& kind)
+        : world_(w), same_(same), promises_(promises),
+          node_(node), copy_{"node " + std::to_string(node.value), kind.version, kind.make()} {}
+
+    void apply(log_index index, const shared_bytes& command, std::uint32_t, byte_sink& answer) override {
+        const auto number = byte_reader(command.view()).number<std::uint64_t>();
+        const machine_history& history = same_.history();
+        if (copy_.commands == history.size()) {
+            promises_.applying(node_, number);
+            same_.commit(index, number, promises_.command(number));
+        }
+        if (world_.failed()) return;
+        const history_step& step = history[copy_.commands];
+        if (step.index == index && numbered(step.command.encoded, step.number).bytes == command)
+            return same_.apply(copy_, answer);
+        world_.fail(exit_class::correctness, copy_.name + " applies another command than other nodes: that of index " +
+                                                 std::to_string(index.value) + " instead of " +
+                                                 std::to_string(step.index.value));
+    }
+    std::uint64_t digest() const override { return copy_.machine->digest(); }
+
+    frozen_machine freeze() const override {
+        frozen_machine frozen;
+        same_.save(copy_.name, [&] { frozen = copy_.machine->freeze(); });
+        return [&same = same_, name = copy_.name, count = std::uint64_t{copy_.commands},
+                write = std::move(frozen)](byte_sink& to) {
+            byte_buffer head;
+            append_le(head, count);
+            to.write(head);
+            same.save(name, [&] { write(to); });
+        };
+    }
+    void load(byte_source& from, std::uint32_t version) override {
+        std::array<std::byte, sizeof(std::uint64_t)> head{};
+        from.read(head);
+        const auto count = byte_reader(head).number<std::uint64_t>();
+        if (count > same_.history().size())
+            return world_.fail(exit_class::correctness, copy_.name + " loads a snapshot that no node has saved");
+        copy_.commands = static_cast<std::size_t>(count);
+        same_.load(copy_, from, version);
+    }
+
+    /// A reader gets a machine_copy.
+    const void* get() const noexcept override { return &copy_; }
+
+private:
+    world& world_;
+    same_machine& same_;
+    call_promises& promises_;
+    node_id node_;
+    machine_copy copy_;
+};
+
+}  // namespace lockstep::sim
