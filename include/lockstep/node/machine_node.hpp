@@ -229,8 +229,9 @@ private:
 
     void load(machine_directory<file_system_type> opened) {
         if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
-        if (!opened.copied.empty()) observer_.observe({report::level::warning, opened.copied});
         member_start with = opened.start();
+        if (founds_anew(with.identity, options_.found_anew)) with.copy_reported = false;  // the copy will vote
+        if (with.copy_reported) observer_.observe({report::level::warning, opened.copied});
         with.snapshot = opened.snapshot.at;
         with.configuration = opened.snapshot.configuration;
         keeper_.open(
