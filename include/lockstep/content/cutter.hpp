@@ -43,6 +43,11 @@ public:
     template <class Sink>
     void feed(byte_view piece, Sink&& sink) {
         whole_.update(piece);
+        feed_unhashed(piece, sink);
+    }
+    /// Like feed(), at half the cost. The result of finish() is then meaningless.
+    template <class Sink>
+    void feed_unhashed(byte_view piece, Sink&& sink) {
         bytes_ += piece.size();
         held_.insert(held_.end(), piece.begin(), piece.end());
         std::size_t from = 0;

@@ -58,7 +58,7 @@ private:
             while (bytes < most && !w->source->done()) {
                 const byte_buffer more = w->source->next(most);
                 bytes += more.size();
-                w->cut.feed(more, keep);
+                w->cut.feed_unhashed(more, keep);
             }
             out.last = w->source->done();
             if (out.last) (void)w->cut.finish(keep);
