@@ -13,7 +13,7 @@ project(lockstep VERSION ${version} DESCRIPTION "A directory kept identical on e
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-# As a subdirectory of another project, Lockstep defines only its header-only libraries by default.
+# As a subdirectory of another project, Lockstep defines only its libraries by default.
 option(LOCKSTEP_DEVELOPER "Build the programs, tests and benchmarks too" ${PROJECT_IS_TOP_LEVEL})
 option(LOCKSTEP_BENCHMARKS "Add the target benchmarks; needs LOCKSTEP_DEVELOPER" ON)
 option(LOCKSTEP_INSTALL "Install the library when the project is installed" ${PROJECT_IS_TOP_LEVEL})
@@ -76,8 +76,9 @@ if(LOCKSTEP_DEVELOPER)
 endif()
 
 add_subdirectory(sim)
+include(cmake/compiled.cmake)
 
-# --- install: find_package(lockstep) gives lockstep::lockstep, lockstep::tls and lockstep::sim ---
+# --- install: find_package(lockstep) gives lockstep::lockstep, lockstep::tls, lockstep::sim and lockstep::compiled ---
 
 if(LOCKSTEP_INSTALL)
     # The component `development` is the library without the programs.
@@ -108,11 +109,12 @@ if(NOT XXHASH_INCLUDE_DIR OR NOT CEREAL_INCLUDE_DIR)
 endif()
 include(${CMAKE_CURRENT_LIST_DIR}/lockstep-targets.cmake)
 target_include_directories(lockstep::lockstep SYSTEM INTERFACE ${XXHASH_INCLUDE_DIR} ${CEREAL_INCLUDE_DIR})
+include(${CMAKE_CURRENT_LIST_DIR}/compiled.cmake)
 ]])
     write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
         COMPATIBILITY SameMajorVersion ARCH_INDEPENDENT)
     install(FILES ${PROJECT_BINARY_DIR}/lockstep-config.cmake ${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
-        DESTINATION ${package_dir} COMPONENT development)
+        cmake/compiled.cmake DESTINATION ${package_dir} COMPONENT development)
 endif()
 
 if(NOT LOCKSTEP_DEVELOPER)
@@ -184,13 +186,13 @@ target_link_libraries(lockstep_tls_compiled PUBLIC lockstep_compiled lockstep::t
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp @ONLY
     CONTENT "#include <lockstep/embed/impl/standard_cluster.ipp>\n")
 add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)
-target_compile_definitions(lockstep_standard_cluster PUBLIC LOCKSTEP_COMPILED)
+target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED)
 target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
 
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_folder.cpp @ONLY
     CONTENT "#include <lockstep/embed/impl/standard_folder.ipp>\n")
 add_library(lockstep_standard_folder STATIC ${PROJECT_BINARY_DIR}/generated/standard_folder.cpp)
-target_compile_definitions(lockstep_standard_folder PUBLIC LOCKSTEP_COMPILED)
+target_compile_definitions(lockstep_standard_folder INTERFACE LOCKSTEP_COMPILED)
 target_link_libraries(lockstep_standard_folder PUBLIC lockstep_disk_jobs PRIVATE lockstep_warnings)
 
 enable_testing()

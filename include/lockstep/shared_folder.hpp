@@ -54,7 +54,6 @@ public:
 
 }  // namespace lockstep
 
-// With lockstep::compiled, a file that has policies of its own includes these two headers itself.
 #ifndef LOCKSTEP_COMPILED
 #include <lockstep/embed/make_folder.hpp>
 #include <lockstep/standard_policies.hpp>

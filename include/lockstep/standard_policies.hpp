@@ -12,3 +12,10 @@ namespace lockstep {
 struct standard_policies : default_policies<handler_observer> {};
 
 }  // namespace lockstep
+
+// With lockstep::compiled, cluster.hpp and shared_folder.hpp only declare their nodes. Other policies need the
+// definitions, and every source that has such policies includes this header.
+#ifdef LOCKSTEP_COMPILED
+#include <lockstep/embed/make_cluster.hpp>
+#include <lockstep/embed/make_folder.hpp>
+#endif

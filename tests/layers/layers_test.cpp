@@ -79,6 +79,10 @@ TEST_CASE("src.hpp or tls_src.hpp includes every .ipp file", "[layers]") {
             if (path.ends_with(".ipp")) bodies.push_back(path.substr(std::string(prefix).size()));
         if (bodies.empty()) continue;
         for (const auto& body : bodies) {
+            if (body.starts_with("lockstep/embed/impl/standard_")) {  // the nodes are sources of lockstep::compiled
+                CHECK(read(source_dir / "cmake/compiled.cmake").find(body) != std::string::npos);
+                continue;
+            }
             const bool needs_libssl = body.starts_with("lockstep/os/impl/tls_");
             const auto collected =
                 includes_of(read(source_dir / (needs_libssl ? "include/lockstep/tls_src.hpp" : source)));
