@@ -9,6 +9,10 @@ add_test(NAME example_follow_folder
 set_tests_properties(example_follow_folder PROPERTIES TIMEOUT 300 LABELS embed)
 add_to_suites(thorough example_follow_folder NEEDS lockstep-follow-folder)
 
+# Another project would link lockstep::lockstep or lockstep::compiled.
+add_executable(lockstep-kv kv/main.cpp)
+target_link_libraries(lockstep-kv PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
+
 # These examples show how to simulate your own state machine and your own policy.
 add_executable(lockstep-simulate-yours simulate_yours/main.cpp)
 target_link_libraries(lockstep-simulate-yours PRIVATE lockstep_sim_compiled lockstep_warnings lockstep_quickest_build)
