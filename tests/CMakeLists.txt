@@ -14,6 +14,7 @@ target_link_libraries(lockstep_test_main
 set(libraries_of_cluster lockstep_standard_cluster)
 set(libraries_of_embed lockstep_standard_folder)
 set(libraries_of_explore lockstep_sim_compiled)
+set(libraries_of_manual lockstep_standard_cluster)
 set(libraries_of_mirror lockstep_sim_compiled)
 set(libraries_of_node lockstep_real_node lockstep_standard_cluster)
 set(libraries_of_os lockstep_tls_compiled)
@@ -22,7 +23,7 @@ set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 
 # Areas and entries that take long to build or to run. All others are everyday tests.
-set(long_tests explore sim traps content_chunker codec_tree_snapshot mirror_displaced_edits raft_cluster
+set(long_tests explore manual sim traps content_chunker codec_tree_snapshot mirror_displaced_edits raft_cluster
     raft_changing_cluster
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests policies program_embed)
@@ -71,6 +72,9 @@ function(add_file_test area file)
     add_to_suites("${suites}" ${name} NEEDS test_${area} ${programs_of_${name}})
 endfunction()
 set(programs_of_program_embed lockstep-embed)
+set(programs_of_manual_kv lockstep-kv)
+set(programs_of_manual_kv_kills lockstep-kv)
+set(programs_of_manual_tutorial manual_bank)
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *)
 list(REMOVE_ITEM areas consumer failpoints)
@@ -90,9 +94,11 @@ foreach(area IN LISTS areas)
     endforeach()
 endforeach()
 
+set(manual_dir ${PROJECT_BINARY_DIR}/generated/manual)   # the code blocks of the manual, as files
 add_subdirectory(consumer)
 add_subdirectory(failpoints)
 add_subdirectory(layers)
+add_subdirectory(manual)
 add_subdirectory(policies)
 add_subdirectory(program)
 add_subdirectory(released)

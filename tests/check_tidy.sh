@@ -14,7 +14,7 @@ places=(include sim examples)
 flags=(-std=c++20 -Iinclude -I. -DBOOST_ASIO_SEPARATE_COMPILATION -DBOOST_BEAST_SEPARATE_COMPILATION)
 # A source file is checked without the library's implementation files. The build gives these paths to the tests.
 source_flags=(-DLOCKSTEP_SEPARATE_COMPILATION -DLOCKSTEP_SEPARATE_DISK_JOBS -DCATCH_CONFIG_FAST_COMPILE)
-source_flags+=(-DLOCKSTEP_{PROGRAM,EMBED,FAILPOINTS,SOURCE_DIR,DEPENDENCY_DIR}='"path"')
+source_flags+=(-DLOCKSTEP_{PROGRAM,BANK,EMBED,FAILPOINTS,SOURCE_DIR,DEPENDENCY_DIR}='"path"')
 
 tests=()
 if [ "${1:-}" = --all ]; then
@@ -63,7 +63,8 @@ added_lines() {
 
 echo "clang-tidy: $((${#files[@]} + ${#tests[@]})) files"
 [ ! -s "$work/headers.cpp" ] || tidy "$work/headers.cpp" --header-filter='.*' --line-filter="[$reported]"
-flags+=("${source_flags[@]}")
+cmake -DTO="$work/manual" -P tests/manual/code_blocks.cmake
+flags+=("${source_flags[@]}" -isystem "$work")
 for file in "${programs[@]}"; do tidy "$file"; done
 for file in "${tests[@]}"; do
     lines=$(added_lines "$file")

@@ -1,5 +1,5 @@
-# Tests both ways in which another project can use the library: find_package and add_subdirectory. Each test configures,
-# builds and runs project/ with this build's compiler, flags and dependency paths.
+# Tests the ways in which another project can use the library: find_package, add_subdirectory and FetchContent. Each test
+# configures, builds and runs a project with this build's compiler, flags and dependency paths.
 
 set(consumer_prefix ${CMAKE_CURRENT_BINARY_DIR}/prefix)
 set(consumer_options
@@ -13,17 +13,20 @@ foreach(place Boost_DIR Boost_INCLUDE_DIR BOOST_ROOT OPENSSL_ROOT_DIR XXHASH_INC
     endif()
 endforeach()
 
-function(add_consumer_test name)
+# add_consumer_test(NAME SOURCES COMMAND OPTION...): COMMAND is a list, and runs in the build directory.
+function(add_consumer_test name sources command)
     add_test(NAME consumer_${name} COMMAND ${CMAKE_CTEST_COMMAND}
-        --build-and-test ${CMAKE_CURRENT_SOURCE_DIR}/project ${CMAKE_CURRENT_BINARY_DIR}/${name}
+        --build-and-test ${sources} ${CMAKE_CURRENT_BINARY_DIR}/${name}
         --build-generator ${CMAKE_GENERATOR} --build-makeprogram ${CMAKE_MAKE_PROGRAM}
         --build-options ${consumer_options} ${ARGN}
-        --test-command ${CMAKE_CURRENT_BINARY_DIR}/${name}/consumer)
-    set_tests_properties(consumer_${name} PROPERTIES TIMEOUT 600 LABELS consumer)
+        --test-command ${command})
+    set_tests_properties(consumer_${name} PROPERTIES TIMEOUT 1800 LABELS consumer)
     add_to_suites(thorough consumer_${name})
 endfunction()
 
-add_consumer_test(subdirectory -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
+add_consumer_test(subdirectory ${CMAKE_CURRENT_SOURCE_DIR}/project consumer -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
+# The project of docs/library.md, as the page shows it.
+add_consumer_test(tutorial ${manual_dir} simulate -DFETCHCONTENT_SOURCE_DIR_LOCKSTEP=${PROJECT_SOURCE_DIR})
 if(LOCKSTEP_INSTALL)
     # Empty the prefix first, so that the tests cannot find files of an earlier installation.
     add_test(NAME consumer_install COMMAND sh -c
@@ -31,6 +34,9 @@ if(LOCKSTEP_INSTALL)
 --component development --prefix '${consumer_prefix}'")
     set_tests_properties(consumer_install PROPERTIES TIMEOUT 60 LABELS consumer FIXTURES_SETUP installed_lockstep)
     add_to_suites(thorough consumer_install)
-    add_consumer_test(package -DCMAKE_PREFIX_PATH=${consumer_prefix} -DLOCKSTEP_PREFIX=${consumer_prefix})
-    set_tests_properties(consumer_package PROPERTIES FIXTURES_REQUIRED installed_lockstep)
+    add_consumer_test(package ${CMAKE_CURRENT_SOURCE_DIR}/project consumer
+        -DCMAKE_PREFIX_PATH=${consumer_prefix} -DLOCKSTEP_PREFIX=${consumer_prefix})
+    add_consumer_test(compiled ${CMAKE_CURRENT_SOURCE_DIR}/compiled "${CMAKE_CTEST_COMMAND};--output-on-failure"
+        -DCMAKE_PREFIX_PATH=${consumer_prefix} -DMANUAL=${manual_dir})
+    set_tests_properties(consumer_package consumer_compiled PROPERTIES FIXTURES_REQUIRED installed_lockstep)
 endif()

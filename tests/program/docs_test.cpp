@@ -6,20 +6,29 @@
 
 namespace raft = lockstep::raft;
 
-TEST_CASE("the example of the consensus core in docs/library.md commits a command") {
+TEST_CASE("the example of the consensus core in docs/library_layers.md commits a command") {
     // begin
     raft::initial_state initial;
     initial.self = lockstep::node_id(1);
     initial.voters = {initial.self};
+    initial.seed = 1;  // for election time-outs: give each node another one
     lockstep::time_point now{};
     raft::core core(raft::options{}, initial, now);
 
+    std::vector<raft::message> to_send;  // each peer passes those that it receives to its core.step()
     std::vector<raft::entry> applied;
     auto turn = [&] {
         raft::output out = core.take_output();
-        // send(out.send) to the peers, make out.persist durable, then:
-        if (out.persist) core.step(raft::input::persisted{out.persist->ticket}, now);
-        applied.insert(applied.end(), out.commit.begin(), out.commit.end());
+        to_send.insert(to_send.end(), out.send.begin(), out.send.end());
+        if (out.persist) {
+            // Make out.persist->hard and out.persist->entries durable here. Only then may votes leave.
+            to_send.insert(to_send.end(), out.persist->send_durable.begin(), out.persist->send_durable.end());
+            core.step(raft::input::persisted{out.persist->ticket}, now);
+        }
+        for (const raft::entry& e : out.commit) {
+            if (e.kind == raft::entry_kind::command) applied.push_back(e);  // the other kinds are the core's own
+            core.step(raft::input::applied{e.index}, now);                  // or the core holds later entries back
+        }
     };
     while (core.state_role() != raft::role::leader) {
         now = core.deadline();
@@ -29,7 +38,7 @@ TEST_CASE("the example of the consensus core in docs/library.md commits a comman
     core.step(raft::input::propose{{lockstep::shared_bytes::copy_of("hello")}}, now);
     for (int i = 0; i < 3; ++i) turn();
     // end
-    REQUIRE(!applied.empty());
+    REQUIRE(applied.size() == 1);
     CHECK(applied.back().data == lockstep::shared_bytes::copy_of("hello"));
 }
 
@@ -63,8 +72,8 @@ TEST_CASE("the examples in the docs match the compiled sources") {
         const char *page, *source;
         std::size_t parts;
     };
-    for (const example& e : {example{"docs/library.md", "tests/program/docs_test.cpp", 1},
-                             {"docs/library.md", "examples/embed/main.cpp", 3},
+    for (const example& e : {example{"docs/library_layers.md", "tests/program/docs_test.cpp", 1},
+                             {"docs/library_layers.md", "examples/embed/main.cpp", 3},
                              {"docs/shared_folder.md", "examples/follow_folder/main.cpp", 1},
                              {"docs/simulating_your_code.md", "examples/simulate_yours/main.cpp", 1}}) {
         const std::string page = program_test::text_of(std::string(LOCKSTEP_SOURCE_DIR "/") + e.page);

@@ -1,0 +1,93 @@
+// The example kv, as its README describes it.
+#include <tests/manual/kv_cluster.hpp>
+
+#include <algorithm>
+#include <filesystem>
+#include <future>
+
+using namespace kv_test;
+using namespace program_test;
+
+TEST_CASE("the key-value server reads, writes, compares and repeats through any node") {
+    kv_cluster c;
+    const auto& [one, two, three] = c.http;
+    CHECK(ask(one, "GET /keys/a").status == 404);
+    const reply created = ask(one, "PUT /keys/a", "If-None-Match: *\r\n", "red");
+    CHECK(created.status == 201);
+    CHECK(ask(two, "GET /keys/a") == reply{200, created.etag, "red"});
+    CHECK(ask(two, "PUT /keys/a", "If-None-Match: *\r\n", "x") == reply{412, created.etag});
+    const std::string if_red = "If-Match: " + created.etag + "\r\n";
+    CHECK(ask(three, "PUT /keys/a", if_red, "blue").status == 204);
+    CHECK(ask(one, "DELETE /keys/a", if_red).status == 412);
+    CHECK(ask(one, "GET /keys/a").body == "blue");
+    CHECK(ask(two, "DELETE /keys/a").status == 204);
+    CHECK(ask(three, "DELETE /keys/a").status == 404);
+
+    const std::string session = "Session: " + std::to_string(std::stoull(ask(one, "POST /sessions").body)) + "\r\n";
+    const reply first = ask(two, "PUT /keys/b", session + "Request: 2\r\n", "1");
+    CHECK(first.status == 201);
+    CHECK(ask(three, "PUT /keys/b", session + "Request: 2\r\n", "1") == first);
+    CHECK(ask(one, "PUT /keys/b", session + "Request: 1\r\n").status == 409);
+    CHECK(ask(one, "PUT /keys/b", "Session: 999999\r\nRequest: 1\r\n").status == 410);
+
+    for (const char* bad : {"If-Match: x\r\n", "If-Match:\r\n", "Request: 1\r\n", "Session: -1\r\nRequest: 1\r\n"})
+        CHECK(ask(one, "PUT /keys/b", bad).status == 400);
+    CHECK(ask(one, "PATCH /keys/b").status == 405);
+    CHECK(ask(one, "GET /").status == 404);
+    CHECK(send_text(one, "hello\r\n\r\n").status == 400);
+    CHECK(send_text(one, "PUT /keys/b HTTP/1.1\r\nContent-Length: 1048577\r\n\r\n").status == 413);
+    CHECK(ask(one, "GET /keys/b") == reply{200, first.etag, "1"});
+}
+
+TEST_CASE("the key-value server hands over on SIGTERM, and tells an unknown outcome from a failure") {
+    kv_cluster c;
+    const std::size_t old = c.status(0, "leader") - 1;
+    CHECK(c.nodes.at(old)->end(SIGTERM).code == 0);
+    std::size_t leader = old;
+    const auto has_successor = [&] {
+        leader = c.status((old + 1) % 3, "leader") - 1;
+        return leader < 3 && leader != old;
+    };
+    REQUIRE(within(milliseconds(300), has_successor));  // an election would take longer
+
+    REQUIRE(ask(c.http[leader], "PUT /keys/a").status == 201);
+    c.nodes[3 - old - leader]->end(SIGKILL);
+    auto in_the_log = std::async([&] { return ask(c.http[leader], "PUT /keys/a"); });
+    REQUIRE(within(seconds(10), [&] { return c.status(leader, "leader") == 0; }));
+    CHECK(ask(c.http[leader], "PUT /keys/b").status == 503);
+    CHECK(in_the_log.get().status == 504);
+}
+
+TEST_CASE("the key-value server refuses bad arguments in one line, and creates nothing") {
+    scratch s;
+    const taken_port taken;
+    const std::string dir = (s.path / "state").string();
+    const std::pair<arguments, std::string> cases[] = {
+        {{"--help"}, "usage"},
+        {{"--id"}, "usage"},
+        {{"--id", "x"}, "--id"},
+        {{"--id", "3", "--nodes", free_address()}, "--id"},
+        {{"--port", "70000"}, "--port"},
+        {{"--port", std::to_string(taken.number)}, "cannot listen on " + taken.address()},
+        {{"--host", "no address"}, "no address"},
+        {{"--nodes", "nowhere"}, "nowhere"},
+        {{"--dir", ""}, "directory"}};
+    for (const auto& [wrong, word] : cases) {
+        arguments all{"--dir", dir, "--port", "0"};
+        all.insert(all.end(), wrong.begin(), wrong.end());
+        const outcome o = run(s, all);
+        CAPTURE(wrong, o.err);
+        CHECK(o.code == 1);
+        CHECK(o.out.empty());
+        CHECK(o.err.find(word) != std::string::npos);
+        CHECK(std::ranges::count(o.err, '\n') == 1);
+        CHECK(!std::filesystem::exists(dir));
+    }
+}
+
+TEST_CASE("the key-value server has under 200 lines") {
+    const std::filesystem::path kv = LOCKSTEP_SOURCE_DIR "/examples/kv";
+    const auto lines = std::ranges::count(text_of(kv / "main.cpp") + text_of(kv / "store.hpp"), '\n');
+    CHECK(lines > 100);
+    CHECK(lines < 200);
+}

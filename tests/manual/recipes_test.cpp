@@ -1,0 +1,142 @@
+// Runs the recipes of docs/library.md and the sample of the README, and checks what their text promises.
+#include <manual/readme.hpp>
+#include <manual/recipes.hpp>
+
+#include <tests/program/process.hpp>
+
+#include <array>
+#include <memory>
+
+namespace {
+
+using asio::use_future;
+using lockstep::errc, lockstep::node_id;
+
+struct site {
+    lockstep::cluster_options options_of(std::uint64_t id) const {
+        lockstep::cluster_options o{node_id(id), (files.path / std::to_string(id)).string(), addresses.at(id - 1)};
+        for (std::uint64_t n = 1; n <= founders; ++n) o.founders.push_back({node_id(n), addresses.at(n - 1)});
+        return o;
+    }
+    template <class Machine = bank>
+    auto start(const lockstep::cluster_options& options) {
+        auto node = std::make_unique<lockstep::cluster<Machine>>(pool.get_executor(), options);
+        node->async_start(use_future).get();
+        return node;
+    }
+    auto start_three() { return std::array{start(options_of(1)), start(options_of(2)), start(options_of(3))}; }
+    template <class T>
+    T run(asio::awaitable<T> recipe) {
+        return asio::co_spawn(pool, std::move(recipe), use_future).get();
+    }
+
+    std::uint64_t founders = 3;
+    program_test::scratch files{};
+    std::array<std::string, 4> addresses{free_address(), free_address(), free_address(), free_address()};
+    asio::thread_pool pool{1};
+};
+
+lockstep::error_code error_of(std::future<bank::answer> call) {
+    try {
+        call.get();
+        return {};
+    } catch (const boost::system::system_error& failed) {
+        return failed.code();
+    }
+}
+
+const bank::command deposit{"alice", 10};
+
+}  // namespace
+
+TEST_CASE("the README's sample counts") {
+    site s{1};
+    const auto node = s.start<counter>(s.options_of(1));
+    CHECK(s.run(count(*node)) == 1);
+    CHECK(s.run(count(*node)) == 2);
+}
+
+TEST_CASE("the recipe for time-outs tells the four fates of a command apart") {
+    site s;
+    auto nodes = s.start_three();
+    const std::size_t leader = s.run(next_leader(*nodes[0], lockstep::no_node)).value - 1;
+    CHECK(s.run(try_once(*nodes[leader], deposit)) == fate::accepted);
+    CHECK(s.run(try_once(*nodes[leader], {"alice", -11})) == fate::declined);
+    nodes[(leader + 1) % 3].reset();
+    nodes[(leader + 2) % 3].reset();
+    CHECK(s.run(try_once(*nodes[leader], deposit)) == fate::unknown);
+    CHECK(s.run(try_once(*nodes[leader], deposit)) == fate::never_applied);
+    CHECK(s.run(local_balance(*nodes[leader], "alice")) == 10);
+}
+
+TEST_CASE("the recipes for sessions and reads see one payment on every node") {
+    site s;
+    const auto nodes = s.start_three();
+    auto paid = asio::co_spawn(s.pool, await_balance(*nodes[2], "alice", 10), use_future);
+    CHECK(s.run(current_balance(*nodes[2], "alice")) == 0);
+    CHECK(paid.wait_for(0s) == std::future_status::timeout);
+    CHECK(s.run(pay_once(*nodes[0], *nodes[1], deposit)).balance == 10);
+    paid.get();
+    for (const auto& node : nodes) CHECK(s.run(current_balance(*node, "alice")) == 10);
+}
+
+TEST_CASE("the recipe for large states rebuilds its derived data from a snapshot") {
+    site s{1};
+    auto node = s.start<library>(s.options_of(1));
+    const library::command book{"title", lockstep::shared_bytes::copy_of("text")};
+    CHECK(node->async_apply(book, use_future).get());
+    const lockstep::log_index saved = node->async_snapshot(use_future).get();
+    node.reset();
+    node = s.start<library>(s.options_of(1));
+    CHECK(node->async_status(use_future).get().snapshot == saved);
+    const library loaded = node->async_read([](const library& l) { return l; }, use_future).get();
+    CHECK(loaded.books.at("title") == book.text);
+    CHECK(loaded.titles_by_size == decltype(loaded.titles_by_size){{4, "title"}});
+}
+
+TEST_CASE("the recipe for members replaces a lost leader by a node that votes") {
+    site s;
+    auto nodes = s.start_three();
+    nodes[0]->async_apply(deposit, use_future).get();
+    const node_id lost = s.run(next_leader(*nodes[0], lockstep::no_node));
+    nodes[lost.value - 1].reset();
+    bank_node& survivor = *nodes[lost.value % 3];
+    CHECK(s.run(next_leader(survivor, lost)) != lost);
+    const auto newcomer = s.run(replace(survivor, lost, s.options_of(4)));
+    nodes[(lost.value + 1) % 3].reset();
+    CHECK(s.run(current_balance(*newcomer, "alice")) == 10);
+}
+
+TEST_CASE("the recipe for upgrades refuses a new command until the last node is upgraded") {
+    site s;
+    auto old = s.start_three();
+    std::array<std::unique_ptr<lockstep::cluster<bank_2>>, 3> upgraded;
+    const bank_2::command transfer{"bob", 15, "alice"};
+    for (std::size_t n = 0; n < 3; ++n) {
+        old[n]->async_apply(deposit, use_future).get();
+        old[n]->async_snapshot(use_future).get();
+        if (n > 0) CHECK(error_of(upgraded[0]->async_apply(transfer, use_future)) == errc::newer_format);
+        old[n]->async_stop(use_future).get();
+        upgraded[n] = s.start<bank_2>(s.options_of(n + 1));
+        CHECK(upgraded[n]->async_apply({"alice", 1}, use_future).get().balance == 11 * std::int64_t(n + 1));
+    }
+    upgraded[0]
+        ->async_wait_status([](const lockstep::cluster_status& now) { return now.version == 2; }, use_future)
+        .get();
+    CHECK(upgraded[0]->async_apply(transfer, use_future).get().balance == 15);
+    CHECK(upgraded[2]->async_read([](const bank_2& b) { return b.transfers; }, use_future).get() == 1);
+}
+
+TEST_CASE("the recipe for backups founds a cluster that takes commands and members") {
+    site s;
+    auto nodes = s.start_three();
+    nodes[0]->async_apply(deposit, use_future).get();
+    const std::string backup = (s.files.path / "backup").string();
+    s.run(stop_and_back_up(*nodes[1], s.options_of(2).directory, backup));
+    nodes = {};
+    const auto alone = s.start(restored(s.options_of(2), backup));
+    CHECK(alone->async_apply(deposit, use_future).get().balance == 20);
+    const auto newcomer = s.start(s.options_of(4));
+    alone->async_add_member({node_id(4), s.addresses[3]}, use_future).get();
+    CHECK(s.run(current_balance(*newcomer, "alice")) == 20);
+}
