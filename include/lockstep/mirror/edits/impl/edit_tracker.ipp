@@ -485,12 +485,12 @@ LOCKSTEP_DECL void edit_tracker::forget(entry_id entry) {
 /// Removes all knowledge of an entry that is no longer on this disk.
 LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
     local_.erase(entry);
-    made_up_.erase(entry);
     drifted_.erase(entry);
     unseen_.erase(entry);
     blocked_.erase(entry);
     held_.erase(entry);
     missing_.erase(entry);
+    made_up_.erase(entry);
     if (delayed_.erase(entry) && !by_entry_.contains(entry)) release_scans(entry);
 }
 
