@@ -26,6 +26,12 @@ set_tests_properties(example_simulate_yours example_simulate_your_storage PROPER
 add_to_suites(thorough example_simulate_yours NEEDS lockstep-simulate-yours)
 add_to_suites(thorough example_simulate_your_storage NEEDS lockstep-simulate-your-storage)
 
+add_executable(lockstep-kv-simulate kv/simulate.cpp)
+target_link_libraries(lockstep-kv-simulate PRIVATE lockstep_sim_machine lockstep_warnings lockstep_quickest_build)
+add_test(NAME example_kv_simulate COMMAND lockstep-kv-simulate 2000)
+set_tests_properties(example_kv_simulate PROPERTIES TIMEOUT 900 LABELS sim)
+add_to_suites(thorough example_kv_simulate NEEDS lockstep-kv-simulate)
+
 # The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
 # instantiation of the real node. Only the node is fully optimised.
 

@@ -145,13 +145,16 @@ private:
         fail(kind,
              copy.name + " " + what + ".\n" + past +
                  ". The reference machine gets the same commands, and never loads one",
-             history_.likely_cause(copy.loaded_after.has_value()));
+             history_.likely_cause(copy.loaded_after.has_value()), copy.commands);
     }
 
-    void fail(const std::string& kind, const std::string& what, const std::string& cause) {
+    /// Lists the commands up to the `last`-th, or else the newest.
+    void fail(const std::string& kind, const std::string& what, const std::string& cause,
+              std::optional<std::size_t> last = {}) {
+        const std::size_t end = last.value_or(history_.size());
         std::string text = what + ".\nLikely cause: " + cause;
-        if (history_.size() != 0) text += "\nThe last commands:";
-        for (std::size_t count = history_.size() - std::min(history_.size(), commands_shown); count < history_.size();)
+        if (end > 1) text += "\nThe last commands:";
+        for (std::size_t count = end - std::min(end, commands_shown); end > 1 && count < end;)
             text += "\n  " + command_text(++count);
         world_.fail(exit_class::correctness, std::move(text), is_alone_ ? kind + ", without a cluster" : kind);
     }
@@ -159,7 +162,8 @@ private:
     /// Counts from 1.
     std::string command_text(std::size_t count) const {
         if (count == 0) return "no command";
-        return "command " + std::to_string(count) + " " + history_[count - 1].command.text();
+        const std::string fields = history_[count - 1].command.text();
+        return "command " + std::to_string(count) + " " + (fields.starts_with('{') ? fields : "{" + fields + "}");
     }
     std::string answer_text(const shared_bytes& answer) const {
         std::string text = "bytes that serialize() cannot read";
