@@ -61,7 +61,8 @@ LOCKSTEP_DECL void node_host::start(call_ptr<> started) {
     if (phase_ == phase::running) return started->fail(boost::asio::error::already_started);
     if (phase_ != phase::idle) return started->fail(errc::halted);
     starter_ = std::move(started);
-    starter_->on_cancel = [this] { end(); };
+    starter_->on_cancel = [this] { end(boost::asio::error::operation_aborted); };
+    starter_->ends_itself = true;
     made_node made = make_(*runtime_, [this](const report& r) { observe(r); });
     if (!made.node) return end(errc::invalid_argument, std::move(made.wrong_option));
     node_ = std::move(made.node);
