@@ -76,7 +76,7 @@ if(LOCKSTEP_DEVELOPER)
 endif()
 
 add_subdirectory(sim)
-include(cmake/compiled.cmake)
+include(include/compiled.cmake)
 
 # --- install: find_package(lockstep) gives lockstep::lockstep, lockstep::tls, lockstep::sim and lockstep::compiled ---
 
@@ -114,7 +114,7 @@ include(${CMAKE_CURRENT_LIST_DIR}/compiled.cmake)
     write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
         COMPATIBILITY SameMajorVersion ARCH_INDEPENDENT)
     install(FILES ${PROJECT_BINARY_DIR}/lockstep-config.cmake ${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
-        cmake/compiled.cmake DESTINATION ${package_dir} COMPONENT development)
+        include/compiled.cmake DESTINATION ${package_dir} COMPONENT development)
 endif()
 
 if(NOT LOCKSTEP_DEVELOPER)
@@ -193,7 +193,7 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_folder.cpp @ONLY
     CONTENT "#include <lockstep/embed/impl/standard_folder.ipp>\n")
 add_library(lockstep_standard_folder STATIC ${PROJECT_BINARY_DIR}/generated/standard_folder.cpp)
 target_compile_definitions(lockstep_standard_folder INTERFACE LOCKSTEP_COMPILED)
-target_link_libraries(lockstep_standard_folder PUBLIC lockstep_disk_jobs PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_standard_folder PUBLIC lockstep_disk_jobs PRIVATE lockstep_warnings lockstep_quickest_build)
 
 enable_testing()
 include(tests/suites.cmake)

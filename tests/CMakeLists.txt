@@ -23,7 +23,7 @@ set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 
 # Areas and entries that take long to build or to run. All others are everyday tests.
-set(long_tests explore manual sim traps content_chunker codec_tree_snapshot mirror_displaced_edits raft_cluster
+set(long_tests embed explore manual sim traps content_chunker codec_tree_snapshot mirror_displaced_edits raft_cluster
     raft_changing_cluster
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests policies program_embed)

@@ -80,7 +80,7 @@ TEST_CASE("src.hpp or tls_src.hpp includes every .ipp file", "[layers]") {
         if (bodies.empty()) continue;
         for (const auto& body : bodies) {
             if (body.starts_with("lockstep/embed/impl/standard_")) {  // the nodes are sources of lockstep::compiled
-                CHECK(read(source_dir / "cmake/compiled.cmake").find(body) != std::string::npos);
+                CHECK(read(source_dir / "include/compiled.cmake").find(body) != std::string::npos);
                 continue;
             }
             const bool needs_libssl = body.starts_with("lockstep/os/impl/tls_");
