@@ -11,3 +11,5 @@ target_include_directories(test_manual PRIVATE ${PROJECT_BINARY_DIR}/generated)
 target_compile_definitions(test_manual PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep-kv>" LOCKSTEP_BANK="$<TARGET_FILE:manual_bank>"
     LOCKSTEP_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+# g++ warns about each coroutine in a header that holds a lambda.
+target_compile_options(test_manual PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
