@@ -85,6 +85,8 @@ namespace detail {
 
 class errc_category final : public boost::system::error_category {
 public:
+    /// With an id, the copies of this category in shared libraries compare equal. The number is random.
+    constexpr errc_category() noexcept : error_category(0x8d3c'61f4'a97e'25b1) {}
     const char* name() const noexcept override { return "lockstep"; }
     std::string message(int value) const override {
         switch (static_cast<errc>(value)) {
