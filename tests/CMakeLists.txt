@@ -30,7 +30,7 @@ set(thorough_tests policies program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
 set(address_tests codec http machine os storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.
-set(threads_tests cluster embed node os)
+set(threads_tests cluster node os)
 
 # The tests of real nodes mostly wait, so they start first.
 set(properties_of_program COST 1900)

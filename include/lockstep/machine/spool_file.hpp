@@ -13,9 +13,11 @@
 
 namespace lockstep {
 
-/// Never synced. One that a crash leaves behind is removed by the next start.
+/// One that a crash leaves behind is removed by the next start.
 inline constexpr std::string_view spool_file_name = "snapshot.spool";
 
+/// The file need not be durable, but it shares a disk with the Raft log. If the kernel writes or discards a gigabyte at
+/// once, a sync of the log takes over a second, and a leader steps down. So a large file is written and freed in steps.
 template <file_system FileSystem>
 class spool_file {
 public:
@@ -33,9 +35,13 @@ public:
     result<> append(byte_view bytes) {
         LOCKSTEP_TRY(fs_.write_at(*file_, size_, bytes));
         size_ += bytes.size();
-        return {};
+        if (size_ - synced_ < step_bytes) return {};
+        synced_ = size_;
+        return fs_.sync_data(*file_);
     }
     void remove() {
+        for (; synced_ > step_bytes; synced_ -= step_bytes)
+            if (!fs_.resize(*file_, synced_ - step_bytes) || !fs_.sync_data(*file_)) break;
         file_.reset();
         if (directory_) (void)fs_.remove_file(*directory_, spool_file_name);
     }
@@ -52,10 +58,13 @@ public:
     error_code error() const noexcept { return error_; }
 
 private:
+    static constexpr std::uint64_t step_bytes = 16 << 20;
+
     FileSystem& fs_;
     std::optional<typename FileSystem::directory> directory_;
     std::optional<typename FileSystem::file> file_;
     std::uint64_t size_ = 0;
+    std::uint64_t synced_ = 0;
     std::uint64_t read_ = 0;
     error_code error_;
 };
