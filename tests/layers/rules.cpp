@@ -92,6 +92,8 @@ std::string area_of(std::string_view path) {
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return {};
     path.remove_prefix(root.size());
+    // These assemble the nodes of the top-level policies.
+    if (path.starts_with("embed/impl/standard_")) return {};
     auto slash = path.find('/');
     // Each directory of mirror/ is an area of its own.
     if (path.starts_with("mirror/") && path.rfind('/') != slash) slash = path.find('/', slash + 1);
