@@ -2,10 +2,11 @@
 // pulls them piece by piece. Blocking. Used by one background job at a time.
 #pragma once
 
+#include <lockstep/base/checksum.hpp>
 #include <lockstep/concepts/file_system.hpp>
 
-#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,6 +36,7 @@ public:
     result<> append(byte_view bytes) {
         LOCKSTEP_TRY(fs_.write_at(*file_, size_, bytes));
         size_ += bytes.size();
+        pieces_.push_back({bytes.size(), checksum(bytes)});
         if (size_ - synced_ < step_bytes) return {};
         synced_ = size_;
         return fs_.sync_data(*file_);
@@ -46,11 +48,14 @@ public:
         if (directory_) (void)fs_.remove_file(*directory_, spool_file_name);
     }
 
-    // For a snapshot_writer. After an error, the bytes end early.
-    byte_buffer next(std::size_t most) {
-        byte_buffer bytes(static_cast<std::size_t>(std::min<std::uint64_t>(most, size_ - read_)));
+    // For a snapshot_writer. Returns the pieces as they were appended. After an error, the bytes end early.
+    byte_buffer next(std::size_t /*about*/) {
+        const piece written = pieces_.front();
+        pieces_.pop_front();
+        byte_buffer bytes(written.bytes);
         const auto got = fs_.read_at(*file_, read_, bytes);
         if (!got || *got != bytes.size()) error_ = got ? errc::truncated : got.error();
+        else if (checksum(bytes) != written.sum) error_ = errc::corrupt;
         read_ += bytes.size();
         return bytes;
     }
@@ -60,9 +65,16 @@ public:
 private:
     static constexpr std::uint64_t step_bytes = 16 << 20;
 
+    /// Bytes that the disk has changed would get valid hashes in the chunk store, and spread to other nodes.
+    struct piece {
+        std::size_t bytes = 0;
+        std::uint64_t sum = 0;
+    };
+
     FileSystem& fs_;
     std::optional<typename FileSystem::directory> directory_;
     std::optional<typename FileSystem::file> file_;
+    std::deque<piece> pieces_;  ///< not read yet
     std::uint64_t size_ = 0;
     std::uint64_t synced_ = 0;
     std::uint64_t read_ = 0;
