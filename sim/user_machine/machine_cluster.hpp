@@ -121,6 +121,7 @@ private:
     void end_workload() override { clients_.stop(); }
 
     std::string stuck() override {
+        operator_.give_up_stranded();
         if (leader() == no_node) return "no leader";
         if (std::string why = operator_.stuck(); !why.empty() && !are_some_left_out()) return why;
         std::string why;

@@ -7,6 +7,7 @@
 #include <sim/members/unfinished_change.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -31,6 +32,23 @@ public:
     void persisted(const seen_write&) override {
         if (!waiting_.empty() && members_.committed().members.contains(waiting_.front().node))
             members_.joined(waiting_.front().node);
+    }
+
+    /// Switches off the members that have missed the removal of every other member they knew. They admit no newer
+    /// member, so nobody can reach them.
+    void give_up_stranded() {
+        if (members_.committed().members.size() < 2) return;
+        for (const node_id id : members_.present()) {
+            const machine_program* const p = site_.serving(id);
+            if (!p || !p->core() || members_.knows_members(id)) continue;
+            const auto is_of_help = [&](const member_info& m) {
+                return m.id != id && !members_.is_removed(m.id) && !members_.is_lost(m.id);
+            };
+            if (std::ranges::any_of(p->node.status().members, is_of_help)) continue;
+            members_.lost(id);
+            site_.at(id).set_in_service(false);
+            site_.at(id).crash(crash_kind::process);
+        }
     }
 
     /// What is still to be done once the faults are over, or an empty string.
@@ -86,6 +104,7 @@ private:
         is_looking_ = !waiting_.empty();
         if (!is_looking_) return;
         world_.after(look_every, trace_kind::user, nullptr, 0, [this] { look(); });
+        if (members_.is_lost(waiting_.front().node)) return next();
         if (world_.now() < due_ || holds_back_()) return;
         // A process that ends gives no answer.
         if (ask(waiting_.front(), [this, number = ended_](const change_result& r) { answered(number, r); }))
@@ -108,6 +127,9 @@ private:
         if (!is_done) last_refusal_ = r.text;
         // An addition must succeed, or the run does not settle.
         if (!is_done && (r.outcome != change_result::what::refused || !change.address.empty())) return;
+        next();
+    }
+    void next() {
         waiting_.pop_front();
         ++ended_;
         due_ = {};
