@@ -543,11 +543,50 @@ TEST_CASE("the Unix socket works in a directory of any depth, has mode 0600, and
     CHECK(std::filesystem::is_empty(directory));
 }
 
-TEST_CASE("invitations and changes of members are refused on the port") {
+TEST_CASE("a cluster with keys refuses invitations and changes of members on the port") {
     served s;
-    for (const char* target : {"/invite", "/remove-member?node=2", "/transfer"})
+    s.status.members.list.emplace_back();
+    s.status.members.encrypted = true;
+    for (const char* target : {"/invite", "/remove-member?node=2", "/transfer", "/add-member?node=4&address=h:1",
+                               "/promote-member?node=2", "/demote-member?node=2"})
         CHECK(client(s).ask("POST", target).result_int() == 403);
     CHECK(s.changes.empty());
+}
+
+TEST_CASE("a loopback port passes on the changes of an open cluster") {
+    served s;
+    s.status.members.list.emplace_back();
+    client c(s);
+    CHECK(c.ask("POST", "/invite").result_int() == 403);
+    CHECK(c.status_for("POST /demote-member?node=2", "Host: x\r\nOrigin: http://example.org") == 403);
+    for (const char* target : {"/add-member?node=4", "/add-member?address=h:1", "/add-member?node=4&address=h%3",
+                               "/add-member?node=4&address=%zz", "/promote-member", "/demote-member?node=2&replace=1"})
+        CHECK(c.ask("POST", target).result_int() == 400);
+    CHECK(s.changes.empty());
+
+    CHECK(c.ask("POST", "/add-member?node=4&address=%5B%3A%3A1%5D%3a8004").result_int() == 200);
+    CHECK(c.ask("POST", "/add-member", R"({"node": 5, "address": "h:1", "replace": 2})").result_int() == 200);
+    CHECK(c.ask("POST", "/promote-member?node=2").result_int() == 200);
+    CHECK(c.ask("POST", "/demote-member?node=3").result_int() == 200);
+    REQUIRE(s.changes.size() == 4);
+    CHECK((s.changes[0].kind == member_change::what::add && s.changes[0].address == "[::1]:8004"));
+    CHECK((s.changes[1].kind == member_change::what::replace && s.changes[1].address == "h:1"));
+    CHECK((s.changes[1].node == node_id(5) && s.changes[1].replaces == node_id(2)));
+    CHECK((s.changes[2].kind == member_change::what::promote && s.changes[2].node == node_id(2)));
+    CHECK((s.changes[3].kind == member_change::what::demote && s.changes[3].node == node_id(3)));
+}
+
+TEST_CASE("a port on another address than loopback changes no members, even in an open cluster") {
+    admin_hooks hooks;
+    hooks.status = [] {
+        node_status open;
+        open.members.list.emplace_back();
+        return open;
+    };
+    detail::admin_routes routes(std::move(hooks));
+    const detail::http_request asked(http::verb::post, "/demote-member?node=2", 11);
+    const auto reaction = routes.react(asked, detail::admin_caller::network);
+    CHECK(std::get<detail::admin_answer>(reaction).status == http::status::forbidden);
 }
 
 TEST_CASE("the Unix socket passes on invitations and changes of members") {

@@ -21,7 +21,8 @@ struct admin_hooks {
     unique_function<unique_function<void()>(duration, barrier_scope, unique_function<void(barrier_result)>)>
         open_scoped_barrier{};
 
-    // Called only for requests on the Unix socket. If one is empty, its requests are refused.
+    // Called for requests on the Unix socket; `change_members` also for those on a loopback port of an open cluster. If
+    // one is empty, its requests are refused.
     unique_function<invite_result(node_id replaces)> invite{};
     unique_function<void(member_change, duration timeout, unique_function<void(change_result)>)> change_members{};
 };

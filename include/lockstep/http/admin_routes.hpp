@@ -9,6 +9,7 @@
 #include <boost/beast/http/message.hpp>
 #include <boost/beast/http/string_body.hpp>
 
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -23,7 +24,7 @@ using http_request = boost::beast::http::request<boost::beast::http::string_body
 enum class admin_caller : std::uint8_t {
     network,     ///< a port on an address other than loopback
     loopback,    ///< a port on a loopback address
-    owner,       ///< the Unix socket, as the node's user or as root
+    owner,       ///< the Unix socket, as the node's user, as root, or as a member of the admitted group
     other_user,  ///< the Unix socket, as anybody else
 };
 
@@ -62,7 +63,7 @@ public:
             return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
         }
         const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
-        if (path != "/barrier" && !accepts && !restores && !changes_members(path))
+        if (path != "/barrier" && !accepts && !restores && path != "/invite" && !change_at(path))
             return admin_answer::failure(
                 http_status::not_found,
                 "no such page; use /status, /healthz, /barrier, /accept-removals or /restore-removals");
@@ -70,8 +71,7 @@ public:
             return admin_answer{http_status::method_not_allowed, error_json("use POST"), "POST"};
         if (path == "/barrier") return barrier(query, asked.body());
         if (path == "/invite") return invite(query, asked.body());
-        if (path == "/remove-member") return change(member_change::what::remove, query, asked.body());
-        if (path == "/transfer") return change(member_change::what::transfer, query, asked.body());
+        if (const auto kind = change_at(path)) return change(*kind, query, asked.body());
         // Ignoring "?path=x" would decide all paths.
         if (target != path) return bad_request(path + " takes no query: send the path as the body");
         return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
@@ -82,16 +82,29 @@ private:
         return admin_answer::failure(http_status::bad_request, why);
     }
 
-    static bool changes_members(const std::string& path) {
-        return path == "/invite" || path == "/remove-member" || path == "/transfer";
+    static std::optional<member_change::what> change_at(const std::string& path) {
+        if (path == "/add-member") return member_change::what::add;
+        if (path == "/remove-member") return member_change::what::remove;
+        if (path == "/promote-member") return member_change::what::promote;
+        if (path == "/demote-member") return member_change::what::demote;
+        if (path == "/transfer") return member_change::what::transfer;
+        return std::nullopt;
+    }
+
+    /// In an open cluster, every local account can already act as a member. So a loopback port gives it no more rights.
+    bool is_open_cluster() {
+        const members_status members = hooks_.status().members;
+        return !members.list.empty() && !members.encrypted;
     }
 
     /// Why this caller may not send this request. Empty if it may.
-    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller) const {
+    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller) {
         namespace http = boost::beast::http;
         if (caller == admin_caller::owner) return {};
         if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
-        if (changes_members(path)) return path + " is answered only on the node's Unix socket";
+        if (path == "/invite") return path + " is answered only on the node's Unix socket";
+        if (change_at(path) && (caller != admin_caller::loopback || !is_open_cluster()))
+            return path + " is answered only on the node's Unix socket, and on a loopback port in an open cluster";
         const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
         if (caller == admin_caller::loopback && path != "/healthz" && is_foreign_host(host, host_names_))
             return "the Host " + host +
@@ -143,24 +156,30 @@ private:
         if (!given.read(body, {"replace"}) || !given.read(query, {"replace"}))
             return bad_request("replace must be the id of a member");
         if (!hooks_.invite) return bad_request("this node cannot invite");
-        const invite_result made = hooks_.invite(node_id(given.node));
+        const invite_result made = hooks_.invite(node_id(given.replace));
         if (made.invitation.empty()) return admin_answer::failure(http_status::conflict, made.refusal);
         return {http_status::ok, to_json(made)};
     }
 
     reaction change(member_change::what kind, const std::string& query, const std::string& body) {
         request_parameters given;
-        const auto read = [&](const std::string& text) { return given.read(text, {"node", "force", "timeout_ms"}); };
+        const bool adds = kind == member_change::what::add;
+        const auto read = [&](const std::string& text) {
+            return adds ? given.read(text, {"node", "address", "replace", "timeout_ms"})
+                        : given.read(text, {"node", "force", "timeout_ms"});
+        };
         if (!read(body) || !read(query) || given.timeout_ms > timeout_ms_max ||
-            (kind == member_change::what::remove && given.node == 0))
-            return bad_request(
-                "node must be the id of a member, timeout_ms a number of milliseconds, and force true or false");
+            (kind != member_change::what::transfer && given.node == 0) || (adds && given.address.empty()))
+            return bad_request(std::string("node must be the id of a node, timeout_ms a number of milliseconds, ") +
+                               (adds ? "address a HOST:PORT, and replace an id" : "and force true or false"));
         if (!hooks_.change_members) return bad_request("this node cannot change members");
-        return admin_wait([this, kind, given](unique_function<void(admin_answer)> answer) {
-            hooks_.change_members(
-                member_change{kind, node_id(given.node), given.force},
-                duration(std::chrono::milliseconds(given.timeout_ms)),
-                [send = std::move(answer)](const change_result& ended) mutable { send(answer_to(ended)); });
+        const member_change wanted{given.replace == 0 ? kind : member_change::what::replace, node_id(given.node),
+                                   given.force, given.address, node_id(given.replace)};
+        const duration timeout = std::chrono::milliseconds(given.timeout_ms);
+        return admin_wait([this, wanted, timeout](unique_function<void(admin_answer)> answer) {
+            hooks_.change_members(wanted, timeout, [send = std::move(answer)](const change_result& ended) mutable {
+                send(answer_to(ended));
+            });
             return unique_function<void()>();
         });
     }

@@ -11,17 +11,26 @@
 // Only on the Unix socket:
 //
 //   POST /invite              200 with an invitation for one new node
-//   POST /remove-member       200 once the member is dropped, 504 with what the change waits for after timeout_ms
-//   POST /transfer            200 once another member leads, 504 as above
+//
+// On the Unix socket, and on a loopback port in an open cluster. Each answers 504 after timeout_ms, with what the change
+// waits for:
+//
+//   POST /add-member          200 once the new node has caught up, and has taken the place that it was given
+//   POST /remove-member       200 once the member is dropped
+//   POST /promote-member      200 once the member votes
+//   POST /demote-member       200 once the member is a learner
+//   POST /transfer            200 once another member leads
 //
 // A held path is missing on this node although no user is known to have removed it. Its removal awaits a decision.
 //
 // Errors are 400, 403, 404, 405, 409, 413, 431 or 503, with a JSON body {"error": …}.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/http/admin_connection.hpp>
 #include <lockstep/http/admin_hooks.hpp>
+#include <lockstep/http/socket_group.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/asio_streams.hpp>
 
@@ -79,6 +88,14 @@ public:
         return {};
     }
 
+    /// Lets the members of `group` use the Unix socket, too. Precondition: listen_in() has succeeded.
+    result<> allow_group(::gid_t group) {
+        LOCKSTEP_ASSERT(socket_.has_value());
+        LOCKSTEP_TRY(detail::share_socket(socket_->endpoint().path(), group));
+        local_->group = group;
+        return {};
+    }
+
     /// On a loopback address, a request is refused if its Host is a name with a dot. This allows one such name, for
     /// example that of a proxy. The name given to listen() is always allowed.
     void allow_host(std::string name) { all_->routes.allow_host(std::move(name)); }
@@ -131,7 +148,9 @@ private:
             return is_loopback ? detail::admin_caller::loopback : detail::admin_caller::network;
         }
         detail::admin_caller admit(admin_socket::protocol::socket& socket) const {
-            return admin_socket::is_from_owner(socket) ? detail::admin_caller::owner : detail::admin_caller::other_user;
+            const bool is_allowed =
+                admin_socket::is_from_owner(socket) || (group && detail::is_from_group(socket.native_handle(), *group));
+            return is_allowed ? detail::admin_caller::owner : detail::admin_caller::other_user;
         }
 
         void close_oldest_idle() {
@@ -149,6 +168,7 @@ private:
         boost::asio::steady_timer retry;
         std::shared_ptr<detail::admin_connections> all;
         bool is_loopback = false;
+        std::optional<::gid_t> group;
     };
 
     boost::asio::io_context& context_;

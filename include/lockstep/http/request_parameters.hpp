@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstdint>
 #include <initializer_list>
+#include <string>
 #include <string_view>
 
 namespace lockstep::detail {
@@ -12,6 +13,8 @@ namespace lockstep::detail {
 struct request_parameters {
     std::uint64_t timeout_ms = 30000;
     std::uint64_t node = 0;
+    std::uint64_t replace = 0;
+    std::string address;
     bool all = false;
     bool force = false;
 
@@ -41,7 +44,24 @@ private:
     bool set(std::string_view name, std::string_view value) {
         if (name == "all") return parse(value, all);
         if (name == "force") return parse(value, force);
+        if (name == "address") return parse(value, address);
+        if (name == "replace") return parse(value, replace);
         return parse(value, name == "timeout_ms" ? timeout_ms : node);
+    }
+
+    /// Decodes "%XX", which clients write for the colons and brackets of an address.
+    static bool parse(std::string_view text, std::string& decoded) {
+        decoded.clear();
+        for (auto at = text.find('%'); at != std::string_view::npos; at = text.find('%')) {
+            if (text.size() - at < 3) return false;
+            const char* const digits = text.data() + at + 1;
+            unsigned char byte = 0;
+            if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return false;
+            decoded.append(text.substr(0, at)).push_back(static_cast<char>(byte));
+            text.remove_prefix(at + 3);
+        }
+        decoded.append(text);
+        return true;
     }
 
     static bool parse(std::string_view text, bool& flag) {
