@@ -103,7 +103,10 @@ answer no_answer(std::string problem, bool is_hopeless = false) {
 answer ask_through_socket(const node_target& node, exchange& request) {
     const auto start = real_directory(node.directory.value_or("."));
     if (!start) return no_answer(node.directory.value_or(".") + ": " + start.error().message(), /*is_hopeless=*/true);
-    const found_state found = find_state_upwards(*start);
+    found_state found = find_state_upwards(*start);
+    // Members of --admin-group cannot look into `.lockstep`, so they name the state directory.
+    if (found.kind == found_state::what::none && node.directory && holds_state(*start))
+        found = {found_state::what::apart, *start, *start};
     // The first start of a node may be under way in a directory that the user has named.
     if (found.kind == found_state::what::none)
         return no_answer(*start + " is not in a replicated directory. Name one with -C DIR, or a node with --admin",

@@ -62,6 +62,17 @@ bool parse_address(std::string text, address& out) {
     return true;
 }
 
+bool parse_peer(const std::string& text, lockstep::node_id& id, address& where) {
+    const auto equals = text.find('=');
+    return equals != std::string::npos && parse_id(text.substr(0, equals), id) &&
+           parse_address(text.substr(equals + 1), where);
+}
+
+bool is_loopback(const std::string& host) {
+    const bool numbers = host.find_first_not_of("0123456789.") == std::string::npos;
+    return host == "localhost" || host == "::1" || (numbers && host.starts_with("127."));
+}
+
 bool parse_duration(const std::string& text, std::chrono::milliseconds& out) {
     std::string_view rest = text;
     double total_ms = 0;

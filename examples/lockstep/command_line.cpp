@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace program {
@@ -32,6 +33,8 @@ void add_run(CLI::App& app, command_line& line) {
     run_arguments& given = line.run;
     CLI::App& command = *app.add_subcommand("run", "run a node until Ctrl-C or SIGTERM");
     add_operand(command, "DIR", "the directory to keep identical; it must exist");
+    add_text(command, "--config", line.config,
+             "read further options from this file: one a line, as listen = HOST:PORT");
     add_text(command, "--listen", given.listen,
              "HOST:PORT on which to listen for the other nodes; without it, the node runs alone");
     add_text(command, "--advertise", given.advertise,
@@ -47,6 +50,11 @@ void add_run(CLI::App& app, command_line& line) {
                     "a host name under which a loopback --admin address is reached, as through a proxy; give this "
                     "option once for each name")
         ->allow_extra_args(false);
+    add_text(command, "--admin-group", given.admin_group,
+             "a group whose members may give commands, too; they name the state directory with -C");
+    command.add_flag(
+        "--found-on-request", given.found_on_request,
+        "found a cluster with keys only if the state directory holds a file named found, as for a service");
     command.add_flag("--state-moved", given.state_moved,
                      "let this node vote although its state directory is a copy. Use it for one start only, after "
                      "moving the node or restoring all nodes");
@@ -71,6 +79,8 @@ void add_run(CLI::App& app, command_line& line) {
                      "allow addresses other than loopback for --admin and in an open cluster; these connections are "
                      "not encrypted and not authenticated");
     add_directory(command, "--dir", line, "the same as DIR");
+    command.footer("Exit status: 0 stopped by a signal; 1 an error that may pass; 2 wrong usage;\n"
+                   "3 an error that lasts: starting again will not help.");
 }
 
 constexpr const char* directory_help = "the node's directory, or one below it (default: the current directory)";
@@ -117,6 +127,27 @@ void add_file_commands(CLI::App& app, command_line& line) {
             "before a path that begins with a dash");
 }
 
+void add_changes(CLI::App& member, command_line& line) {
+    const auto add_change = [&](const std::string& name, const std::string& help) -> CLI::App& {
+        CLI::App& command = add_port_request(member, name, help, line);
+        add_text(command, "--timeout", line.timeout, "stop waiting after this time; the change goes on (default: 10m)");
+        return command;
+    };
+    constexpr const char* id_help = "the member's id, as `lockstep members` shows it";
+    constexpr const char* new_help = "the new node as ID=HOST:PORT: an id above all earlier ones, and its --listen";
+    add_directory(member, "-C", line, directory_help);
+    add_operand(add_change("add", "add a node to an open cluster, and wait for its first copy"), "NEW", new_help);
+    CLI::App& replacing = add_change("replace", "give a member's place in an open cluster to a new node");
+    add_operand(replacing, "OLD", id_help);
+    add_operand(replacing, "NEW", new_help);
+    CLI::App& removing = add_change("remove", "remove a member from the cluster; its files stay");
+    add_operand(removing, "ID", id_help);
+    removing.add_flag("--force", line.force, "remove it although contents or edits may exist only there");
+    add_operand(add_change("promote", "make a learner a voter, or give a wiped or restored node its vote back"), "ID",
+                id_help);
+    add_operand(add_change("demote", "make a voter a learner, which has all files but does not vote"), "ID", id_help);
+}
+
 void add_member_commands(CLI::App& app, command_line& line) {
     CLI::App& inviting = add_request(app, "invite", "print the command with which one more machine joins", line);
     add_operand(inviting, "DIR", directory_help);
@@ -126,14 +157,9 @@ void add_member_commands(CLI::App& app, command_line& line) {
     add_operand(members, "DIR", directory_help);
     members.add_flag("--json", line.json, "print them as JSON");
 
-    CLI::App& member = *app.add_subcommand("member", "change the members: member remove ID");
-    add_directory(member, "-C", line, directory_help);
-    CLI::App& removing = add_request(member, "remove", "remove a member from the cluster; its files stay", line);
-    add_operand(removing, "ID", "the member's id, as `lockstep members` shows it");
-    removing.add_flag("--force", line.force, "remove it although contents or edits may exist only there");
-    add_text(removing, "--timeout", line.timeout, "stop waiting after this time; the removal goes on (default: 10m)");
+    add_changes(*app.add_subcommand("member", "add, replace, remove, promote or demote a member"), line);
 
-    CLI::App& transfer = add_request(app, "transfer", "make another member the leader", line);
+    CLI::App& transfer = add_port_request(app, "transfer", "make another member the leader", line);
     add_operand(transfer, "ID", "the new leader (default: any other voter)");
     add_text(transfer, "--timeout", line.timeout, "give up after this time (default: 30s)");
 
@@ -146,8 +172,8 @@ void add_member_commands(CLI::App& app, command_line& line) {
 struct divided {
     std::vector<std::string> words;  ///< the command and its options
     std::string command;
-    std::optional<std::string> operand;
-    bool is_directory = false;  ///< the operand is a DIR
+    std::vector<std::string> operands;
+    bool is_directory = false;  ///< the only operand is a DIR
     /// The first unknown argument. It is reported before other errors, since a misspelt option often causes them.
     std::optional<std::string> unknown;
 };
@@ -160,7 +186,7 @@ divided divide(const CLI::App& app, const std::vector<std::string>& arguments) {
         const std::string& text = arguments[i];
         const bool has_next = i + 1 < arguments.size();
         const auto operands = command->get_options([](const CLI::Option* one) { return one->get_positional(); });
-        const bool takes_operand = !line.operand && !operands.empty();
+        const bool takes_operand = line.operands.size() < operands.size();
         const auto named = command->get_subcommands([&](const CLI::App* one) { return one->get_name() == text; });
         if (!named.empty()) {
             command = named.front();
@@ -168,7 +194,8 @@ divided divide(const CLI::App& app, const std::vector<std::string>& arguments) {
             line.is_directory = command->get_option_no_throw("DIR") != nullptr;
             line.words.push_back(text);
         } else if (options_ended || text.size() < 2 || text.front() != '-') {
-            (takes_operand ? line.operand : line.unknown) = text;
+            if (takes_operand) line.operands.push_back(text);
+            else line.unknown = text;
             options_ended = false;  // options may follow the operand
         } else if (text == "--" && takes_operand && has_next) {
             options_ended = true;
@@ -181,6 +208,48 @@ divided divide(const CLI::App& app, const std::vector<std::string>& arguments) {
         }
     }
     return line;
+}
+
+/// The options of `run` that a file may set, and whether the parsed command line has them.
+known_options options_for_file(const CLI::App& command) {
+    known_options known;
+    for (const CLI::Option* option : command.get_options())
+        for (const std::string& name : option->get_lnames())
+            known[name] = {.is_flag = option->get_expected_max() == 0,
+                           .repeats = option->get_expected_max() > 1,
+                           .is_given = option->count() > 0};
+    known.erase("help");
+    known.erase("config");
+    return known;
+}
+
+/// Returns an exit status if it has printed the help, the version or an error.
+std::optional<int> parse(CLI::App& app, const std::vector<std::string>& words) {
+    try {
+        std::vector<std::string> reversed(words.rbegin(), words.rend());  // as CLI11 wants them
+        app.parse(reversed);
+    } catch (const CLI::Success& help_or_version) {
+        return app.exit(help_or_version);
+    } catch (const CLI::ParseError& error) {
+        std::string text = error.what();
+        std::ranges::replace(text, '\n', ' ');
+        return complain(text, wrong_usage);
+    }
+    return std::nullopt;
+}
+
+/// Parses the command line again, with the settings of the file that it names.
+std::optional<int> parse_with_file(CLI::App& app, std::vector<std::string> words, command_line& line) {
+    options_file file{line.config.value_or("")};
+    if (const std::string wrong = file.read(options_for_file(*app.get_subcommand("run"))); !wrong.empty())
+        return complain(wrong, wrong_usage);
+    for (const options_file::setting& one : file.settings) {
+        words.push_back("--" + one.key);
+        if (!one.value.empty()) words.push_back(one.value);
+    }
+    line = {};
+    line.file = std::move(file);
+    return parse(app, words);
 }
 
 }  // namespace
@@ -201,19 +270,10 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     }
     const divided parts = divide(app, arguments);
     if (parts.unknown) return complain("unknown argument " + *parts.unknown + " (see lockstep --help)", wrong_usage);
-    try {
-        std::vector<std::string> reversed(parts.words.rbegin(), parts.words.rend());  // as CLI11 wants them
-        app.parse(reversed);
-    } catch (const CLI::Success& help_or_version) {
-        return app.exit(help_or_version);
-    } catch (const CLI::ParseError& error) {
-        std::string text = error.what();
-        std::ranges::replace(text, '\n', ' ');
-        return complain(text, wrong_usage);
-    }
+    if (const auto ended = parse(app, parts.words)) return *ended;
+    if (const auto ended = line.config ? parse_with_file(app, parts.words, line) : std::nullopt) return *ended;
     line.command = parts.command;
-    if (!parts.is_directory) line.operand = parts.operand;
-    else if (parts.operand) line.directories.push_back(*parts.operand);
+    std::ranges::copy(parts.operands, std::back_inserter(parts.is_directory ? line.directories : line.operands));
     return line;
 }
 

@@ -1,6 +1,7 @@
 // The commands and options of the program, and their help texts. Values stay text: each command checks its own.
 #pragma once
 
+#include "options_file.hpp"
 #include "run_arguments.hpp"
 
 #include <optional>
@@ -14,11 +15,12 @@ constexpr int wrong_usage = 2;  ///< an exit status
 
 struct command_line {
     std::string command;                   ///< such as "status" or "member remove"
-    std::optional<std::string> operand;    ///< the command's PATH or ID
+    std::vector<std::string> operands;     ///< all but a DIR
     std::vector<std::string> directories;  ///< each DIR, -C and --dir
-    std::optional<std::string> admin, timeout, replace;
+    std::optional<std::string> admin, timeout, replace, config;
     bool json = false, verbose = false, all = false, force = false;
     run_arguments run;  ///< without its `directory` and `admin`
+    options_file file;  ///< of --config; its settings are in the members above
 };
 
 /// Returns an exit status instead if it has printed the help, the version or an error.

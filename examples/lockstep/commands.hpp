@@ -4,6 +4,8 @@
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/status.hpp>
 
+#include <sys/types.h>
+
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -24,6 +26,12 @@ bool parse_id(const std::string& text, lockstep::node_id& out);
 /// Parses "host:port", "[v6]:port" or ":port" (of 127.0.0.1), also after "http://". Returns false for anything else.
 bool parse_address(std::string text, address& out);
 
+/// Parses "ID=HOST:PORT". Returns false for anything else.
+bool parse_peer(const std::string& text, lockstep::node_id& id, address& where);
+
+/// The only host name that counts as loopback is localhost, because other names may resolve to any address.
+bool is_loopback(const std::string& host);
+
 /// Parses "30s", "500ms", "1m30s", "1h" or a number of seconds. Returns false for anything else.
 bool parse_duration(const std::string& text, std::chrono::milliseconds& out);
 
@@ -34,10 +42,13 @@ struct run_settings {
     lockstep::node_options node;
     std::optional<address> admin;
     std::vector<std::string> admin_hosts;
+    std::optional<::gid_t> admin_group;
     std::string log_level = "info";
+    bool insecure = false;
+    bool found_on_request = false;
 };
 
-int run(run_settings settings);  ///< runs a node until SIGTERM or SIGINT
+int run(run_settings settings);  ///< runs a node until SIGTERM, SIGINT or SIGHUP
 int leave(const std::string& directory);
 
 /// The running node that a command asks: the one at `admin`, or else the one that replicates `directory`.
@@ -49,7 +60,8 @@ struct node_target {
 enum class status_form : std::uint8_t { summary, verbose, json };
 int print_status(const node_target& node, status_form form);
 int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout, lockstep::barrier_scope scope);
-/// Exit status of `barrier` if some paths need a user to act first, and everything else has arrived.
+/// The exit status if giving the command again cannot help. Of `barrier`: some paths need a user to act first, and
+/// everything else has arrived. Of `run`: the node ends for a lasting reason.
 constexpr int needs_person = 3;
 /// `path` is written as in the output of `status`. An empty path means all held removals.
 int decide_removals(const node_target& node, const std::string& path, lockstep::removal_choice choice);

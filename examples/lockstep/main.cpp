@@ -13,6 +13,8 @@
 namespace program {
 namespace {
 
+using what = lockstep::member_change::what;
+
 int misused(const std::string& line) { return complain(line, wrong_usage); }
 
 int misused_id(const std::string& name, const std::string& text) {
@@ -28,7 +30,7 @@ int run_command(const command_line& line, const std::optional<std::string>& dire
     given.directory = directory;
     given.admin = line.admin;
     run_settings settings;
-    if (auto wrong = check_run(given, settings); !wrong.empty()) return misused(wrong);
+    if (auto wrong = check_run(given, settings); !wrong.empty()) return misused(line.file.place_of(wrong) + wrong);
     return run(settings);
 }
 
@@ -47,12 +49,13 @@ std::string entry_path(std::string path) {
 }
 
 int removals_command(const command_line& line, const node_target& node, lockstep::removal_choice choice) {
-    const std::string path = entry_path(line.operand.value_or(""));
-    if (line.operand && path.empty())
-        return misused("PATH is " + (line.operand->empty() ? std::string("empty") : *line.operand) +
+    const bool has_path = !line.operands.empty();
+    const std::string path = has_path ? entry_path(line.operands[0]) : "";
+    if (has_path && path.empty())
+        return misused("PATH is " + (line.operands[0].empty() ? std::string("empty") : line.operands[0]) +
                        ": expected a path as `lockstep status` prints it, or none for all paths");
     // Below the top, the user may mean another file of that name.
-    if (const auto here = real_directory("."); here && line.operand && !node.admin && !node.directory)
+    if (const auto here = real_directory("."); here && has_path && !node.admin && !node.directory)
         if (const found_state found = find_state_upwards(*here); found.is_usable() && found.directory != *here)
             return misused("PATH starts at " + found.directory + ": run the command there, or name it with -C");
     return decide_removals(node, path, choice);
@@ -64,14 +67,35 @@ int invite_command(const command_line& line, const node_target& node) {
     return invite(node, replaces);
 }
 
-int change_command(const command_line& line, const node_target& node, lockstep::member_change::what kind) {
-    const bool removes = kind == lockstep::member_change::what::remove;
-    lockstep::member_change change{kind, lockstep::no_node, line.force};
-    if (removes && !line.operand) return misused("the member's ID is required: `lockstep members` shows it");
-    if (line.operand && !parse_id(*line.operand, change.node)) return misused_id(line.command, *line.operand);
+int request_change(const command_line& line, const node_target& node, const lockstep::member_change& change) {
     std::chrono::milliseconds timeout{};
-    if (!parse_duration(line.timeout.value_or(removes ? "10m" : "30s"), timeout)) return misused_timeout(line);
+    const char* const usual = change.kind == what::transfer ? "30s" : "10m";
+    if (!parse_duration(line.timeout.value_or(usual), timeout)) return misused_timeout(line);
     return change_members(node, change, timeout);
+}
+
+/// Runs a change whose operand is the ID of a member.
+int change_command(const command_line& line, const node_target& node, what kind) {
+    lockstep::member_change change{kind, lockstep::no_node, line.force};
+    if (line.operands.empty() && kind != what::transfer)
+        return misused("the member's ID is required: `lockstep members` shows it");
+    if (!line.operands.empty() && !parse_id(line.operands[0], change.node))
+        return misused_id(line.command, line.operands[0]);
+    return request_change(line, node, change);
+}
+
+int newcomer_command(const command_line& line, const node_target& node, what kind) {
+    const bool replaces = kind == what::replace;
+    if (line.operands.size() != (replaces ? 2u : 1u))
+        return misused(std::string("the new node is required: lockstep ") +
+                       (replaces ? "member replace OLD ID=HOST:PORT" : "member add ID=HOST:PORT"));
+    lockstep::member_change change{kind, lockstep::no_node};
+    if (replaces && !parse_id(line.operands[0], change.replaces)) return misused_id(line.command, line.operands[0]);
+    address where;
+    if (!parse_peer(line.operands.back(), change.node, where))
+        return misused(line.command + " " + line.operands.back() + ": expected ID=HOST:PORT, such as 4=127.0.0.1:8004");
+    change.address = where.text();
+    return request_change(line, node, change);
 }
 
 /// Runs a command that asks a running node.
@@ -86,9 +110,13 @@ int request_command(const command_line& line, const node_target& node) {
     if (command == "restore-removals") return removals_command(line, node, lockstep::removal_choice::restore);
     if (command == "invite") return invite_command(line, node);
     if (command == "members") return print_members(node, line.json);
-    if (command == "member remove") return change_command(line, node, lockstep::member_change::what::remove);
-    if (command == "transfer") return change_command(line, node, lockstep::member_change::what::transfer);
-    if (command == "member") return misused("a command is required: lockstep member remove ID");
+    if (command == "member add") return newcomer_command(line, node, what::add);
+    if (command == "member replace") return newcomer_command(line, node, what::replace);
+    if (command == "member remove") return change_command(line, node, what::remove);
+    if (command == "member promote") return change_command(line, node, what::promote);
+    if (command == "member demote") return change_command(line, node, what::demote);
+    if (command == "transfer") return change_command(line, node, what::transfer);
+    if (command == "member") return misused("a command is required: add, replace, remove, promote or demote");
     return misused("a command is required, such as run, status or barrier (see lockstep --help)");
 }
 

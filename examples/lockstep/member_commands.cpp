@@ -1,22 +1,27 @@
-// The commands that ask a running node about its cluster's members: members, invite, member remove and transfer.
+// The commands that ask a running node about its cluster's members: members, invite, member and transfer.
 #include "admin_client.hpp"
 #include "commands.hpp"
 #include "json_fields.hpp"
 #include "members_text.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <cstdio>
+#include <string_view>
 #include <utility>
 
 namespace program {
 namespace {
 
 using std::chrono::steady_clock;
+using change_kind = lockstep::member_change::what;
 
 /// A command waits this long for a node that is starting, since scripts start one just before.
 constexpr std::chrono::seconds node_start_max{3};
 /// A change is asked for again after this time, and the command says what it waits for.
 constexpr std::chrono::milliseconds change_step{2000};
+/// A promotion of a voter that does not answer ends only after 3 s, in which the voter may start with a wiped disk.
+constexpr std::chrono::milliseconds promotion_step{4000};
 
 void await_start(const node_target& node) {
     const auto is_starting = [](const answer& got) {
@@ -27,22 +32,52 @@ void await_start(const node_target& node) {
     while (is_starting(ask_status(node)) && steady_clock::now() < give_up_at) wait_for(std::chrono::milliseconds(50));
 }
 
+struct change_words {
+    const char* path;    ///< of the request
+    const char* name;    ///< as in "the removal waits for"
+    const char* result;  ///< as in "node 3 is removed"
+};
+
+change_words words_for(change_kind kind) {
+    switch (kind) {
+        case change_kind::add: return {"/add-member", "the addition", "is a member"};
+        case change_kind::replace: return {"/add-member", "the replacement", "has replaced"};
+        case change_kind::remove: return {"/remove-member", "the removal", "is removed"};
+        case change_kind::promote: return {"/promote-member", "the promotion", "is a voter"};
+        case change_kind::demote: return {"/demote-member", "the demotion", "is a learner"};
+        case change_kind::transfer: break;
+    }
+    return {"/transfer", "the transfer", "is the leader"};
+}
+
+/// Writes each byte of `text` but letters and digits as "%XX".
+std::string query_value(const std::string& text) {
+    constexpr std::string_view digits = "0123456789ABCDEF";
+    std::string value;
+    for (const char c : text) {
+        const auto byte = static_cast<unsigned char>(c);
+        value += std::isalnum(byte) != 0 ? std::string{c} : std::string{'%', digits[byte / 16u], digits[byte % 16u]};
+    }
+    return value;
+}
+
 std::string change_request(const lockstep::member_change& change, std::chrono::milliseconds wait) {
-    return std::string(change.kind == lockstep::member_change::what::remove ? "/remove-member" : "/transfer") +
-           "?node=" + std::to_string(change.node.value) + "&timeout_ms=" + std::to_string(wait.count()) +
-           (change.force ? "&force=true" : "");
+    std::string target = std::string(words_for(change.kind).path) + "?node=" + std::to_string(change.node.value) +
+                         "&timeout_ms=" + std::to_string(wait.count());
+    if (change.force) target += "&force=true";
+    if (!change.address.empty()) target += "&address=" + query_value(change.address);
+    if (change.kind == change_kind::replace) target += "&replace=" + std::to_string(change.replaces.value);
+    return target;
 }
 
 /// The leader that the node knows. 0: none, or the node does not answer.
 std::uint64_t known_leader(const node_target& node) { return number_of(ask_status(node).body, "leader"); }
 
 int report_change(const node_target& node, const lockstep::member_change& change) {
-    if (change.kind == lockstep::member_change::what::remove) {
-        std::printf("node %s is removed\n", std::to_string(change.node.value).c_str());
-        return 0;
-    }
-    const std::uint64_t leader = change.node == lockstep::no_node ? known_leader(node) : change.node.value;
-    std::printf("%s is the leader\n", leader == 0 ? "another node" : ("node " + std::to_string(leader)).c_str());
+    const std::uint64_t id = change.node == lockstep::no_node ? known_leader(node) : change.node.value;
+    std::string line = (id == 0 ? "another node" : "node " + std::to_string(id)) + " " + words_for(change.kind).result;
+    if (change.kind == change_kind::replace) line += " node " + std::to_string(change.replaces.value);
+    std::printf("%s\n", line.c_str());
     return 0;
 }
 
@@ -76,14 +111,16 @@ int invite(const node_target& node, lockstep::node_id replaces) {
 }
 
 int change_members(const node_target& node, lockstep::member_change change, std::chrono::milliseconds timeout) {
-    const bool removes = change.kind == lockstep::member_change::what::remove;
-    const std::string name = removes ? "the removal" : "the transfer";
+    const bool goes_on = change.kind != change_kind::transfer;
+    const std::string name = words_for(change.kind).name;
+    const auto step = change.kind == change_kind::promote ? promotion_step : change_step;
+    await_start(node);
     const auto deadline = steady_clock::now() + timeout;
     // A transfer to any voter must not be repeated once it has happened.
     const std::uint64_t old_leader = change.node == lockstep::no_node ? known_leader(node) : 0;
     for (std::string told;;) {
         const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - steady_clock::now());
-        const auto wait = std::clamp(left, std::chrono::milliseconds(0), change_step);
+        const auto wait = std::clamp(left, std::chrono::milliseconds(0), step);
         const answer got = post(node, change_request(change, wait), wait + std::chrono::seconds(10));
         if (!got.problem.empty()) return complain(got.problem);
         if (got.status == 200) return report_change(node, change);
@@ -92,7 +129,7 @@ int change_members(const node_target& node, lockstep::member_change change, std:
         if (leader != 0 && leader != old_leader) return report_change(node, change);
         const std::string waits = name + " waits for " + text_of(got.body, "waiting_for");
         if (steady_clock::now() >= deadline)
-            return complain("timed out: " + waits + (removes ? ". Give the command again to wait longer" : ""));
+            return complain("timed out: " + waits + (goes_on ? ". Give the command again to wait longer" : ""));
         if (std::exchange(told, waits) != waits) complain(waits);
     }
 }

@@ -6,6 +6,7 @@
 #include "process_limits.hpp"
 #include "real_node.hpp"
 #include "run_log.hpp"
+#include "run_refusals.hpp"
 #include "state_place.hpp"
 
 #include <lockstep/http/admin_server.hpp>
@@ -17,6 +18,7 @@
 #include <spdlog/logger.h>
 
 #include <csignal>
+#include <cstdio>
 
 namespace program {
 namespace {
@@ -33,31 +35,12 @@ spdlog::level::level_enum level_of(lockstep::report::level severity) {
     return spdlog::level::critical;
 }
 
-/// The option that a failed start is about, as the beginning of its message. `given` has what the user wrote.
-std::string option_prefix(lockstep::start_option about, const lockstep::node_options& given) {
-    using option = lockstep::start_option;
-    switch (about) {
-        case option::directory: return given.id == lockstep::no_node ? "" : "--dir ";
-        case option::state_directory: return given.state_directory.empty() ? "" : "--state ";
-        case option::listen: return "--listen: ";
-        case option::peers: return "--peer: ";
-        case option::watcher: return "--watcher inotify: ";
-        case option::join: return "--join: ";
-        case option::advertise: return "--advertise: ";
-        case option::found_anew:
-        case option::none: break;
-    }
-    return {};
+/// Leaves SIGHUP ignored if it is, as under `nohup`.
+void stop_on_hangup(boost::asio::signal_set& signals) {
+    if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN) signals.add(SIGHUP);
 }
 
-/// Replaces the library's advice for a directory that must leave its cluster with the command for that.
-std::string with_leave_advice(std::string text, const std::string& directory) {
-    constexpr std::string_view advice = "give it a new state directory";
-    const auto at = text.rfind(advice);
-    return at == std::string::npos ? text : text.replace(at, advice.size(), "run " + leave_command(directory));
-}
-
-lockstep::admin_hooks hooks_of(real_node& node) {
+lockstep::admin_hooks hooks_of(real_node& node, bool insecure) {
     lockstep::admin_hooks hooks;
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status
@@ -72,9 +55,11 @@ lockstep::admin_hooks hooks_of(real_node& node) {
         return node.decide_removals(path, choice);
     };
     hooks.invite = [&node](lockstep::node_id replaces) { return node.invite(replaces); };
-    hooks.change_members = [&node](lockstep::member_change change, lockstep::duration timeout,
-                                   lockstep::unique_function<void(lockstep::change_result)> done) {
-        node.change_members(change, timeout, std::move(done));
+    hooks.change_members = [&node, insecure](lockstep::member_change change, lockstep::duration timeout,
+                                             lockstep::unique_function<void(lockstep::change_result)> done) {
+        std::string refusal = refusal_of(change, node.status().members.encrypted, insecure);
+        if (refusal.empty()) node.change_members(change, timeout, std::move(done));
+        else done(lockstep::change_result{lockstep::change_result::what::refused, std::move(refusal)});
     };
     return hooks;
 }
@@ -87,8 +72,8 @@ public:
         : settings_(settings), directory_(std::move(directory)), is_apart_(!options.state_directory.empty()),
           state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log),
           node_(rt_, options, [this](const lockstep::report& r) { observe(r); }),
-          admin_(rt_.context(), hooks_of(node_)), signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()),
-          end_(rt_.context()), first_copy_(state_) {}
+          admin_(rt_.context(), hooks_of(node_, settings.insecure)), signals_(rt_.context(), SIGTERM, SIGINT),
+          timer_(rt_.context()), end_(rt_.context()), first_copy_(state_) {}
 
     /// Returns the exit status.
     int run() {
@@ -97,6 +82,7 @@ public:
         const bool is_first_start =
             settings_.node.id == lockstep::no_node && is_apart_ && recorded_directory(state_).empty();
         if (is_first_start) first_size_ = disk_use_of(directory_);
+        stop_on_hangup(signals_);
         await_signal();
         node_.start([this](const lockstep::start_result& result) { result.code ? refused(result) : started(); });
         rt_.run();
@@ -128,7 +114,7 @@ private:
             result.option == lockstep::start_option::directory && result.code == lockstep::errc::not_found;
         if (lacks_marker && settings_.node.id == lockstep::no_node)
             text += " To start afresh there, run " + leave_command(directory_);
-        fail(text);
+        fail(text, is_lasting(result));
     }
 
     void started() {
@@ -140,8 +126,13 @@ private:
             const std::string why = "cannot create a socket in " + state_ + ": " + listening.error().message();
             if (!settings_.admin)
                 return fail(why + ". Give the node an --admin address, or move its state to another disk");
-            write(level::warning, why + ". Commands reach this node only with --admin, and cannot change members");
+            write(level::warning, why + ". Commands reach this node only with --admin, and cannot invite");
+        } else if (auto shared =
+                       settings_.admin_group ? admin_.allow_group(*settings_.admin_group) : lockstep::result<>();
+                   !shared) {
+            write(level::warning, "--admin-group: cannot give the socket to that group: " + shared.error().message());
         }
+        if (settings_.found_on_request) std::remove(founding_request(state_).c_str());
         if (first_size_) tell_state_place();
         if (first_size_ && !settings_.node.join.empty()) first_copy_.begin(rt_.now());
         watch();
@@ -184,18 +175,30 @@ private:
             if (cancelled) return;
             write(level::info, "stopping");
             node_.hand_over([this] { rt_.stop(); });
-            signals_.async_wait([this](lockstep::error_code, int) { rt_.stop(); });
+            await_second_signal();
         });
     }
 
-    void observe(const lockstep::report& r) { r.severity == level::fatal ? fail(r.text) : write(r.severity, r.text); }
+    /// SIGHUP does not count, since a closed terminal often sends two.
+    void await_second_signal() {
+        signals_.async_wait([this](lockstep::error_code cancelled, int number) {
+            if (!cancelled && number == SIGHUP) await_second_signal();
+            else rt_.stop();
+        });
+    }
+
+    void observe(const lockstep::report& r) {
+        if (r.severity == level::fatal) fail(r.text, is_lasting(r.text));
+        else write(r.severity, with_promote_advice(r.text));
+    }
 
     void write(level severity, const std::string& text) {
         log_.lines().log(level_of(severity), "{}", printable(with_option_names(text)));
     }
 
-    void fail(const std::string& why) {
+    void fail(const std::string& why, bool lasts = false) {
         code_ = log_.complain(with_leave_advice(why, directory_));
+        if (lasts) code_ = needs_person;
         admin_.stop();
         end_.expires_after(last_answers_max);
         end_.async_wait([this](lockstep::error_code) { rt_.stop(); });
@@ -230,7 +233,13 @@ int run(run_settings settings) {
     if (!directory)
         return complain(option_prefix(lockstep::start_option::directory, options) + options.directory + ": " +
                         directory.error().message());
-    if (const std::string problem = place_state(*directory, options); !problem.empty()) return complain(problem);
+    if (const std::string problem = place_state(*directory, options); !problem.empty())
+        return complain(problem, needs_person);
+    if (settings.found_on_request && founds_unasked(options))
+        return complain("this node belongs to no cluster. Give it an invitation with --join, or let it found a new "
+                        "cluster: touch " +
+                            shell_word(founding_request(options.state_directory)),
+                        needs_person);
     run_log log(options.id == lockstep::no_node ? "node" : "node " + std::to_string(options.id.value),
                 settings.log_level);
     const int code = running_node(settings, options, *directory, log).run();

@@ -2,6 +2,8 @@
 
 #include <lockstep/os/file_error.hpp>
 
+#include <grp.h>
+
 #include <algorithm>
 #include <fstream>
 #include <map>
@@ -14,24 +16,8 @@ namespace {
 
 // Each function that reads or checks options returns an error message, or nothing.
 
-/// The only host name that counts as loopback is localhost, because other names may resolve to any address.
-bool is_loopback(const std::string& host) {
-    const bool numbers = host.find_first_not_of("0123456789.") == std::string::npos;
-    return host == "localhost" || host == "::1" || (numbers && host.rfind("127.", 0) == 0);
-}
-
 constexpr const char* refused_open =
     ": only loopback addresses are allowed without --insecure, because connections are not encrypted";
-
-/// Reads one "--peer ID=HOST:PORT".
-std::string read_peer(const std::string& text, lockstep::peer_address& peer, address& where) {
-    const auto equals = text.find('=');
-    const std::string wanted = "--peer " + text + ": expected ID=HOST:PORT, such as 2=127.0.0.1:8002";
-    if (equals == std::string::npos || !parse_id(text.substr(0, equals), peer.node)) return wanted;
-    if (!parse_address(text.substr(equals + 1), where)) return wanted;
-    peer.address = where.text();
-    return {};
-}
 
 /// Reads the value of a size option.
 std::string read_size(const std::string& option, const std::string& text, std::uint64_t least, std::uint64_t most,
@@ -80,6 +66,7 @@ std::string check_kind(const run_arguments& given) {
     if (!given.directory) return given.id ? "--dir is required" : "a directory is required: lockstep run DIR";
     if (given.directory->empty()) return given.id ? "--dir is empty" : "DIR is empty: name a directory";
     if (given.state && given.state->empty()) return "--state is empty: name a directory, or omit the option";
+    if (given.found_on_request && !given.state) return "--state is required with --found-on-request";
     if (given.listen) return {};
     if (given.id) return "--listen is required with --id";
     if (given.join) return "--listen is required with --join: the other nodes connect to this one";
@@ -109,7 +96,9 @@ std::string check_peers(const run_arguments& given, run_settings& out) {
     for (const auto& text : given.peers) {
         lockstep::peer_address peer;
         address where;
-        if (auto wrong = read_peer(text, peer, where); !wrong.empty()) return wrong;
+        if (!parse_peer(text, peer.node, where))
+            return "--peer " + text + ": expected ID=HOST:PORT, such as 2=127.0.0.1:8002";
+        peer.address = where.text();
         if (given.id && !given.insecure && !is_loopback(where.host)) return "--peer " + text + refused_open;
         if (peer.node == out.node.id)
             return "--peer " + text + ": that is this node's own --id; list only the other nodes";
@@ -121,6 +110,14 @@ std::string check_peers(const run_arguments& given, run_settings& out) {
         out.node.peers.push_back(std::move(peer));
     }
     if (ids.size() > 9) return "--peer: a cluster has at most 9 nodes";
+    return {};
+}
+
+std::string check_group(const run_arguments& given, run_settings& out) {
+    if (!given.admin_group) return {};
+    const auto* const found = ::getgrnam(given.admin_group->c_str());
+    if (!found) return "--admin-group " + *given.admin_group + ": there is no such group";
+    out.admin_group = found->gr_gid;
     return {};
 }
 
@@ -151,11 +148,13 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check : {check_addresses, check_peers, check_tuning})
+    for (const auto check : {check_addresses, check_peers, check_group, check_tuning})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");
     out.node.state_moved = given.state_moved;
+    out.insecure = given.insecure;
+    out.found_on_request = given.found_on_request;
     return given.join ? read_invitation(*given.join, out.node.join) : "";
 }
 

@@ -11,10 +11,10 @@ namespace program {
 
 /// As the user wrote them.
 struct run_arguments {
-    std::optional<std::string> id, directory, listen, advertise, join, admin, state;
+    std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, state;
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
     std::vector<std::string> peers, admin_hosts;
-    bool insecure = false, state_moved = false;
+    bool insecure = false, state_moved = false, found_on_request = false;
 };
 
 /// Returns an error message, or nothing. Changes no file.

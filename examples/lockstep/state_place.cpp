@@ -7,6 +7,7 @@
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
+#include <fcntl.h>
 #include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -24,12 +25,12 @@ namespace fs = std::filesystem;
 
 fs::path control_of(const fs::path& directory) { return directory / lockstep::sync::control_directory; }
 
-bool is_there(const fs::path& path) { return ::access(path.c_str(), F_OK) == 0; }
-bool is_forbidden(const fs::path& path) { return ::access((path / ".").c_str(), F_OK) != 0 && errno == EACCES; }
+/// access() would ignore the capabilities of a service.
+bool is_there(const fs::path& path) { return ::faccessat(AT_FDCWD, path.c_str(), F_OK, AT_EACCESS) == 0; }
+bool is_forbidden(const fs::path& path) { return !is_there(path / ".") && errno == EACCES; }
 bool holds_file(const fs::path& place, const char* name) {
     return !place.empty() && (is_there(place / name) || is_there(place / "rescued" / name));
 }
-bool holds_state(const fs::path& place) { return holds_file(place, "identity"); }
 
 bool is_same(const fs::path& a, const fs::path& b) {
     std::error_code ignored;
@@ -139,7 +140,9 @@ std::string found_state::problem() const {
         case what::copied:
             return directory + " is a copy of " + original + ", which uses the state in " + state +
                    ". To use the copy by itself, run " + leave_command(directory);
-        case what::unreadable: return state + ": permission denied. Run the command as the node's user or as root";
+        case what::unreadable:
+            return state + ": permission denied. Run the command as the node's user or as root. Members of its "
+                           "--admin-group name its state directory with -C";
         case what::none:
         case what::inside:
         case what::apart: break;
@@ -154,6 +157,8 @@ lockstep::result<std::string> real_directory(const std::string& path) {
     if (!fs::is_directory(real, error)) return make_error_code(lockstep::errc::not_a_directory);
     return real.string();
 }
+
+bool holds_state(const fs::path& place) { return holds_file(place, "identity"); }
 
 found_state find_state(const std::string& directory) {
     using what = found_state::what;
@@ -201,6 +206,14 @@ std::string place_state(const std::string& directory, lockstep::node_options& no
            " has no key. Start a node of an open cluster with its --id and --peer, or "
            "first run " +
            leave_command(directory);
+}
+
+std::string founding_request(const std::string& state) { return state + "/found"; }
+
+bool founds_unasked(const lockstep::node_options& node) {
+    const std::string& state = node.state_directory;
+    return node.id == lockstep::no_node && node.join.empty() && !holds_state(state) && !holds_file(state, "members") &&
+           !is_there(founding_request(state));
 }
 
 std::string recorded_directory(const std::string& state) { return read_path(state, directory_record_name); }

@@ -9,6 +9,7 @@
 #include <lockstep/node/options.hpp>
 
 #include <cstdint>
+#include <filesystem>
 #include <string>
 #include <string_view>
 
@@ -38,6 +39,8 @@ struct found_state {
 /// The absolute path of a directory, without links. The functions below take such a path.
 lockstep::result<std::string> real_directory(const std::string& path);
 
+bool holds_state(const std::filesystem::path& place);
+
 found_state find_state(const std::string& directory);
 /// Looks at `directory`, and then at each one above it.
 found_state find_state_upwards(const std::string& directory);
@@ -48,6 +51,11 @@ std::string leave_command(const std::string& directory);
 /// Sets `node.state_directory` if the user has given none, and creates the directories above a default place. Returns
 /// an error message, or nothing.
 std::string place_state(const std::string& directory, lockstep::node_options& node);
+
+/// The file with which a user lets a node with --found-on-request found a cluster.
+std::string founding_request(const std::string& state);
+/// Whether a start with these options would found a cluster with keys, although nobody has asked for that.
+bool founds_unasked(const lockstep::node_options& node);
 
 /// The directory that last ran with this state. Empty if none did.
 std::string recorded_directory(const std::string& state);

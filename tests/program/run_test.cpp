@@ -130,7 +130,7 @@ TEST_CASE("a node with another cluster's state exits with an error, and neither 
     ours.start(1);
     const auto ended = ours.node[1]->wait();
     INFO(ended.out << ended.err);
-    CHECK(ended.code == 1);
+    CHECK(ended.code == 3);
     CHECK(ended.err.find("not in the same cluster as nodes 2 and 3: its state directory " +
                          (theirs.dir[1] / ".lockstep").string() + " belongs to another cluster") != std::string::npos);
     CHECK(std::count(ended.err.begin(), ended.err.end(), '\n') == 1);

@@ -1,0 +1,67 @@
+#include "run_refusals.hpp"
+
+#include "commands.hpp"
+#include "state_place.hpp"
+
+#include <string_view>
+
+namespace program {
+
+std::string option_prefix(lockstep::start_option about, const lockstep::node_options& given) {
+    using option = lockstep::start_option;
+    switch (about) {
+        case option::directory: return given.id == lockstep::no_node ? "" : "--dir ";
+        case option::state_directory: return given.state_directory.empty() ? "" : "--state ";
+        case option::listen: return "--listen: ";
+        case option::peers: return "--peer: ";
+        case option::watcher: return "--watcher inotify: ";
+        case option::join: return "--join: ";
+        case option::advertise: return "--advertise: ";
+        case option::found_anew:
+        case option::none: break;
+    }
+    return {};
+}
+
+std::string with_leave_advice(std::string text, const std::string& directory) {
+    constexpr std::string_view advice = "give it a new state directory";
+    const auto at = text.rfind(advice);
+    return at == std::string::npos ? text : text.replace(at, advice.size(), "run " + leave_command(directory));
+}
+
+std::string with_promote_advice(std::string text) {
+    for (const std::string_view lost : {"does not vote any more", "replicates but does not vote"})
+        if (const auto at = text.find(lost); at != std::string::npos)
+            return text.insert(at + lost.size(), ", until `lockstep member promote ID`");
+    return text;
+}
+
+bool is_lasting(const lockstep::start_result& refusal) {
+    using lockstep::errc;
+    // The inviter's cluster only waits for a majority.
+    if (refusal.option == lockstep::start_option::join && refusal.text.ends_with("with the same invitation"))
+        return false;
+    for (const errc code : {errc::wrong_cluster, errc::wrong_node, errc::removed, errc::newer_format, errc::corrupt,
+                            errc::invalid_argument, errc::unsupported, errc::permission_denied, errc::not_a_directory,
+                            errc::address_invalid})
+        if (refusal.code == code) return true;
+    return false;
+}
+
+bool is_lasting(const std::string& failure) {
+    const auto mentions = [&](std::string_view part) { return failure.find(part) != std::string::npos; };
+    return mentions(lockstep::new_state_advice) || mentions("belongs to another cluster") ||
+           mentions("has a newer format than this program supports");
+}
+
+std::string refusal_of(const lockstep::member_change& change, bool has_keys, bool insecure) {
+    if (change.address.empty()) return {};
+    if (has_keys) return "a cluster with keys takes new members by invitation: use `lockstep invite`";
+    address where;
+    if (!parse_address(change.address, where)) return "the address of the new node is not a HOST:PORT";
+    if (insecure || is_loopback(where.host)) return {};
+    return where.text() + ": only loopback addresses are allowed unless the node runs with --insecure, because "
+                          "connections are not encrypted";
+}
+
+}  // namespace program

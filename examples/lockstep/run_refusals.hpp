@@ -1,0 +1,30 @@
+// What `lockstep run` makes of the library's refusals and warnings, and the changes of members that it refuses itself.
+#pragma once
+
+#include <lockstep/member/member_change.hpp>
+#include <lockstep/member/start_result.hpp>
+#include <lockstep/node/options.hpp>
+
+#include <string>
+
+namespace program {
+
+/// The option that a failed start is about, as the beginning of its message. `given` has what the user wrote.
+std::string option_prefix(lockstep::start_option about, const lockstep::node_options& given);
+
+/// Replaces the library's advice for a directory that must leave its cluster with the command for that.
+std::string with_leave_advice(std::string text, const std::string& directory);
+
+/// Adds the command to the library's report that a node with an emptied or restored state does not vote.
+std::string with_promote_advice(std::string text);
+
+/// Whether the next start would be refused for the same reason. A missing file, a taken address or a full disk may pass.
+bool is_lasting(const lockstep::start_result& refusal);
+
+/// The same for the fatal report of a running node, which has no error code.
+bool is_lasting(const std::string& failure);
+
+/// Why this node may not ask for a change. Empty if it may.
+std::string refusal_of(const lockstep::member_change& change, bool has_keys, bool insecure);
+
+}  // namespace program
