@@ -58,3 +58,7 @@ add_executable(lockstep_main ${main_sources})
 set_target_properties(lockstep_main PROPERTIES OUTPUT_NAME lockstep RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 target_link_libraries(lockstep_main PRIVATE lockstep_program lockstep_warnings lockstep_quickest_build)
 install(TARGETS lockstep_main)
+
+if(PROJECT_IS_TOP_LEVEL)
+    add_subdirectory(lockstep/package)
+endif()

@@ -34,3 +34,9 @@ add_test(NAME fault_cases COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fault_cases.sh)
 set_tests_properties(fault_cases PROPERTIES TIMEOUT 1200 LABELS program RUN_SERIAL ON
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(thorough fault_cases NEEDS lockstep_main)
+
+if(PROJECT_IS_TOP_LEVEL)
+    add_test(NAME package COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${PROJECT_BINARY_DIR})
+    set_tests_properties(package PROPERTIES TIMEOUT 600 LABELS program)
+    add_to_suites(thorough package NEEDS lockstep_main lockstep-sim)
+endif()
