@@ -90,8 +90,8 @@ public:
     auto async_wait(Holds holds, Token&& token) {
         return run_reader<void(error_code)>(
             read_kind::until_true,
-            [test = std::move(holds)](const void* m) mutable -> bool { return test(as_machine(m)); }, no_limit,
-            std::forward<Token>(token), embed::pass_on{});
+            [test = std::move(holds)](const void* m) mutable -> bool { return std::invoke(test, as_machine(m)); },
+            no_limit, std::forward<Token>(token), embed::pass_on{});
     }
 
     /// Saves a snapshot of all that is applied here, and cuts the log. Completes with `(error_code, log_index)`.

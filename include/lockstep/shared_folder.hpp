@@ -43,6 +43,7 @@ public:
     /// once with `rescan` if the node cannot tell them, as for cursor 0. Each reader keeps its own cursor.
     ///
     /// Signature: `void(error_code, folder_changes)`. A cancelled call loses no change: repeat it with the same cursor.
+    /// errc::would_block: embed::hosted_folder::readers_max calls are pending.
     template <class Token>
     auto async_changes(std::uint64_t cursor, Token&& token) {
         auto begin = [cursor](embed::node_host&, embed::hosted_folder& node, embed::call_ptr<folder_changes> c) {

@@ -108,9 +108,9 @@ private:
         return is_equal ? std::nullopt : std::optional(at);
     }
 
-    static byte_buffer saved(const any_machine& m) {
+    byte_buffer saved(const any_machine& m) const {
         byte_sink to;
-        m.freeze()(to);
+        m.freeze()(to, subject_.kind.version);
         return std::move(to.held());
     }
     /// Ignores the order of the bytes, since equal unordered containers write their items in different orders.

@@ -97,7 +97,7 @@ public:
         is_alone_ = true;
         machine_copy copy{"a copy of the machine", subject_.kind.version, subject_.kind.make(), history_.size()};
         byte_sink saved;
-        save(copy.name, [&] { history_.reference().freeze()(saved); });
+        save(copy.name, [&] { history_.reference().freeze()(saved, copy.version); });
         byte_source from(saved.held());
         load(copy, from, copy.version);
         compare(copy);

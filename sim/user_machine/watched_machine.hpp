@@ -53,11 +53,11 @@ public:
         frozen_machine frozen;
         same_.save(copy_.name, [&] { frozen = copy_.machine->freeze(); });
         return [&same = same_, name = copy_.name, count = std::uint64_t{copy_.commands},
-                write = std::move(frozen)](byte_sink& to) {
+                write = std::move(frozen)](byte_sink& to, std::uint32_t version) {
             byte_buffer head;
             append_le(head, count);
             to.write(head);
-            same.save(name, [&] { write(to); });
+            same.save(name, [&] { write(to, version); });
         };
     }
     void load(byte_source& from, std::uint32_t version) override {

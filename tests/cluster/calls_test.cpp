@@ -48,6 +48,13 @@ asio::awaitable<std::uint64_t> write_and_read(cluster<diary<>>& node) {
     co_return co_await node.async_read(count_lines, asio::use_awaitable);
 }
 
+asio::awaitable<void> own_a_node(cluster_options options, asio::io_context& context) {
+    cluster<diary<>> node(context.get_executor(), std::move(options));
+    co_await node.async_start(asio::use_awaitable);
+    asio::post(context, [&context] { context.stop(); });
+    co_await node.async_stopped(asio::use_awaitable);
+}
+
 }  // namespace
 
 TEST_CASE("calls work with coroutines, deferred tokens and erased handlers, also before the start has completed") {
@@ -227,4 +234,14 @@ TEST_CASE("a busy executor and a slow apply() cause no election") {
     apply_gate.open();
     get(std::move(answer));
     CHECK(n.status(2).term == before);
+}
+
+TEST_CASE("a node that a waiting coroutine owns ends with its stopped context") {
+    nodes n(1);
+    {
+        asio::io_context context;
+        asio::co_spawn(context, own_a_node(n.options(1), context), [](const std::exception_ptr&) {});
+        context.run();
+    }
+    CHECK(n.started(n.options(1)));
 }

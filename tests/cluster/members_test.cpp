@@ -86,3 +86,25 @@ TEST_CASE("the backup of one node founds a new cluster, which grows again") {
     CHECK(n.write(4, "newer") == 4);
     CHECK(n.write(1, "old") == 3);
 }
+
+TEST_CASE("the third member votes when its addition completes") {
+    nodes n(1);
+    n.start(1);
+    for (const std::uint64_t id : {2U, 3U}) {
+        n.start(id);
+        get(n[1].async_add_member({node_id(id), n.address(id)}, use_future));
+        CHECK(roles(n.status(1)) == (id == 2 ? "1+2-" : "1+2+3+"));
+    }
+}
+
+TEST_CASE("a node that restarts without a majority shows how far its log reaches") {
+    nodes n(2);
+    n.start_all();
+    n.write(1, "line");
+    const cluster_status before = n.status(1);
+    n.destroy(2);
+    n.destroy(1);
+    n.start(1);
+    CHECK(n.status(1).log_end.index >= before.applied);
+    CHECK(n.status(1).log_end.term > term{});
+}

@@ -138,3 +138,13 @@ TEST_CASE("a snapshot that does not fit the machine, or is damaged, fails the st
         if (file.file_size() > 10'000) std::fstream(file.path(), std::ios::in | std::ios::out).seekp(5000) << "damage";
     CHECK(error_of(n.make(n.options(1))->async_start(use_future)) == errc::corrupt);
 }
+
+TEST_CASE("a snapshot that cannot be written fails its call, and the node goes on") {
+    nodes n(1);
+    auto& node = n.start(1);
+    n.write(1, "line");
+    std::filesystem::create_directory(n.directory(1) + "/snapshot.spool");
+    CHECK(error_of(node.async_snapshot(use_future)) == errc::is_a_directory);
+    CHECK(n.reported("snapshot.spool: is a directory"));
+    CHECK(n.write(1, "line") == 2);
+}

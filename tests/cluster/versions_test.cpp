@@ -24,7 +24,12 @@ TEST_CASE("a new command is refused until every member reads it, and then no dea
     };
     upgrade(1);
     upgrade(2);
+    n.destroy(3);
     CHECK(get(upgraded[1]->async_apply("still old", use_future)) == 2);
+    std::this_thread::sleep_for(1s);  // a leader keeps entries for a node that it has heard lately
+    for (const auto& [id, node] : upgraded) get(node->async_snapshot(use_future));
+    CHECK(lines_of(n.start(3)).size() == 2);
+    CHECK(n.status(3).installs == 1);
     CHECK(error_of(upgraded[1]->async_apply("v2", use_future)) == errc::newer_format);
     CHECK(n.write(3, "on the old node") == 3);
 

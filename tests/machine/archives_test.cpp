@@ -5,10 +5,12 @@
 
 #include <cereal/types/array.hpp>
 #include <cereal/types/deque.hpp>
+#include <cereal/types/forward_list.hpp>
 #include <cereal/types/list.hpp>
 #include <cereal/types/map.hpp>
 #include <cereal/types/memory.hpp>
 #include <cereal/types/optional.hpp>
+#include <cereal/types/queue.hpp>
 #include <cereal/types/set.hpp>
 #include <cereal/types/string.hpp>
 #include <cereal/types/tuple.hpp>
@@ -96,6 +98,20 @@ struct growing {
     }
 };
 
+struct by_tens {
+    bool operator()(int a, int b) const { return a / 10 < b / 10; }
+    void serialize(auto&) {}
+};
+
+struct with_a_field_named_version {
+    using command = int;
+    using answer = int;
+    std::uint64_t version = 7;
+    static int apply(int number) { return number; }
+    void serialize(auto& ar) { ar(version); }
+};
+static_assert(version_of_machine<with_a_field_named_version>() == 1);
+
 }  // namespace
 
 TEST_CASE("the standard types that cereal knows are read back as they were written") {
@@ -147,7 +163,8 @@ TEST_CASE("a damaged length allocates no more than the bytes hold") {
     CHECK_THROWS_AS(read_back<std::vector<counted>>(two_items_long), unfitting_bytes);
     CHECK_THROWS_AS(read_back<std::deque<counted>>(two_items_long), unfitting_bytes);
     CHECK_THROWS_AS(read_back<std::list<counted>>(two_items_long), unfitting_bytes);
-    CHECK(counted::made == 3 * 3);
+    CHECK_THROWS_AS(read_back<std::forward_list<counted>>(two_items_long), unfitting_bytes);
+    CHECK(counted::made == 4 * 3);
 }
 
 TEST_CASE("a sequence of items without fields keeps its length") {
@@ -158,4 +175,28 @@ TEST_CASE("a sequence of items without fields keeps its length") {
 TEST_CASE("serialize() can ask which version wrote the bytes") {
     CHECK(read_back<growing>(written(growing{1, 2}, 1), 1).new_field == -1);
     CHECK(read_back<growing>(written(growing{1, 2}, 2), 2).new_field == 2);
+}
+
+TEST_CASE("equal keys keep their order") {
+    const std::multimap<int, char> map{{1, 'a'}, {1, 'b'}, {1, 'c'}, {0, 'd'}};
+    CHECK(read_back<std::multimap<int, char>>(written(map)) == map);
+    const std::multiset<int, by_tens> set{11, 12, 13, 1};
+    CHECK(read_back<std::multiset<int, by_tens>>(written(set)) == set);
+
+    std::priority_queue<int, std::vector<int>, by_tens> queue;
+    for (int job = 1; job <= 7; ++job) queue.push(job);
+    for (auto loaded = read_back<decltype(queue)>(written(queue)); !queue.empty(); queue.pop(), loaded.pop())
+        CHECK(loaded.top() == queue.top());
+}
+
+TEST_CASE("an archive notices a stop at its next field") {
+    const stop_flag stop = true;
+    byte_sink to;
+    to.stop_at(stop);
+    CHECK_THROWS_AS(archives::write_value(to, 1, 1), broken_pipe);
+    const shared_bytes bytes = written(1);
+    byte_source from(bytes.view());
+    from.stop_at(stop);
+    int value = 0;
+    CHECK_THROWS_AS(archives::read_value(from, value, 1), broken_pipe);
 }

@@ -134,6 +134,13 @@ TEST_CASE("a command or a snapshot of a newer machine is not read") {
     CHECK(!logged(kind_of<adder<1>>()).reload(kind_of<adder<2>>()).code);
 }
 
+TEST_CASE("an upgraded node writes snapshots that the oldest member reads") {
+    const std::uint32_t of_other = GENERATE(1U, 2U);
+    logged l(kind_of<adder<2>>());
+    l.open(other, of_other);
+    CHECK(l.reload(kind_of<adder<1>>()).code == (of_other == 1 ? error_code() : errc::newer_format));
+}
+
 TEST_CASE("an exception of apply() is a failure that names the entry") {
     const applied_batch batch = logged().send(add(-1));
     CHECK(batch.failure.code == errc::machine_failed);

@@ -15,6 +15,7 @@ namespace lockstep::embed {
 class hosted_folder : public hosted_node {
 public:
     static constexpr std::size_t barriers_max = 1024;  ///< pending at a time
+    static constexpr std::size_t readers_max = 1024;   ///< pending calls of changes()
 
     virtual node_status status() = 0;
     virtual void barrier(duration timeout, call_ptr<barrier_result> passed) = 0;

@@ -64,8 +64,10 @@ public:
     }
 
     void changes(std::uint64_t cursor, call_ptr<folder_changes> reader) override {
-        const auto number =
-            this->node().changes(cursor, [reader](folder_changes found) { reader->complete({}, std::move(found)); });
+        if (std::cmp_greater(reader_token_.use_count(), hosted_folder::readers_max))
+            return reader->fail(errc::would_block);
+        const auto number = this->node().changes(
+            cursor, [reader, token = reader_token_](folder_changes found) { reader->complete({}, std::move(found)); });
         reader->on_cancel = [this, number] { this->node().give_up_changes(number); };
     }
 
@@ -82,6 +84,7 @@ private:
     node_options options_;
     folder_directories<typename P::file_system> directories_;
     std::shared_ptr<bool> barrier_token_ = std::make_shared<bool>();  ///< each pending barrier holds a copy
+    std::shared_ptr<bool> reader_token_ = std::make_shared<bool>();   ///< so does each pending reader of changes
 };
 
 template <class Policies>

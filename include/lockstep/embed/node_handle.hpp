@@ -9,6 +9,7 @@
 #include <boost/asio/error.hpp>
 
 #include <concepts>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -63,7 +64,8 @@ public:
         auto begin = [test = std::move(holds)](node_host& host, Node& node, const call_ptr<Status>& c) mutable {
             host.watch(c, [&node, c, is_it = std::move(test)]() mutable {
                 try {
-                    if (Status now = node.status(); is_it(std::as_const(now))) c->complete({}, std::move(now));
+                    if (Status now = node.status(); std::invoke(is_it, std::as_const(now)))
+                        c->complete({}, std::move(now));
                 } catch (...) {
                     c->fail(errc::machine_failed);
                 }
@@ -124,7 +126,9 @@ public:
 
 protected:
     node_handle(executor_type executor, node_factory make, report_handler reports)
-        : executor_(std::move(executor)), host_(node_host::launch(std::move(make), std::move(reports))) {}
+        : executor_(std::move(executor)),
+          host_(node_host::launch(boost::asio::query(executor_, boost::asio::execution::context), std::move(make),
+                                  std::move(reports))) {}
     /// Stops the node without handing leadership over, and completes all pending calls.
     ~node_handle() { host_->close(); }
 

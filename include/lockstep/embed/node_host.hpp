@@ -5,6 +5,8 @@
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/hosted_node.hpp>
 
+#include <boost/asio/execution_context.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,7 +23,9 @@ public:
     static constexpr std::size_t watches_max = 4096;
 
     /// Starts the threads. The node is made by start(). Throws std::system_error if the system cannot create a thread.
-    LOCKSTEP_DECL static std::shared_ptr<node_host> launch(node_factory make, report_handler reports);
+    /// The host is closed at the latest when `context` is destroyed.
+    LOCKSTEP_DECL static std::shared_ptr<node_host> launch(boost::asio::execution_context& context, node_factory make,
+                                                           report_handler reports);
     LOCKSTEP_DECL node_host(node_factory make, report_handler reports);
     LOCKSTEP_DECL ~node_host();
     node_host(const node_host&) = delete;
@@ -33,7 +37,7 @@ public:
     /// below then change nothing.
     LOCKSTEP_DECL void post(task_type task);
     LOCKSTEP_DECL void cancel(std::weak_ptr<call> which);
-    /// Stops the node at once, and waits for its threads unless it is called on the node's own. Call exactly once.
+    /// Stops the node at once, and waits for its threads unless it is called on the node's own. Later calls do nothing.
     LOCKSTEP_DECL void close();
     LOCKSTEP_DECL std::string failure() const;
 
@@ -81,7 +85,7 @@ private:
     std::vector<task_type> inbox_;           ///< guarded by mutex_
     bool is_finished_ = false;               ///< guarded by mutex_
     std::string failure_;                    ///< guarded by mutex_
-    std::thread thread_;
+    std::thread thread_;                     ///< guarded by mutex_
 };
 
 }  // namespace lockstep::embed

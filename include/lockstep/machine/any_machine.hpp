@@ -11,7 +11,7 @@
 namespace lockstep {
 
 /// Writes the state that a machine had when it was frozen. Shares nothing with the machine that is not immutable.
-using frozen_machine = unique_function<void(byte_sink&)>;
+using frozen_machine = unique_function<void(byte_sink&, std::uint32_t version)>;
 
 /// Every function may throw what the user's code throws.
 class any_machine {

@@ -13,7 +13,11 @@
 #include <concepts>
 #include <cstdint>
 #include <deque>
+#include <forward_list>
 #include <list>
+#include <map>
+#include <queue>
+#include <set>
 #include <span>
 #include <string>
 #include <type_traits>
@@ -24,7 +28,7 @@ namespace lockstep::archives {
 template <class T>
 concept number = std::is_arithmetic_v<T> && !std::same_as<std::remove_cv_t<T>, long double>;
 
-/// An answer is hashed, so its bytes must be the same on all nodes.
+/// An answer is hashed, so its bytes must be the same on all nodes. An answer_writer only checks that, at compile time.
 enum class purpose : std::uint8_t { any, answer };
 
 template <purpose For>
@@ -172,6 +176,50 @@ template <class T, class Allocator>
 void load(reader& ar, std::list<T, Allocator>& items) {
     load_sequence(ar, items);
 }
+template <class Char, class Traits, class Allocator>
+void load(reader& ar, std::basic_string<Char, Traits, Allocator>& text) {
+    load_sequence(ar, text);
+}
+template <class T, class Allocator>
+void load(reader& ar, std::forward_list<T, Allocator>& items) {
+    items.clear();
+    auto last = items.before_begin();
+    for (std::size_t left = ar.read_length(); left > 0; --left) {
+        last = items.emplace_after(last);
+        ar(*last);
+    }
+}
+
+// --- containers with equal keys --------------------------------------------------------------------------------------
+// cereal's own functions change the order of equal keys. A machine would then answer differently after a load.
+
+template <class Key, class T, class Compare, class Allocator>
+void load(reader& ar, std::multimap<Key, T, Compare, Allocator>& items) {
+    items.clear();
+    for (std::size_t left = ar.read_length(); left > 0; --left) {
+        std::pair<Key, T> item{};
+        ar(item.first, item.second);
+        items.emplace_hint(items.end(), std::move(item));
+    }
+}
+template <class Key, class Compare, class Allocator>
+void load(reader& ar, std::multiset<Key, Compare, Allocator>& items) {
+    items.clear();
+    for (std::size_t left = ar.read_length(); left > 0; --left) {
+        auto key = Key();
+        ar(key);
+        items.emplace_hint(items.end(), std::move(key));
+    }
+}
+template <class T, class Container, class Compare>
+void load(reader& ar, std::priority_queue<T, Container, Compare>& items) {
+    struct opened : std::priority_queue<T, Container, Compare> {
+        void read(reader& from) { from(this->comp, this->c); }  // the container is a heap already
+    };
+    opened loaded;
+    loaded.read(ar);
+    items.swap(loaded);
+}
 
 template <purpose For>
 void save(basic_writer<For>& ar, const shared_bytes& bytes) {
@@ -187,15 +235,21 @@ inline void load(reader& ar, shared_bytes& bytes) {
 // --- whole values ----------------------------------------------------------------------------------------------------
 
 /// A shared_bytes is written as it is, like a command of `replicated`.
-template <purpose For = purpose::any, class T>
+template <class T>
 void write_value(byte_sink& to, const T& value, std::uint32_t version) {
     if constexpr (std::same_as<T, shared_bytes>) {
         to.write(value.view());
     } else {
-        basic_writer<For> ar(to, version);
+        writer ar(to, version);
         ar(value);
         ar.finish();
     }
+}
+
+/// Never called. Naming it fails to compile if `T` cannot be an answer.
+template <class T>
+void check_answer(answer_writer& ar, const T& value) {
+    ar(value);
 }
 
 /// Reads all that is left. Throws unfitting_bytes.
@@ -218,7 +272,6 @@ void read_value(const shared_bytes& bytes, T& value, std::uint32_t version) {
 }  // namespace lockstep::archives
 
 CEREAL_REGISTER_ARCHIVE(lockstep::archives::writer)
-CEREAL_REGISTER_ARCHIVE(lockstep::archives::answer_writer)
 CEREAL_REGISTER_ARCHIVE(lockstep::archives::reader)
 CEREAL_SETUP_ARCHIVE_TRAITS(lockstep::archives::reader, lockstep::archives::writer)
 

@@ -7,6 +7,7 @@
 #include <lockstep/base/unique_function.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <cstring>
 #include <limits>
@@ -26,7 +27,24 @@ struct broken_pipe {
     error_code why;
 };
 
-class byte_sink {
+/// Set when the node stops, so that long jobs end early.
+using stop_flag = std::atomic<bool>;
+
+class stoppable {
+public:
+    /// From now on, each call throws broken_pipe once `flag` is set. The flag must outlive this object.
+    void stop_at(const stop_flag& flag) noexcept { stop_ = &flag; }
+
+protected:
+    void check_stop() const {
+        if (stop_ != nullptr && stop_->load(std::memory_order_relaxed)) throw broken_pipe{errc::halted};
+    }
+
+private:
+    const stop_flag* stop_ = nullptr;
+};
+
+class byte_sink : public stoppable {
 public:
     /// Keeps all bytes.
     byte_sink() = default;
@@ -35,7 +53,7 @@ public:
         : piece_bytes_(piece_bytes), spill_(std::move(spill)) {}
 
     void write(byte_view bytes) {
-        while (bytes.size() > piece_bytes_ - held_.size()) {
+        for (check_stop(); bytes.size() > piece_bytes_ - held_.size(); check_stop()) {
             const std::size_t room = piece_bytes_ - held_.size();
             append(bytes.first(room));
             bytes = bytes.subspan(room);
@@ -58,7 +76,7 @@ private:
     std::uint64_t spilled_ = 0;
 };
 
-class byte_source {
+class byte_source : public stoppable {
 public:
     /// The bytes must outlive this object.
     explicit byte_source(byte_view all) noexcept : window_(all) {}
@@ -72,6 +90,7 @@ public:
     void read(std::span<std::byte> out) {
         if (out.size() > window_.size()) expect(out.size());
         while (!out.empty()) {
+            check_stop();
             if (window_.empty()) refill();
             const std::size_t count = std::min(out.size(), window_.size());
             std::memcpy(out.data(), window_.data(), count);

@@ -12,6 +12,7 @@
 #include <lockstep/transfer/snapshot_writer.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,7 @@ struct machine_snapshots_options {
     std::string directory;
     content::chunking cuts;
     std::size_t piece_bytes = 4 << 20;
+    std::function<void(error_code)> failed;  ///< a snapshot could not be written; compaction will try again
 };
 
 /// `Member` is a lockstep::member and `Exchange` a content_exchange. Runs on the event loop.
@@ -89,16 +91,17 @@ private:
     static constexpr lane serializing_lane = lane::large;
     static constexpr std::uint64_t spread_max = 256;  ///< in 1024ths
 
-    void spool(frozen_machine frozen, machine_snapshot& into, saved_handler done) {
+    void spool(unique_function<void(byte_sink&)> frozen, machine_snapshot& into, saved_handler done) {
         auto file = std::make_shared<spool_type>(fs_);
-        auto job = [file, write = std::move(frozen), options = options_, stop = state_.stopping()] {
+        auto job = [file, write = std::move(frozen), directory = options_.directory, piece_bytes = options_.piece_bytes,
+                    stop = state_.stopping()] {
             const auto append = [&](byte_view piece) {
-                const result<> written = *stop ? make_error_code(errc::halted) : file->append(piece);
-                if (!written) throw broken_pipe{written.error()};
+                if (const result<> written = file->append(piece); !written) throw broken_pipe{written.error()};
             };
             const storage_error failure = run_guarded([&] {
-                if (auto made = file->create(options.directory); !made) throw broken_pipe{made.error()};
-                byte_sink to(options.piece_bytes, append);
+                if (auto made = file->create(directory); !made) throw broken_pipe{made.error()};
+                byte_sink to(piece_bytes, append);
+                to.stop_at(*stop);
                 write(to);
                 append(to.held());
             });
@@ -108,7 +111,7 @@ private:
         offload(rt_, serializing_lane, std::move(job),
                 alive_.guard([this, file, &into, then = std::move(done)](const storage_error& failure) mutable {
                     if (failure.code == errc::machine_failed) return stop_node(failure);
-                    if (failure.code) return then(spool_text(failure.code));
+                    if (failure.code) return give_up(failure.code, then);
                     store(file, into, std::move(then));
                 }));
     }
@@ -119,8 +122,7 @@ private:
                           const error_code error = file->error();
                           rt_.offload(
                               serializing_lane, [file] { file->remove(); }, [] {});
-                          if (error) return then(spool_text(error));
-                          if (!manifest) return then("the snapshot has too many chunks");
+                          if (error || !manifest) return give_up(error ? error : errc::too_large, then);
                           into.manifest = std::move(*manifest);
                           then({});
                       }));
@@ -137,10 +139,11 @@ private:
         auto job = [state = snapshot.loaded, at = snapshot.at, bytes, count = names.size(),
                     stop = state_.stopping()](auto next) mutable {
             byte_source from(bytes, [&] {
-                auto chunk = *stop || count-- == 0 ? make_error_code(errc::halted) : next();
+                auto chunk = count-- == 0 ? make_error_code(errc::truncated) : next();
                 if (!chunk) throw broken_pipe{errc::corrupt};
                 return std::move(*chunk);
             });
+            from.stop_at(*stop);
             return state->load(at, from);
         };
         exchange_.stream_chunks(
@@ -148,8 +151,9 @@ private:
             alive_.guard([snapshot, then = std::move(done)](const storage_error& error) { then(snapshot, error); }));
     }
 
-    std::string spool_text(const error_code& why) const {
-        return options_.directory + "/" + std::string(spool_file_name) + ": " + why.message();
+    void give_up(const error_code& why, const saved_handler& done) const {
+        done(options_.directory + "/" + std::string(spool_file_name) + ": " + why.message());
+        options_.failed(why);
     }
     void stop_node(const storage_error& failure) {
         member_.fail("the machine failed while a snapshot was saved, this node stops (" + failure.detail + ")",

@@ -12,7 +12,6 @@
 #include <lockstep/member/session_table.hpp>
 #include <lockstep/raft/entry.hpp>
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -21,9 +20,6 @@
 #include <vector>
 
 namespace lockstep {
-
-/// Set when the node stops, so that long jobs end early.
-using stop_flag = std::atomic<bool>;
 
 /// A log entry that this node has proposed, in this run or an earlier one.
 struct own_command {
@@ -44,7 +40,7 @@ struct applied_batch {
 
 struct frozen_state {
     log_position at;
-    frozen_machine write;  ///< writes the whole snapshot; empty after a failure
+    unique_function<void(byte_sink&)> write;  ///< writes the whole snapshot; empty after a failure
     storage_error failure{};
 };
 

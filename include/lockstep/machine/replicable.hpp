@@ -8,6 +8,7 @@
 #include <concepts>
 #include <cstdint>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 namespace lockstep {
@@ -40,7 +41,8 @@ concept replicable = serializable<M> && serializable<typename M::command> && ser
 
 template <replicable M>
 constexpr std::uint32_t version_of_machine() {
-    if constexpr (requires { static_cast<std::uint32_t>(M::version); }) return static_cast<std::uint32_t>(M::version);
+    // A data member that happens to have this name is no constant, and so is not the machine's version.
+    if constexpr (requires { typename std::integral_constant<std::uint32_t, M::version>; }) return M::version;
     else if constexpr (requires { M::version(); }) return static_cast<std::uint32_t>(M::version());
     else return 1;
 }
@@ -63,8 +65,8 @@ public:
     void apply(log_index index, const shared_bytes& bytes, std::uint32_t version, byte_sink& answer) override {
         auto command = typename M::command();
         archives::read_value(bytes, command, version);
-        archives::write_value<archives::purpose::answer>(answer, apply_to(machine_, command, index),
-                                                         version_of_machine<M>());
+        static_cast<void>(&archives::check_answer<typename M::answer>);
+        archives::write_value(answer, apply_to(machine_, command, index), version_of_machine<M>());
     }
     std::uint64_t digest() const override {
         if constexpr (requires { machine_.digest(); }) return machine_.digest();
@@ -81,7 +83,9 @@ public:
 private:
     template <class Copy>
     static frozen_machine frozen(std::unique_ptr<Copy> copy) {
-        return [kept = std::move(copy)](byte_sink& to) { archives::write_value(to, *kept, version_of_machine<M>()); };
+        return [kept = std::move(copy)](byte_sink& to, std::uint32_t version) {
+            archives::write_value(to, *kept, version);
+        };
     }
 
     M machine_ = M();

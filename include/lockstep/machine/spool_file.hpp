@@ -38,6 +38,9 @@ public:
         size_ += bytes.size();
         pieces_.push_back({bytes.size(), checksum(bytes)});
         if (size_ - synced_ < step_bytes) return {};
+        // The chunks will need as much room again, and the log must still find some.
+        if (const auto room = fs_.available_bytes(*directory_); room && *room < size_ + log_room_bytes)
+            return make_error_code(errc::no_space);
         synced_ = size_;
         return fs_.sync_data(*file_);
     }
@@ -64,6 +67,7 @@ public:
 
 private:
     static constexpr std::uint64_t step_bytes = 16 << 20;
+    static constexpr std::uint64_t log_room_bytes = 64 << 20;
 
     /// Bytes that the disk has changed would get valid hashes in the chunk store, and spread to other nodes.
     struct piece {

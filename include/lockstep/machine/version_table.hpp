@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <utility>
 
@@ -16,6 +17,14 @@ public:
     /// The highest version that all members have had at one time. It never falls: a member that is added with an older
     /// version stops by itself, and must not hold up the others.
     std::uint32_t reached() const noexcept { return reached_; }
+
+    /// The lowest version that a member has told, but at least reached(). The maximum if none has told one.
+    std::uint32_t oldest_in_use() const {
+        std::uint32_t lowest = std::numeric_limits<std::uint32_t>::max();
+        for (const auto& [member, version] : versions_)
+            if (version != 0) lowest = std::min(lowest, version);
+        return std::max(lowest, reached_);
+    }
 
     void set_members(const auto& ids) {
         std::map<node_id, std::uint32_t> kept;

@@ -80,11 +80,26 @@ private:
     bool is_done(const change_request& request) const {
         if (!has_changed() && request.kind == change_request::what::remove) return false;  // no id was ever removed
         if (!is_fulfilled(has_changed() ? core().committed_configuration().value : present(), request)) return false;
+        if (request.kind == change_request::what::add_named) return !is_about_to_vote(request.node);
         if (request.kind != change_request::what::promote) return true;
         // A voter that has just started with a wiped disk may not have shown it yet.
         const node_id node = request.node;
         const bool is_there = member_.is_connected(node) && member_.reachable().contains(node);
         return member_.members().counts(node) && (is_there || request.force);
+    }
+
+    /// Whether a new member gets its vote as soon as the members that answer have reported.
+    bool is_about_to_vote(node_id node) const {
+        const raft::configuration committed = core().committed_configuration().value;
+        if (committed.is_joint()) return true;
+        if (committed.voters.contains(node)) return false;
+        progress_map hoped = progress();
+        for (auto& [id, p] : hoped) {
+            p.follows = p.report.has_room = true;
+            p.report.in_sync = committed.members.contains(id) && !committed.members.at(id).joining;
+        }
+        const member_move move = next_move(committed, hoped);
+        return move.next && move.next->voters.contains(node);
     }
 
     /// Whether the request could undo one that was made after it. Its sender repeats it if it still wants it.

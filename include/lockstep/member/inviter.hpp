@@ -28,7 +28,7 @@ public:
     explicit inviter(Member& member) : member_(member) {}
 
     invite_result invite(const invitation_secret& secret, node_id replaces, duration lifetime, time_point now) {
-        if (!member_.core()) return {{}, "this node waits for " + member_.waiting_for()};
+        if (!member_.core()) return {{}, "this node waits for " + member_.waiting_for(), /*is_early=*/true};
         if (!known().is_keyed()) return {{}, "only a cluster with keys takes invitations"};
         if (known().own().address.empty())
             return {{},

@@ -29,6 +29,9 @@ struct cluster_status {
     std::vector<member_info> members;  ///< by id; empty until the cluster is known
     std::string waiting_for;           ///< a phrase such as "a leader"; empty if the node takes part in the cluster
     std::uint32_t version = 1;         ///< commands up to this version are accepted, since all members have reached it
+    /// The last entry of the log, committed or not. The node with the highest term there, and then the highest index,
+    /// has the most.
+    log_position log_end;
     friend bool operator==(const cluster_status&, const cluster_status&) = default;
 };
 

@@ -49,7 +49,9 @@ public:
           enrolment_(member_, rt, fs, streams, observer),
           machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
           keeper_(member_, machine_, rt, fs, keeper_options_of(options_, tuning),
-                  {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes}, callbacks_for_keeper()),
+                  {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes,
+                   [this](error_code why) { fail_snapshot_calls(why); }},
+                  callbacks_for_keeper()),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
           reads_(member_, machine_, rt, options_.reads_max) {}
     machine_node(const machine_node&) = delete;
@@ -88,7 +90,7 @@ public:
     void abandon_calls() {
         commands_.abandon();
         reads_.abandon();
-        while (!snapshot_calls_.empty()) give_up(snapshot_calls_.begin()->first, errc::halted);
+        fail_snapshot_calls(errc::halted);
     }
 
     // --- calls -------------------------------------------------------------------------------------------------------
@@ -137,7 +139,10 @@ public:
         cluster_status s;
         s.id = options_.id;
         s.leader = member_.leader();
-        if (member_.core()) s.term = member_.core()->current_term();
+        if (const raft::core* const running = member_.core()) {
+            s.term = running->current_term();
+            s.log_end = {running->last_index(), running->term_at(running->last_index()).value_or(term{})};
+        }
         s.applied = machine_.applied().index;
         s.commit = std::max(member_.commit_index(), s.applied);
         s.snapshot = machine_.newest_snapshot().at.index;
@@ -204,6 +209,7 @@ private:
         callbacks.install = [this](log_position) { install(); };
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.room_changed = [this](bool has_room) {
+            if (!has_room) fail_snapshot_calls(errc::no_space);
             const std::string disk = "the disk of " + options_.directory;
             observer_.observe(has_room ? report{report::level::info, disk + " has room for snapshots again"}
                                        : report{report::level::error, disk + " has no room for a snapshot"});
@@ -286,6 +292,10 @@ private:
             reads_.state_changed();
             if (!commands_.installed(state->nodes)) superseded();
         });
+    }
+
+    void fail_snapshot_calls(error_code why) {
+        for (const auto& [ticket, pending] : std::exchange(snapshot_calls_, {})) pending.done(why, {});
     }
 
     void superseded() {

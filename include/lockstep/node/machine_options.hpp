@@ -17,7 +17,12 @@ struct machine_tuning {
     duration resend_after = std::chrono::milliseconds(1500);
     std::uint64_t digest_interval = 1024;  ///< log entries between checks that the members' answers agree
     /// The directory and the sizes of the log come from cluster_options.
-    snapshot_keeper_options snapshots{};
+    /// Each attempt at a snapshot copies the machine, so one that has failed is not repeated soon.
+    snapshot_keeper_options snapshots = [] {
+        snapshot_keeper_options o;
+        o.compaction.retry_after = std::chrono::seconds(10);
+        return o;
+    }();
 };
 
 /// Not the group of a `replicated`, so that the two kinds of node never share a log.

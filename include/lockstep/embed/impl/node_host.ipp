@@ -15,8 +15,33 @@ namespace lockstep::embed {
 
 inline constexpr duration watch_interval = std::chrono::milliseconds(20);
 
-LOCKSTEP_DECL std::shared_ptr<node_host> node_host::launch(node_factory make, report_handler reports) {
+/// Closes the hosts of a context that is destroyed. A coroutine may own a node while a pending call of that node owns the
+/// coroutine. Only the end of the node breaks this cycle, and the node must not post to a context that is gone.
+class host_service final : public boost::asio::execution_context::service {
+public:
+    static inline boost::asio::execution_context::id id;  // NOLINT(readability-identifier-naming): named by Asio
+    explicit host_service(boost::asio::execution_context& context) : service(context) {}
+
+    void add(const std::shared_ptr<node_host>& host) {
+        const std::lock_guard hold(mutex_);
+        std::erase_if(hosts_, [](const auto& known) { return known.expired(); });
+        hosts_.push_back(host);
+    }
+
+private:
+    void shutdown() override {
+        for (const auto& known : std::exchange(hosts_, {}))
+            if (const auto host = known.lock()) host->close();
+    }
+
+    std::mutex mutex_;
+    std::vector<std::weak_ptr<node_host>> hosts_;
+};
+
+LOCKSTEP_DECL std::shared_ptr<node_host> node_host::launch(boost::asio::execution_context& context, node_factory make,
+                                                           report_handler reports) {
     auto host = std::make_shared<node_host>(std::move(make), std::move(reports));
+    boost::asio::use_service<host_service>(context).add(host);
     host->thread_ = std::thread([host] { host->run(); });
     return host;
 }
@@ -46,10 +71,14 @@ LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which) {
 }
 
 LOCKSTEP_DECL void node_host::close() {
+    std::unique_lock hold(mutex_);
+    std::thread thread = std::move(thread_);
+    hold.unlock();
+    if (!thread.joinable()) return;
     post([this] { end(); });
     // The node's thread gets here if it drops a function of the user that held the last reference to the handle.
-    if (thread_.get_id() == std::this_thread::get_id()) thread_.detach();
-    else thread_.join();
+    if (thread.get_id() == std::this_thread::get_id()) thread.detach();
+    else thread.join();
 }
 
 LOCKSTEP_DECL std::string node_host::failure() const {
@@ -100,10 +129,13 @@ LOCKSTEP_DECL void node_host::change_members(const member_change& change, call_p
 }
 
 LOCKSTEP_DECL void node_host::invite(node_id replaces, const call_ptr<std::string>& invited) {
-    invite_result given = node_->invite(replaces);
-    if (given.refusal.empty()) return invited->complete({}, std::move(given.invitation));
-    observe({report::level::warning, "an invitation is refused: " + given.refusal});
-    invited->fail(errc::refused);
+    watch(invited, [this, replaces, invited] {
+        invite_result given = node_->invite(replaces);
+        if (given.is_early) return;
+        if (given.refusal.empty()) return invited->complete({}, std::move(given.invitation));
+        observe({report::level::warning, "an invitation is refused: " + given.refusal});
+        invited->fail(errc::refused);
+    });
 }
 
 LOCKSTEP_DECL void node_host::watch(std::shared_ptr<call> waiting, task_type look) {

@@ -9,6 +9,7 @@
 
 #include <cereal/types/map.hpp>
 
+#include <algorithm>
 #include <exception>
 #include <utility>
 
@@ -39,11 +40,13 @@ LOCKSTEP_DECL void machine_state::found(const std::set<node_id>& founders) {
 // --- snapshots -------------------------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL frozen_state machine_state::freeze() const {
+    // During an upgrade, members that still have the old version must be able to install the snapshot.
+    const std::uint32_t version = std::min(kind_.version, tables_.versions.oldest_in_use());
     frozen_state frozen{at_, {}};
     frozen.failure = run_guarded([&] {
-        frozen.write = [kept = tables_, version = kind_.version, machine = machine_->freeze()](byte_sink& to) {
+        frozen.write = [kept = tables_, version, machine = machine_->freeze()](byte_sink& to) {
             archives::writer(to, version)(snapshot_format, version, kept);
-            machine(to);
+            machine(to, version);
         };
     });
     return frozen;
