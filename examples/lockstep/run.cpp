@@ -7,6 +7,7 @@
 #include "real_node.hpp"
 #include "run_log.hpp"
 #include "run_refusals.hpp"
+#include "socket_group.hpp"
 #include "state_place.hpp"
 
 #include <lockstep/http/admin_server.hpp>
@@ -127,16 +128,20 @@ private:
             if (!settings_.admin)
                 return fail(why + ". Give the node an --admin address, or move its state to another disk");
             write(level::warning, why + ". Commands reach this node only with --admin, and cannot invite");
-        } else if (auto shared =
-                       settings_.admin_group ? admin_.allow_group(*settings_.admin_group) : lockstep::result<>();
-                   !shared) {
-            write(level::warning, "--admin-group: cannot give the socket to that group: " + shared.error().message());
+        } else if (settings_.admin_group) {
+            allow_group(*settings_.admin_group);
         }
         if (settings_.found_on_request) std::remove(founding_request(state_).c_str());
         if (first_size_) tell_state_place();
         if (first_size_ && !settings_.node.join.empty()) first_copy_.begin(rt_.now());
         watch();
         write(level::info, serving_text());
+    }
+
+    void allow_group(::gid_t group) {
+        admin_.allow_users([group](int connection) { return is_from_group(connection, group); });
+        if (auto shared = share_socket(state_, group); !shared)
+            write(level::warning, "--admin-group: cannot give the socket to that group: " + shared.error().message());
     }
 
     void tell_state_place() {

@@ -24,7 +24,7 @@ using http_request = boost::beast::http::request<boost::beast::http::string_body
 enum class admin_caller : std::uint8_t {
     network,     ///< a port on an address other than loopback
     loopback,    ///< a port on a loopback address
-    owner,       ///< the Unix socket, as the node's user, as root, or as a member of the admitted group
+    owner,       ///< the Unix socket, as the node's user, as root, or as a user that the server allows
     other_user,  ///< the Unix socket, as anybody else
 };
 

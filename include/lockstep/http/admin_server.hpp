@@ -26,11 +26,9 @@
 // Errors are 400, 403, 404, 405, 409, 413, 431 or 503, with a JSON body {"error": …}.
 #pragma once
 
-#include <lockstep/base/assert.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/http/admin_connection.hpp>
 #include <lockstep/http/admin_hooks.hpp>
-#include <lockstep/http/socket_group.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/asio_streams.hpp>
 
@@ -88,13 +86,9 @@ public:
         return {};
     }
 
-    /// Lets the members of `group` use the Unix socket, too. Precondition: listen_in() has succeeded.
-    result<> allow_group(::gid_t group) {
-        LOCKSTEP_ASSERT(socket_.has_value());
-        LOCKSTEP_TRY(detail::share_socket(socket_->endpoint().path(), group));
-        local_->group = group;
-        return {};
-    }
+    /// Lets further users use the Unix socket: those for whose connection, given as a descriptor, `allows` returns true.
+    /// The caller must widen the socket's mode for them.
+    void allow_users(unique_function<bool(int connection)> allows) { local_->allows = std::move(allows); }
 
     /// On a loopback address, a request is refused if its Host is a name with a dot. This allows one such name, for
     /// example that of a proxy. The name given to listen() is always allowed.
@@ -147,9 +141,8 @@ private:
             tune_socket(socket.native_handle(), asio_streams_options{}.unacknowledged_max);
             return is_loopback ? detail::admin_caller::loopback : detail::admin_caller::network;
         }
-        detail::admin_caller admit(admin_socket::protocol::socket& socket) const {
-            const bool is_allowed =
-                admin_socket::is_from_owner(socket) || (group && detail::is_from_group(socket.native_handle(), *group));
+        detail::admin_caller admit(admin_socket::protocol::socket& socket) {
+            const bool is_allowed = admin_socket::is_from_owner(socket) || (allows && allows(socket.native_handle()));
             return is_allowed ? detail::admin_caller::owner : detail::admin_caller::other_user;
         }
 
@@ -168,7 +161,7 @@ private:
         boost::asio::steady_timer retry;
         std::shared_ptr<detail::admin_connections> all;
         bool is_loopback = false;
-        std::optional<::gid_t> group;
+        unique_function<bool(int)> allows;
     };
 
     boost::asio::io_context& context_;

@@ -2,22 +2,25 @@
 #pragma once
 
 #include <lockstep/base/result.hpp>
+#include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/file_error.hpp>
 
-#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <string>
 #include <vector>
 
-namespace lockstep::detail {
+namespace program {
 
-inline result<> share_socket(const std::string& path, ::gid_t group) {
-    if (::lchown(path.c_str(), static_cast<::uid_t>(-1), group) != 0) return os::file_error(errno);
-    if (::chmod(path.c_str(), 0660) != 0) return os::file_error(errno);
+/// Lets `group` connect to the socket in the directory `state`.
+inline lockstep::result<> share_socket(const std::string& state, ::gid_t group) {
+    const std::string path = state + "/" + lockstep::admin_socket::name;
+    if (::lchown(path.c_str(), static_cast<::uid_t>(-1), group) != 0) return lockstep::os::file_error(errno);
+    if (::chmod(path.c_str(), 0660) != 0) return lockstep::os::file_error(errno);
     return {};
 }
 
@@ -35,4 +38,4 @@ inline bool is_from_group(int connection, ::gid_t group) {
     return std::ranges::find(groups, group) != groups.end();
 }
 
-}  // namespace lockstep::detail
+}  // namespace program
