@@ -1,6 +1,6 @@
 // Checks that files which a node temporarily cannot see are not removed. When an unmounted or covered disk returns, its
 // files must still be in the tree, unless a user replaced or removed them elsewhere.
-// Source: docs/operating.md, "Mounted disks".
+// Source: docs/operating/disks.md, "Mounted disks".
 #pragma once
 
 #include <sim/disk/disk_inode.hpp>

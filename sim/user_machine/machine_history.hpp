@@ -114,7 +114,7 @@ private:
         return std::move(to.held());
     }
     /// Ignores the order of the bytes, since equal unordered containers write their items in different orders.
-    static std::uint64_t fingerprint(const any_machine& m) {
+    std::uint64_t fingerprint(const any_machine& m) const {
         std::uint64_t sum = 0;
         for (const std::byte b : saved(m)) sum += mix64(std::to_integer<std::uint64_t>(b) + 1);
         return sum;

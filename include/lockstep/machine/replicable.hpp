@@ -41,8 +41,10 @@ concept replicable = serializable<M> && serializable<typename M::command> && ser
 
 template <replicable M>
 constexpr std::uint32_t version_of_machine() {
-    // A data member that happens to have this name is no constant, and so is not the machine's version.
-    if constexpr (requires { typename std::integral_constant<std::uint32_t, M::version>; }) return M::version;
+    // A field or a member function that happens to have this name is not the machine's version.
+    if constexpr (requires { requires std::is_member_pointer_v<decltype(&M::version)>; }) return 1;
+    else if constexpr (requires { static_cast<std::uint32_t>(M::version); })
+        return static_cast<std::uint32_t>(M::version);
     else if constexpr (requires { M::version(); }) return static_cast<std::uint32_t>(M::version());
     else return 1;
 }
