@@ -57,7 +57,7 @@ bool apply_original(const typename M::command& command, any_machine& to, log_ind
     using answer_type = typename M::answer;
     constexpr std::uint32_t version = version_of_machine<M>();
     const answer_type answer = apply_to(*const_cast<M*>(static_cast<const M*>(to.get())), command, index);
-    archives::write_value<archives::purpose::answer>(out, answer, version);
+    archives::write_value(out, answer, version);
     if constexpr (comparable_struct<answer_type>) {
         const auto bytes = shared_bytes::copy_of(byte_view(out.held()));
         const auto received = decoded<answer_type>(bytes, version);
