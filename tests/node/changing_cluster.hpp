@@ -13,7 +13,7 @@ namespace replicated_test {
 using namespace std::chrono_literals;
 
 /// The members as a machine sees them, with learners in brackets: "1 2 3 (4)".
-inline std::string roles(cluster& c, std::uint64_t machine) {
+inline std::string roles(test_cluster& c, std::uint64_t machine) {
     std::string text;
     for (const member_status& m : c.at(machine).node->members().list) {
         const std::string id = std::to_string(m.id.value);
@@ -22,7 +22,7 @@ inline std::string roles(cluster& c, std::uint64_t machine) {
     return text;
 }
 
-inline bool becomes(cluster& c, std::uint64_t machine, const std::string& expected) {
+inline bool becomes(test_cluster& c, std::uint64_t machine, const std::string& expected) {
     const auto is_settled = [&] {
         const raft::core* core = c.at(machine).node->core();
         return core && !core->configuration().value.is_joint() && core->configuration().index <= core->commit_index();
@@ -32,9 +32,9 @@ inline bool becomes(cluster& c, std::uint64_t machine, const std::string& expect
     return roles(c, machine) == expected;
 }
 
-struct keyed_cluster : cluster {
+struct keyed_cluster : test_cluster {
     /// Founds a cluster on machine 1, and lets the machines up to `size` join it.
-    explicit keyed_cluster(std::uint64_t size) : cluster(0) {
+    explicit keyed_cluster(std::uint64_t size) : test_cluster(0) {
         REQUIRE_FALSE(run(1).code);
         for (std::uint64_t machine = 2; machine <= size; ++machine) REQUIRE_FALSE(run(machine, invite(1)).code);
         if (size == 3) REQUIRE(becomes(*this, 1, "1 2 3"));
@@ -56,20 +56,20 @@ struct keyed_cluster : cluster {
     std::function<void(replicated_options&)> adjust;  ///< changes the options of the next start
 };
 
-inline change_result change(cluster& c, std::uint64_t machine, const member_change& wanted) {
+inline change_result change(test_cluster& c, std::uint64_t machine, const member_change& wanted) {
     std::optional<change_result> outcome;
     c.at(machine).node->change_members(wanted, 20s, [&](change_result r) { outcome = std::move(r); });
     REQUIRE(c.rt.run_until([&] { return outcome.has_value(); }));
     return *outcome;
 }
-inline change_result change(cluster& c, std::uint64_t machine, member_change::what kind, std::uint64_t node) {
+inline change_result change(test_cluster& c, std::uint64_t machine, member_change::what kind, std::uint64_t node) {
     return change(c, machine, {kind, node_id(node)});
 }
-inline change_result remove(cluster& c, std::uint64_t machine, std::uint64_t node) {
+inline change_result remove(test_cluster& c, std::uint64_t machine, std::uint64_t node) {
     return change(c, machine, member_change::what::remove, node);
 }
 
-inline bool commits(cluster& c, std::uint64_t machine) {
+inline bool commits(test_cluster& c, std::uint64_t machine) {
     const std::size_t before = c.applied;
     return c.propose(machine, "command") && c.rt.run_until([&] { return c.applied > before; }, 1min);
 }
@@ -80,8 +80,8 @@ inline bool says(const start_result& result, const std::string& text) {
 }
 
 /// An open cluster whose nodes start with a list of founders. Machines and nodes have the same numbers.
-struct founded_cluster : cluster {
-    explicit founded_cluster(std::uint64_t size = 3) : cluster(0) {
+struct founded_cluster : test_cluster {
+    explicit founded_cluster(std::uint64_t size = 3) : test_cluster(0) {
         for (std::uint64_t id = 1; id <= size; ++id) founders.push_back({node_id(id), address(id)});
         for (std::uint64_t id = 1; id <= size; ++id) REQUIRE_FALSE(run(id).code);
         REQUIRE(commits(*this, 1));

@@ -189,7 +189,7 @@ TEST_CASE("a restored founder does not vote, and one from before the first invit
 }
 
 TEST_CASE("an open cluster removes a member, and then starts with its old or its new list of peers") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(commits(c, 1));
     CHECK(c.at(1).node->invite().refusal == "only a cluster with keys takes invitations");
@@ -394,7 +394,7 @@ TEST_CASE("the list of founders counts only for an empty state directory") {
 }
 
 TEST_CASE("a cluster that was formed from lists of peers takes a new member") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     std::filesystem::create_directory(c.directory(4));
     replicated_options o = c.options(4);
@@ -450,7 +450,7 @@ TEST_CASE("a backup of a member with a key founds a cluster beside the original,
 }
 
 TEST_CASE("a founding anew that is interrupted at any step ends at the next start") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(commits(c, 2));
     c.members.clear();
@@ -461,7 +461,7 @@ TEST_CASE("a founding anew that is interrupted at any step ends at the next star
     for (int steps = 1, done = 0; done == 0; ++steps) {
         c.put_back(2, "before");
         {
-            cluster::member m(c.net);
+            test_cluster::member m(c.net);
             m.node.emplace(o, m.machine, c.rt, c.fs, m.streams, m.observer);
             m.node->start([&](const start_result&) { done = steps; });
             int left = steps;

@@ -68,7 +68,7 @@ struct test_policies {
 };
 using history_node = replicated<history, test_policies>;
 
-struct cluster {
+struct test_cluster {
     struct member {
         explicit member(network& net) : streams(net) {}
         history machine;
@@ -78,11 +78,11 @@ struct cluster {
         std::optional<history_node> node;
     };
 
-    explicit cluster(std::uint64_t size = 3) : size_(size) {
+    explicit test_cluster(std::uint64_t size = 3) : size_(size) {
         lossy_transport::lose_one_in = 0;
         for (std::uint64_t id = 1; id <= size; ++id) std::filesystem::create_directory(directory(id));
     }
-    ~cluster() { members.clear(); }
+    ~test_cluster() { members.clear(); }
 
     std::string directory(std::uint64_t id) const { return base.path() + "/" + std::to_string(id); }
     /// Backs up the state directory of a stopped member.

@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 static_assert(member_policies<test_policies>);
 
 TEST_CASE("commands of three nodes are applied on all of them, once, in one order") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     for (int i = 0; i < 20; ++i)
         for (std::uint64_t id : {1u, 2u, 3u}) REQUIRE(c.propose(id, std::to_string(id) + ":" + std::to_string(i)));
@@ -24,7 +24,7 @@ TEST_CASE("commands of three nodes are applied on all of them, once, in one orde
 }
 
 TEST_CASE("each node's commands are applied once and in order despite lost frames and broken connections") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     std::map<std::uint64_t, std::vector<std::string>> said;
     for (std::uint64_t id : {1u, 2u, 3u}) {
@@ -60,7 +60,7 @@ TEST_CASE("each node's commands are applied once and in order despite lost frame
 }
 
 TEST_CASE("a command proposed while there is no leader waits for one") {
-    cluster c;
+    test_cluster c;
     c.start(1);
     REQUIRE(c.propose(1, "early"));
     bool read = false;
@@ -76,7 +76,7 @@ TEST_CASE("a command proposed while there is no leader waits for one") {
 }
 
 TEST_CASE("a read barrier on any node sees all commands that another node applied before it began") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     for (int i = 0; i < 10; ++i) {
         REQUIRE(c.propose(1 + std::uint64_t(i) % 3, std::to_string(i)));
@@ -91,7 +91,7 @@ TEST_CASE("a read barrier on any node sees all commands that another node applie
 }
 
 TEST_CASE("a restarted node replays the log and proposes in a new session") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     for (int run = 0; run < 3; ++run) {
         for (std::uint64_t id : {1u, 2u, 3u}) REQUIRE(c.propose(id, std::to_string(run)));
@@ -111,7 +111,7 @@ TEST_CASE("a restarted node replays the log and proposes in a new session") {
 }
 
 TEST_CASE("the cluster continues without its leader, which catches up when it returns") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
@@ -126,7 +126,7 @@ TEST_CASE("the cluster continues without its leader, which catches up when it re
 }
 
 TEST_CASE("a node whose disk was wiped follows without voting") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
@@ -149,7 +149,7 @@ TEST_CASE("a node whose disk was wiped follows without voting") {
 }
 
 TEST_CASE("a node whose state differs from the majority's stops and says so") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     c.at(2).machine.astray = true;
     for (int i = 0; i < 8; ++i) REQUIRE(c.propose(2, std::to_string(i)));
@@ -161,7 +161,7 @@ TEST_CASE("a node whose state differs from the majority's stops and says so") {
 }
 
 TEST_CASE("proposals and reads beyond the configured limits are refused") {
-    cluster c;
+    test_cluster c;
     auto options = c.options(1);
     options.proposals_max = 3;
     options.proposal_bytes_max = 100;
@@ -186,7 +186,7 @@ TEST_CASE("proposals and reads beyond the configured limits are refused") {
 }
 
 TEST_CASE("a read counts towards reads_max until its callback runs") {
-    cluster c(1);
+    test_cluster c(1);
     auto o = c.options(1);
     o.reads_max = 2;
     auto& node = *c.start(1, o).node;
@@ -203,12 +203,12 @@ TEST_CASE("a read counts towards reads_max until its callback runs") {
 }
 
 TEST_CASE("a start is refused if the state directory is in use, or belongs to another node or cluster") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
 
-    cluster::member second(c.net);
+    test_cluster::member second(c.net);
     const auto refused = [&](replicated_options o) {
         std::optional<start_result> result;
         second.node.emplace(std::move(o), second.machine, c.rt, c.fs, second.streams, second.observer);
@@ -240,7 +240,7 @@ TEST_CASE("a start is refused if the state directory is in use, or belongs to an
 }
 
 TEST_CASE("a member whose log is gone does not start with an empty one") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
@@ -252,7 +252,7 @@ TEST_CASE("a member whose log is gone does not start with an empty one") {
 }
 
 TEST_CASE("a member whose log comes back empty counts neither in elections nor in commits") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
@@ -280,7 +280,7 @@ TEST_CASE("a member whose log comes back empty counts neither in elections nor i
 }
 
 TEST_CASE("the only member of a cluster does not start if its log comes back empty") {
-    cluster c(1);
+    test_cluster c(1);
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
@@ -290,7 +290,7 @@ TEST_CASE("the only member of a cluster does not start if its log comes back emp
 }
 
 TEST_CASE("members that stop before their first election keep their votes") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.rt.run_until([&] {
         return std::ranges::all_of(c.members, [](const auto& m) { return m.second->node->core() != nullptr; });
@@ -303,7 +303,7 @@ TEST_CASE("members that stop before their first election keep their votes") {
 }
 
 TEST_CASE("a member restored from a backup catches up, but does not vote until it starts with state_moved") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "in the backup"));
     REQUIRE(c.all_have(1));
@@ -341,7 +341,7 @@ TEST_CASE("a member restored from a backup catches up, but does not vote until i
 }
 
 TEST_CASE("a start with wrong options leaves a restored member unchanged, and does not give it a vote") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
@@ -365,7 +365,7 @@ TEST_CASE("a start with wrong options leaves a restored member unchanged, and do
 }
 
 TEST_CASE("members that are restored together say that no leader can be elected, and go on with state_moved") {
-    cluster c;
+    test_cluster c;
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));
@@ -388,7 +388,7 @@ TEST_CASE("members that are restored together say that no leader can be elected,
 }
 
 TEST_CASE("a callback may destroy the node that calls it") {
-    cluster c(1);
+    test_cluster c(1);
     c.start_all();
     bool applied = false;
     REQUIRE(c.at(1).node->propose(shared_bytes::copy_of("a"), [&](log_index) {
@@ -401,7 +401,7 @@ TEST_CASE("a callback may destroy the node that calls it") {
 }
 
 TEST_CASE("a node stops at a command that only a newer program can read, and names its entry") {
-    cluster c(1);
+    test_cluster c(1);
     c.start_all();
     REQUIRE(c.propose(1, "a"));
     REQUIRE(c.all_have(1));

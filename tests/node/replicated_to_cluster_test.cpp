@@ -33,7 +33,7 @@ struct typed_lines {
 }  // namespace
 
 TEST_CASE("a cluster opens the directory of a `replicated` only if its commands are bytes") {
-    replicated_test::cluster before(1);
+    replicated_test::test_cluster before(1);
     before.start_all();
     REQUIRE((before.propose(1, "old") && before.propose(1, "")));
     REQUIRE(before.all_have(2));
