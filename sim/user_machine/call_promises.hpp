@@ -197,6 +197,10 @@ private:
         if (error == errc::would_block) return c.may_block;
         if (error == errc::halted) return processes_[c.at->id()].is_stopping;
         if (error == errc::outcome_unknown) return queue_of(c.kind) == call_kind::command;
+        // A snapshot fails with the error of its disk. A damaged spool file is `corrupt`.
+        if (c.kind == call_kind::snapshot)
+            return error == errc::no_space || error == errc::io_error || error == errc::corrupt ||
+                   error == errc::too_many_open_files;
         if (c.kind != call_kind::command) return false;
         const machine_command& sent = commands_[c.command].drawn.encoded;
         if (error == errc::newer_format) return sent.version > 1;
