@@ -37,7 +37,10 @@ public:
             wrong(node,
                   "installed a snapshot that is not newer than its applied index " + std::to_string(last.value) + ",",
                   at.index);
-        if (record_.snapshot(node) != at) wrong(node, "installed a snapshot that is not on its disk", at.index);
+        // A machine is replaced on its lane. The next snapshot may have become durable meanwhile.
+        const log_position durable = record_.snapshot(node);
+        if (durable != at && durable.index <= at.index)
+            wrong(node, "installed a snapshot that is not on its disk", at.index);
         last = at.index;
     }
     void persisted(const seen_write& w) override {
