@@ -90,8 +90,13 @@ private:
     bool is_meant_to_stop(machine& m, const std::string& why) override {
         const auto says = [&](std::string_view words) { return why.find(words) != std::string::npos; };
         const bool is_outdated = program_of(m.id())->version < subject_.kind.version && says("has a newer format");
-        if (!members().is_removed(m.id()) || !(is_outdated || says("was removed from the cluster"))) return false;
-        m.set_in_service(false);
+        if (members().is_removed(m.id()) && (is_outdated || says("was removed from the cluster"))) {
+            m.set_in_service(false);
+        } else if (is_outdated && says("the snapshot at index")) {
+            upgrades_.erase(m.id());  // the others could not know of an old node that had never told its version
+        } else {
+            return false;
+        }
         begin_anew(m);
         return true;
     }
