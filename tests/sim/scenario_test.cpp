@@ -165,6 +165,9 @@ TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
         if (t.node.collect_after_bytes != first.node.collect_after_bytes)
             largest_wait = std::max(largest_wait, t.node.collect_after_bytes);
     }
+    how.workload = workload_kind::machine;
+    for (std::uint64_t seed = 0; seed < 20; ++seed)
+        if (draw_scenario(seed, how).tuned.sessions_max != first.sessions_max) varied.emplace("sessions-max");
     for (const auto& [name, value] : usual) {
         INFO(name);
         CHECK(varied.contains(name));
