@@ -18,6 +18,14 @@
 
 namespace lockstep::embed {
 
+#if defined(__SANITIZE_THREAD__)
+inline constexpr bool has_thread_sanitizer = true;
+#elif defined(__has_feature)
+inline constexpr bool has_thread_sanitizer = __has_feature(thread_sanitizer);
+#else
+inline constexpr bool has_thread_sanitizer = false;
+#endif
+
 /// A `Finish` that passes the node's result to the handler as it is.
 struct pass_on {
     template <class Handler, class... Values>
@@ -45,7 +53,13 @@ public:
 private:
     void deliver(error_code error, Values... values) override {
         const executor_type executor = work_.get_executor();
-        auto run = [work = std::move(work_), handler = std::move(handler_), finish = std::move(finish_), error,
+        // The thread sanitizer cannot see the reference count of an exception in libstdc++. It reports a race if the
+        // promise of use_future frees an exception that the caller has read. So there, a failed promise is never freed.
+        if constexpr (has_thread_sanitizer && requires { handler_.get_future(); })
+            if (error) static_cast<void>(new executor_type(executor));
+        // The work lasts until post() has returned, since the context may be destroyed once it has none.
+        const auto posting = std::move(work_);
+        auto run = [work = posting, handler = std::move(handler_), finish = std::move(finish_), error,
                     ... results = std::move(values)]() mutable {
             boost::asio::get_associated_cancellation_slot(handler).clear();
             finish(std::move(handler), error, std::move(results)...);
