@@ -13,6 +13,7 @@
 #include <boost/asio/post.hpp>
 
 #include <memory>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -52,22 +53,23 @@ public:
 
 private:
     void deliver(error_code error, Values... values) override {
-        const executor_type executor = work_.get_executor();
+        executor_type executor = work_.get_executor();
         // The thread sanitizer cannot see the reference count of an exception in libstdc++. It reports a race if the
         // promise of use_future frees an exception that the caller has read. So there, a failed promise is never freed.
         if constexpr (has_thread_sanitizer && requires { handler_.get_future(); })
             if (error) static_cast<void>(new executor_type(executor));
         // The work lasts until post() has returned, since the context may be destroyed once it has none.
-        const auto posting = std::move(work_);
-        auto run = [work = posting, handler = std::move(handler_), finish = std::move(finish_), error,
+        std::optional<boost::asio::executor_work_guard<executor_type>> posting;
+        if constexpr (can_post) posting.emplace(work_);
+        auto run = [work = std::move(work_), handler = std::move(handler_), finish = std::move(finish_), error,
                     ... results = std::move(values)]() mutable {
             boost::asio::get_associated_cancellation_slot(handler).clear();
             finish(std::move(handler), error, std::move(results)...);
         };
         if constexpr (can_post) boost::asio::post(executor, std::move(run));
         else  // the executor of an any_completion_handler may run the handler at once
-            boost::asio::post(fallback_, [executor, inner = std::move(run)]() mutable {
-                boost::asio::dispatch(executor, std::move(inner));
+            boost::asio::post(fallback_, [to = std::move(executor), inner = std::move(run)]() mutable {
+                boost::asio::dispatch(to, std::move(inner));
             });
     }
 
