@@ -61,7 +61,7 @@ TEST_CASE("a state of several pieces reaches a node that was away, and survives 
         CHECK(n.status(id).snapshot == at);
         CHECK(!std::filesystem::is_empty(n.directory(id) + "/chunks"));
     }
-    get(n[1].async_wait_status([](const cluster_status& s) { return !s.members[2].reachable; }, use_future));
+    std::this_thread::sleep_for(1s);  // a leader keeps entries for a node that it has heard lately
     get(n[1].async_snapshot(use_future));
     CHECK(n.status(1).log_base == n.status(1).snapshot);
     CHECK((lines_of(n.start(3)) == all));
