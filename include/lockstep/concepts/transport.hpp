@@ -5,6 +5,7 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/keys.hpp>
 #include <lockstep/base/result.hpp>
+#include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 
 #include <concepts>
@@ -26,6 +27,8 @@ inline constexpr std::uint8_t first_log_format = 2;
 inline constexpr std::uint8_t newest_log_format = 4;
 /// The first format with entries of kind `configuration`.
 inline constexpr std::uint8_t members_log_format = 4;
+/// Two nodes that read this format have the channel `urgent`, and may send both ways on each connection.
+inline constexpr std::uint8_t two_way_log_format = 4;
 
 /// The nodes that a transport dials and admits.
 struct peer_list {
@@ -53,10 +56,11 @@ struct hello {
 enum class channel : std::uint8_t {
     control = 0,  ///< consensus messages
     bulk = 1,     ///< file contents
+    urgent = 2,   ///< small messages that must not wait behind entries; only with a transport that `measures_links`
 };
 
 struct transport_counters {
-    std::uint64_t bytes_sent = 0;  ///< on both channels
+    std::uint64_t bytes_sent = 0;  ///< on all channels
     std::uint64_t bytes_received = 0;
     std::uint64_t bulk_bytes_sent = 0;      ///< part of bytes_sent
     std::uint64_t bulk_bytes_received = 0;  ///< part of bytes_received
@@ -87,6 +91,8 @@ struct transport_callbacks {
     /// A node has proven `key`, which need not be listed, and asks to join. Calling `answer` sends the bytes and ends
     /// the connection. It may be called later, or never.
     unique_function<void(const public_key& key, shared_bytes request, unique_function<void(shared_bytes)> answer)> join;
+    /// A bulk connection to or from the peer ended, and frames on it may be lost. A transport need not report this.
+    unique_function<void(node_id)> interrupted;
 };
 
 /// A `transport` carries frames between nodes on two channels, with one connection per channel.
@@ -109,6 +115,16 @@ concept transport = requires(T& t, const T& ct, const hello& self, const std::st
     { ct.is_connected(to, on) } -> std::same_as<bool>;
     { ct.counters() } -> std::same_as<transport_counters>;
     {t.stop()};
+};
+
+/// A transport that knows the state of its links, so that time-outs can follow them. It also takes frames for the
+/// channel `urgent`, which may overtake those of `control`, or travel as such.
+template <class T>
+concept measures_links = transport<T> && requires(const T& ct, node_id peer, channel on) {
+    { ct.round_trip(peer) } -> std::same_as<duration>;  // 0: unknown, or not connected
+    // When bytes of the peer last arrived that did not complete a frame. time_point{} if they never did.
+    { ct.arriving_at(peer, on) } -> std::same_as<time_point>;
+    { ct.why_unconnected(peer) } -> std::same_as<std::string>;  // for people; empty if the peer is connected
 };
 
 /// A transport whose peers can change. With any other, the members of a cluster are fixed.

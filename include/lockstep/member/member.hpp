@@ -232,10 +232,11 @@ public:
 
     /// Whether this node can send to `node`, which may be itself.
     bool is_connected(node_id node) const { return node == id() || transport().is_connected(node, channel::control); }
-    /// This node, and the peers that sent something within the last election timeout.
+    // member_links describes these four.
     std::set<node_id> reachable() const { return links_.reachable(); }
-    /// How long ago the peer last sent something. If it sent nothing yet: how long ago this node started.
     duration silence_of(node_id peer) const { return links_.silence_of(peer); }
+    duration round_trip(node_id peer) const { return links_.round_trip(peer); }
+    time_point arriving_at(node_id peer, channel on) const { return links_.arriving_at(peer, on); }
     /// The leader's record of a peer's replication progress. Null if this node is not the leader.
     const raft::progress* progress_of(node_id peer) const {
         if (!is_leader()) return nullptr;
@@ -400,6 +401,9 @@ private:
         callbacks.drained = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_drained) callbacks_.peer_drained(peer);
         });
+        callbacks.interrupted = alive_.guard([this](node_id peer) {
+            if (callbacks_.peer_interrupted) callbacks_.peer_interrupted(peer);
+        });
         callbacks.problem =
             alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
         callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
@@ -423,7 +427,9 @@ private:
         replica_callbacks callbacks;
         callbacks.numbered = true;
         callbacks.applies_later = callbacks_.applies_later;
-        callbacks.send = [this](const raft::message& m) { send(m.to, m); };
+        callbacks.send = [this](const raft::message& m) {
+            send(m.to, m, is_urgent(m) ? channel::urgent : channel::control);
+        };
         callbacks.apply = [this](const raft::entry& e) { apply(e); };
         if (callbacks_.install)
             callbacks.install = [this](const raft::install_request& wanted) { callbacks_.install(wanted); };
@@ -561,6 +567,8 @@ private:
     // --- time -------------------------------------------------------------------------------------------------------
 
     void tick() {
+        if (replica_)
+            links_.report(core()->configuration().value, [this](raft::input_value in) { step(std::move(in)); });
         turn();
         changes_.turn();
         if (replica_) tell_without_majority();  // on a timer, so that one report names all non-voting members

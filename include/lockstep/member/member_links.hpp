@@ -6,6 +6,7 @@
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/roster.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -18,6 +19,8 @@ namespace lockstep {
 /// Runs on the event loop. All objects passed by reference must outlive it.
 template <member_policies P>
 class member_links {
+    static constexpr bool is_measured = measures_links<typename P::transport>;
+
 public:
     member_links(const member_options& options, typename P::runtime& rt, typename P::byte_streams& streams)
         : options_(options), rt_(rt), transport_(rt, streams) {}
@@ -53,6 +56,7 @@ public:
     }
 
     bool send(node_id to, const envelope_body& message, channel on) {
+        if (!is_measured && on == channel::urgent) on = channel::control;
         return transport_.send(to, on, encode_envelope(options_.group, message));
     }
 
@@ -69,18 +73,48 @@ public:
     void begin_silence() { started_at_ = rt_.now(); }
     void heard(node_id peer) { heard_[peer] = rt_.now(); }
 
+    /// As in `measures_links`. Other transports know neither.
+    duration round_trip(node_id peer) const {
+        if constexpr (is_measured) return std::min(transport_.round_trip(peer), raft::round_trip_max);
+        else return {};
+    }
+    time_point arriving_at(node_id peer, channel on) const {
+        if constexpr (is_measured) return transport_.arriving_at(peer, on);
+        else return {};
+    }
+
+    /// This node, and the peers that sent something within the last election time-out.
     std::set<node_id> reachable() const {
         std::set<node_id> nodes{options_.id};
         for (const auto& [node, at] : heard_)
-            if (rt_.now() - at <= options_.raft.election_timeout_max) nodes.insert(node);
+            if (silence_of(node) <= raft::timeout_max(options_.raft, round_trip(node))) nodes.insert(node);
         return nodes;
     }
+    /// How long ago the peer last sent something. If it sent nothing yet: how long ago this node started.
     duration silence_of(node_id peer) const {
         const auto last = heard_.find(peer);
-        return rt_.now() - (last == heard_.end() ? started_at_ : last->second);
+        return rt_.now() - (last == heard_.end() ? started_at_ : std::max(last->second, arriving_at(peer)));
+    }
+
+    /// Tells the core, through `step`, what has changed on the links since the last call.
+    template <class Step>
+    void report(const raft::configuration& members, Step step) {
+        const time_point since = std::exchange(reported_at_, rt_.now());
+        duration longest{};
+        std::vector<node_id> sending;
+        for (const node_id peer : linked_) {
+            if (members.is_voter(peer)) longest = std::max(longest, round_trip(peer));
+            if (arriving_at(peer) > since) sending.push_back(peer);
+        }
+        if (std::exchange(reported_round_trip_, longest) != longest) step(raft::input::round_trip{longest});
+        for (const node_id peer : sending) step(raft::input::arriving{peer});
     }
 
 private:
+    time_point arriving_at(node_id peer) const {
+        return std::max(arriving_at(peer, channel::control), arriving_at(peer, channel::bulk));
+    }
+
     start_result cannot_listen(const error_code& why) const {
         return {why, "cannot listen on " + options_.listen + ": " + why.message(), start_option::listen};
     }
@@ -91,6 +125,8 @@ private:
     std::set<node_id> linked_;             ///< the peers, as the transport has them
     std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
     time_point started_at_{};
+    time_point reported_at_{};
+    duration reported_round_trip_{};
     std::uint64_t malformed_frames_ = 0;
 };
 

@@ -58,7 +58,7 @@ struct member_options {
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
-/// `peer_up`, `peer_down`, `peer_drained` and `readiness` may be empty.
+/// `peer_up`, `peer_down`, `peer_drained`, `peer_interrupted` and `readiness` may be empty.
 struct member_callbacks {
     /// The cluster is known and the consensus core runs: the member takes proposals from now on.
     unique_function<void()> begun;
@@ -91,6 +91,7 @@ struct member_callbacks {
     /// Whether `apply` only queues the entry. The node then calls confirm_applied() and share_digest() itself, and
     /// `digest` may be empty.
     bool applies_later = false;
+    unique_function<void(node_id)> peer_interrupted;  ///< bulk messages to or from the peer may be lost
 };
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.

@@ -146,6 +146,8 @@ private:
     LOCKSTEP_DECL bool has_promised() const;
     LOCKSTEP_DECL bool heard_by_quorum() const;
     LOCKSTEP_DECL void rearm_election();
+    LOCKSTEP_DECL void on(const input::round_trip& r);
+    LOCKSTEP_DECL void on(const input::arriving& a);
 
     // members.ipp
     LOCKSTEP_DECL static configuration_at first_configuration(const initial_state& initial);
@@ -228,7 +230,9 @@ private:
     role role_ = role::follower;
     hard_state hard_;
     node_id leader_;
-    time_point leader_heard_;
+    time_point leader_heard_;    // its last whole message
+    time_point leader_noticed_;  // its last sign of life
+    duration round_trip_{};
     time_point election_deadline_;
     bool own_vote_counts_ = false;  // set once this node's own vote is durable; immediately for a pre-vote
 

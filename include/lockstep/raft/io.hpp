@@ -114,19 +114,29 @@ struct change_configuration {
     configuration next;
 };
 /// Hands leadership to the voter `to`. Ignored on other nodes than the leader, and during another transfer. The leader
-/// holds proposals back, and appends them if it still leads after election_timeout_min. It has no lease for the rest
+/// holds proposals back, and appends them if it still leads after the shortest election time-out. It has no lease for the rest
 /// of its term.
 struct transfer_leadership {
     node_id to;
+};
+/// The longest round trip to a voter. The time-outs of elections, reads and transfers grow with it.
+struct round_trip {
+    duration longest{};
+};
+/// A part of a long message from this node has arrived. So the node is alive, though its next heartbeat or answer may
+/// be late.
+struct arriving {
+    node_id from;
 };
 /// The time returned by core::deadline() has been reached.
 struct wake {};
 }  // namespace input
 
-using input_value = std::variant<message, input::propose, input::read_barrier, input::persisted, input::applied,
-                                 input::fetched, input::peer_unreachable, input::peer_standing, input::snapshot_saved,
-                                 input::snapshot_installed, input::install_failed, input::yield_leadership, input::wake,
-                                 input::change_configuration, input::transfer_leadership>;
+using input_value =
+    std::variant<message, input::propose, input::read_barrier, input::persisted, input::applied, input::fetched,
+                 input::peer_unreachable, input::peer_standing, input::snapshot_saved, input::snapshot_installed,
+                 input::install_failed, input::yield_leadership, input::wake, input::change_configuration,
+                 input::transfer_leadership, input::round_trip, input::arriving>;
 
 /// One atomic durable write of hard state and entries. `entries` replace all entries from entries.front().index on. If
 /// `begin_anew` is set, the whole log is cleared first and then starts after that position. Clearing the log and

@@ -108,6 +108,14 @@ struct message {
     friend bool operator==(const message&, const message&) = default;
 };
 
+/// Whether `m` is small, and should overtake the entries that are on their way to the same node. A heartbeat that only
+/// tells the commit index is not: it shares a write with the next append.
+inline bool is_urgent(const message& m) {
+    if (const auto* beat = std::get_if<heartbeat>(&m.body)) return beat->round != 0;
+    return !std::holds_alternative<append_request>(m.body) && !std::holds_alternative<forwarded_proposal>(m.body) &&
+           !std::holds_alternative<snapshot_offer>(m.body);
+}
+
 /// Whether `m` is an append with a configuration entry, or a snapshot offer with a configuration.
 inline bool carries_configuration(const message& m) {
     if (const auto* offer = std::get_if<snapshot_offer>(&m.body)) return offer->configuration.has_value();

@@ -11,6 +11,7 @@ namespace lockstep::raft {
 
 struct options {
     duration heartbeat_interval = std::chrono::milliseconds(100);
+    /// For a network without delay. The minimum grows by two of input::round_trip, and the maximum by four.
     duration election_timeout_min = std::chrono::milliseconds(500);
     duration election_timeout_max = std::chrono::milliseconds(1000);
     std::size_t append_bytes_max = 1 << 20;        ///< per append; a larger entry is sent alone
@@ -27,6 +28,20 @@ struct options {
     ///
     /// Leases are unsafe if a monotonic clock stops while its machine is suspended.
     std::uint32_t lease_drift_ppm = 0;
+    /// For how long after the leader's last whole message input::arriving keeps a follower from an election. Without a
+    /// limit, the files that a former leader sends would keep the cluster from electing another.
+    duration arriving_max = std::chrono::seconds(10);
 };
+
+/// Longer round trips stretch no time-out any further.
+inline constexpr duration round_trip_max = std::chrono::seconds(5);
+
+/// An election takes one round trip for the votes, and a follower's read takes two. Each gets twice that time.
+constexpr duration timeout_min(const options& o, duration round_trip) noexcept {
+    return o.election_timeout_min + 2 * round_trip;
+}
+constexpr duration timeout_max(const options& o, duration round_trip) noexcept {
+    return o.election_timeout_max + 4 * round_trip;
+}
 
 }  // namespace lockstep::raft

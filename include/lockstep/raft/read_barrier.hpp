@@ -32,7 +32,11 @@ public:
     bool full() const noexcept { return pending_.size() >= pending_max; }
     bool empty() const noexcept { return pending_.empty(); }
     std::size_t size() const noexcept { return pending_.size(); }
-    void add(pending_read read) { pending_.push_back(std::move(read)); }
+    /// A read never expires before an earlier one.
+    void add(pending_read read) {
+        if (!pending_.empty()) read.deadline = std::max(read.deadline, pending_.back().deadline);
+        pending_.push_back(std::move(read));
+    }
 
     bool wants_round() const noexcept { return !pending_.empty() && pending_.back().round == 0; }
     void round_began(std::uint64_t round) noexcept {
@@ -69,7 +73,7 @@ public:
         }
     }
 
-    /// Returns the earliest deadline. Precondition: reads were added in order of their deadlines.
+    /// Returns the earliest deadline.
     time_point deadline() const noexcept { return pending_.empty() ? never : pending_.front().deadline; }
 
 private:

@@ -107,7 +107,7 @@ LOCKSTEP_DECL bool core::check_term(const message& m) {
 LOCKSTEP_DECL bool core::follow_sender(const message& m) {
     if (role_ == role::leader || (leader_ != no_node && leader_ != m.from)) return false;
     if (role_ != role::follower || leader_ != m.from) become_follower(m.term, m.from);
-    leader_heard_ = now_;
+    leader_heard_ = leader_noticed_ = now_;
     rearm_election();
     return true;
 }
@@ -160,7 +160,7 @@ LOCKSTEP_DECL void core::on(const input::peer_unreachable& p) {
 LOCKSTEP_DECL void core::on(const input::yield_leadership&) {
     if (role_ != role::leader || is_only_voter()) return;
     become_follower(hard_.term, no_node);
-    election_deadline_ = now_ + 4 * options_.election_timeout_max;
+    election_deadline_ = now_ + 4 * timeout_max(options_, round_trip_);
 }
 
 LOCKSTEP_DECL void core::on(const input::wake&) {

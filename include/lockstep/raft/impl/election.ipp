@@ -4,6 +4,7 @@
 #include <lockstep/raft/core.hpp>
 #include <lockstep/raft/quorum.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace lockstep::raft {
@@ -21,9 +22,26 @@ LOCKSTEP_DECL void core::set_leader(node_id leader) {
 }
 
 LOCKSTEP_DECL void core::rearm_election() {
-    const auto low = static_cast<std::uint64_t>(options_.election_timeout_min.count());
-    const auto high = static_cast<std::uint64_t>(options_.election_timeout_max.count());
+    const auto low = static_cast<std::uint64_t>(timeout_min(options_, round_trip_).count());
+    const auto high = static_cast<std::uint64_t>(timeout_max(options_, round_trip_).count());
     election_deadline_ = now_ + duration(static_cast<duration::rep>(random_.between(low, high)));
+}
+
+LOCKSTEP_DECL void core::on(const input::round_trip& r) {
+    const duration before = std::exchange(round_trip_, std::clamp(r.longest, duration::zero(), round_trip_max));
+    // The running time-out grows too. Otherwise the first election on a long link would end before its answers came.
+    if (round_trip_ > before && !is_only_voter()) election_deadline_ += 2 * (round_trip_ - before);
+}
+
+LOCKSTEP_DECL void core::on(const input::arriving& a) {
+    if (role_ == role::leader) {
+        if (progress* const p = find_peer(a.from)) p->heard = now_;
+    } else if (leader_ != no_node && a.from == leader_ && now_ - leader_heard_ < options_.arriving_max) {
+        // The leader gets no answers while its heartbeats are late, and would take this node for dead.
+        if (now_ - leader_heard_ > 2 * options_.heartbeat_interval) send(leader_, heartbeat_reply{});
+        leader_noticed_ = now_;
+        rearm_election();
+    }
 }
 
 LOCKSTEP_DECL void core::become_follower(lockstep::term t, node_id leader) {
@@ -112,7 +130,7 @@ LOCKSTEP_DECL void core::become_leader() {
 /// Whether this node believes that there is a working leader, which a new election would depose.
 LOCKSTEP_DECL bool core::leader_is_alive() const {
     if (role_ == role::leader || has_promised()) return true;
-    return leader_ != no_node && now_ - leader_heard_ < options_.election_timeout_min;
+    return leader_ != no_node && now_ - leader_noticed_ < timeout_min(options_, round_trip_);
 }
 
 /// Whether this node must refuse to vote because a leader may hold a lease. By hearing from a leader, a node promises
@@ -125,7 +143,7 @@ LOCKSTEP_DECL bool core::heard_by_quorum() const {
     return joint_vote(voters_, [&](node_id id) -> std::optional<bool> {
                if (id == self_) return true;
                for (const auto& p : peers_)
-                   if (p.id == id) return p.counts && now_ - p.heard < options_.election_timeout_max;
+                   if (p.id == id) return p.counts && now_ - p.heard < timeout_max(options_, round_trip_);
                return false;
            }) == vote_result::won;
 }

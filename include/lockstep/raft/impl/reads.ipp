@@ -12,7 +12,7 @@ LOCKSTEP_DECL void core::on(const input::read_barrier& r) {
         register_read(self_, r.id);
         return;
     }
-    pending_read read{r.id, self_, now_ + options_.election_timeout_max, random_(), {}, 0};
+    pending_read read{r.id, self_, now_ + timeout_max(options_, round_trip_), random_(), {}, 0};
     if (leader_ == no_node || follower_reads_.full()) {
         answer(read, false, {});
         return;
@@ -34,7 +34,7 @@ LOCKSTEP_DECL void core::handle(const message& m, const read_reply& r) {
 }
 
 LOCKSTEP_DECL void core::register_read(node_id origin, std::uint64_t id) {
-    pending_read read{id, origin, now_ + options_.election_timeout_max, 0, {}, 0};
+    pending_read read{id, origin, now_ + timeout_max(options_, round_trip_), 0, {}, 0};
     if (leader_reads_.full()) {
         answer(read, false, {});
         return;

@@ -14,7 +14,7 @@ LOCKSTEP_DECL void core::on(const input::transfer_leadership& t) {
     const progress* const target = find_peer(t.to);
     if (role_ != role::leader || transfer_ || target == nullptr) return;
     if (!target->counts || !voters_.incoming.contains(t.to)) return;
-    transfer_ = leadership_transfer{.to = t.to, .deadline = now_ + options_.election_timeout_min};
+    transfer_ = leadership_transfer{.to = t.to, .deadline = now_ + timeout_min(options_, round_trip_)};
     // The voters will break their promises for the target. Its election can start at any later time of this term,
     // because timeout_now may be delayed.
     lease_given_up_ = true;
