@@ -95,8 +95,6 @@ public:
         for (auto& piece : origin_.take(rt_.now())) member_.propose(std::move(piece));
     }
 
-    std::size_t size() const noexcept { return calls_.size(); }
-
 private:
     struct call {
         std::uint64_t ticket = 0;

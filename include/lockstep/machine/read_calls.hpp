@@ -84,8 +84,6 @@ public:
         });
     }
 
-    std::size_t size() const noexcept { return calls_.size(); }
-
 private:
     struct call {
         read_kind kind = read_kind::local;

@@ -305,8 +305,10 @@ private:
     /// A leader keeps the entries that a connected follower still lacks, as far as they are in the tail.
     void cut_log() {
         log_index to = machine_.applied().index;
-        for (const node_id peer : member_.reachable())
-            if (const raft::progress* known = member_.progress_of(peer)) to = std::min(to, known->match);
+        for (const node_id peer : member_.reachable()) {
+            const raft::progress* const known = member_.progress_of(peer);
+            if (known && member_.is_connected(peer)) to = std::min(to, known->match);
+        }
         keeper_.cut_log(to, [this] {
             const log_index newest = machine_.newest_snapshot().at.index;
             while (!snapshot_calls_.empty() && snapshot_calls_.begin()->second.wanted <= newest)
