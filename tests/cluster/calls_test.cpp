@@ -8,6 +8,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/deferred.hpp>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
 #include <set>
@@ -41,6 +42,15 @@ struct cancellable {
 
 const auto count_lines = [](const diary<>& d) { return d.lines.size(); };
 const auto never_true = [](const auto&) { return false; };
+
+bool is_listening(const std::string& address) {
+    const std::size_t colon = address.find(':');
+    const auto port = static_cast<std::uint16_t>(std::stoi(address.substr(colon + 1)));
+    asio::io_context context;
+    error_code error;
+    asio::ip::tcp::socket(context).connect({asio::ip::make_address(address.substr(0, colon)), port}, error);
+    return error != asio::error::connection_refused;
+}
 
 asio::awaitable<std::uint64_t> write_and_read(cluster<diary<>>& node) {
     const std::string line = "one";
@@ -139,7 +149,7 @@ TEST_CASE("a command that has left the node ends with outcome_unknown, whatever 
     n.write(1, "first");
     apply_gate.close();
     cancellable cancelled([&](auto token) { node.async_apply("wait", token); });
-    apply_gate.await_visitor();
+    apply_gate.await_visitors(1);
     CHECK(cancelled.cancel() == errc::outcome_unknown);
     CHECK(error_of(node.async_apply("late", within(200ms), use_future)) == errc::outcome_unknown);
     CHECK(error_of(node.async_read(count_lines, within(50ms), use_future)) == errc::timed_out);
@@ -148,8 +158,8 @@ TEST_CASE("a command that has left the node ends with outcome_unknown, whatever 
     auto stopped = node.async_apply("last", use_future);
     get(node.async_wait_status([&](const cluster_status& s) { return s.commit > before; }, use_future));
     auto stop = node.async_stop(use_future);
-    while (error_of(node.async_status(use_future)) != errc::halted) std::this_thread::sleep_for(1ms);
-    std::this_thread::sleep_for(500ms);
+    while (is_listening(n.address(1))) std::this_thread::sleep_for(1ms);
+    CHECK(stop.wait_for(0s) == std::future_status::timeout);  // it waits for apply()
     apply_gate.open();
     get(std::move(stop));
     CHECK(error_of(std::move(stopped)) == errc::outcome_unknown);
@@ -167,7 +177,7 @@ TEST_CASE("a read is not completed while its function runs") {
         return false;
     };
     cancellable call([&](auto token) { node.async_wait(slow, token); });
-    inside.await_visitor();
+    inside.await_visitors(1);
     call.signal.emit(asio::cancellation_type::terminal);
     call.context.run_for(100ms);
     CHECK(call.errors.empty());
@@ -222,18 +232,23 @@ TEST_CASE("a node may be destroyed by its own handler, or with the function of a
     n.pool.join();
 }
 
-TEST_CASE("a busy executor and a slow apply() cause no election") {
+TEST_CASE("consensus goes on beside a busy executor and a slow apply()") {
     nodes n(3);
     n.start_all();
-    n.lead(1);
-    const term before = n.status(1).term;
+    executor_gate.close();
+    for (int thread = 0; thread < 2; ++thread) asio::post(n.pool, [] { executor_gate.pass(); });
+    executor_gate.await_visitors(2);
     apply_gate.close();
-    for (int thread = 0; thread < 2; ++thread) asio::post(n.pool, [] { apply_gate.pass(); });
-    auto answer = n[1].async_apply("wait", use_future);
-    std::this_thread::sleep_for(1500ms);
+    auto held = n[1].async_apply("wait", use_future);
+    apply_gate.await_visitors(3);
+
+    const log_index before = n.status(1).commit;
+    auto later = n[1].async_apply("line", use_future);
+    for (std::uint64_t id = 1; id <= 3; ++id)
+        get(n[id].async_wait_status([before](const cluster_status& s) { return s.commit > before; }, use_future));
     apply_gate.open();
-    get(std::move(answer));
-    CHECK(n.status(2).term == before);
+    CHECK(get(std::move(held)) == 1);
+    CHECK(get(std::move(later)) == 2);
 }
 
 TEST_CASE("a node that a waiting coroutine owns ends with its stopped context") {

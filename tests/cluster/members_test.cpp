@@ -22,8 +22,8 @@ TEST_CASE("a dead member is replaced from a snapshot, with the sessions of clien
     const client_id client = get(n[3].async_open_session(use_future));
     CHECK(get(n[3].async_apply_once({client, 1}, "once", use_future)) == 1);
     n.destroy(3);
-    n.lead(1);
-    get(n[1].async_snapshot(use_future));
+    n.write(1, "later");
+    for (const std::uint64_t id : {1U, 2U}) leave_behind(n[id], node_id(3));
 
     n.start(4);
     get(n[2].async_replace_member(node_id(3), {node_id(4), n.address(4)}, use_future));
@@ -31,7 +31,8 @@ TEST_CASE("a dead member is replaced from a snapshot, with the sessions of clien
     get(n[1].async_replace_member(node_id(3), {node_id(4), n.address(4)}, use_future));
     n.destroy(1);
     CHECK(get(n[4].async_apply_once({client, 1}, "once", use_future)) == 1);
-    CHECK(lines_of(n[4]) == std::vector<std::string>{"once", "lead"});
+    CHECK(lines_of(n[4]) == std::vector<std::string>{"once", "later"});
+    CHECK(n.status(4).installs > 0);
     CHECK(error_of(n.start(3).async_stopped(use_future)) == errc::removed);
 }
 
@@ -53,7 +54,7 @@ TEST_CASE("a leader that is stopped hands over") {
     nodes n(3);
     for (std::uint64_t id = 1; id <= 3; ++id) {
         auto options = n.options(id);
-        options.raft.election_timeout_min = options.raft.election_timeout_max = id == 1 ? 2s : 1h;
+        options.raft.election_timeout_min = options.raft.election_timeout_max = id == 1 ? 5s : 1h;
         n.start(options);
     }
     for (std::uint64_t id = 1; id <= 3; ++id) n.write(id, "line");
@@ -89,9 +90,14 @@ TEST_CASE("the backup of one node founds a new cluster, which grows again") {
 
 TEST_CASE("the third member votes when its addition completes") {
     nodes n(1);
-    n.start(1);
+    const auto start = [&](std::uint64_t id) {
+        auto options = n.options(id);
+        options.raft.election_timeout_max = 1h;  // a learner that is silent for longer would not be counted on
+        n.start(options);
+    };
+    start(1);
     for (const std::uint64_t id : {2U, 3U}) {
-        n.start(id);
+        start(id);
         get(n[1].async_add_member({node_id(id), n.address(id)}, use_future));
         CHECK(roles(n.status(1)) == (id == 2 ? "1+2-" : "1+2+3+"));
     }

@@ -12,6 +12,7 @@
 #include <cereal/types/string.hpp>
 #include <cereal/types/vector.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <future>
@@ -39,8 +40,8 @@ public:
         while (is_closed_) std::this_thread::sleep_for(1ms);
         --waiting_;
     }
-    void await_visitor() const {
-        while (waiting_ == 0) std::this_thread::sleep_for(1ms);
+    void await_visitors(int count) const {
+        while (waiting_ < count) std::this_thread::sleep_for(1ms);
     }
 
 private:
@@ -48,7 +49,7 @@ private:
     std::atomic<int> waiting_ = 0;
 };
 
-inline gate apply_gate, save_gate;
+inline gate apply_gate, save_gate, executor_gate;
 inline std::atomic<bool> saving_throws = false;
 
 /// A list of lines. The answer is their number. "throw" throws, "wait" passes apply_gate, and "v2" is of version 2.
@@ -97,6 +98,21 @@ std::vector<std::string> lines_of(cluster<Machine>& node) {
     return get(node.async_read([](const Machine& m) { return m.lines; }, use_future));
 }
 
+/// Cuts the whole log of `node`, so that the stopped member `absent` needs a snapshot if `node` ever leads it.
+template <class Machine>
+void leave_behind(cluster<Machine>& node, node_id absent) {
+    const auto is_gone = [absent](const cluster_status& s) {
+        return std::ranges::none_of(s.members, [&](const member_info& m) { return m.id == absent && m.reachable; });
+    };
+    get(node.async_read([](const Machine&) {}, use_future));
+    const log_index applied = get(node.async_wait_status(is_gone, use_future)).applied;
+    const log_index saved = get(node.async_snapshot(use_future));
+    const cluster_status after = get(node.async_status(use_future));
+    CHECK(after.snapshot == saved);
+    CHECK(after.log_base >= applied);
+}
+
+/// A busy machine may cause an election at any time, so no test relies on a stable leader.
 class nodes {
 public:
     explicit nodes(std::uint64_t founders) {
@@ -107,6 +123,7 @@ public:
     ~nodes() {
         apply_gate.open();
         save_gate.open();
+        executor_gate.open();
         saving_throws = false;
         running_.clear();
     }
@@ -139,8 +156,10 @@ public:
     }
     cluster<diary<>>& start(const cluster_options& o) { return *(running_[o.id.value] = started(o)); }
     cluster<diary<>>& start(std::uint64_t id) { return start(options(id)); }
+    /// Returns once every founder takes part in the cluster.
     void start_all() {
         for (const peer_address& founder : founders_) start(founder.node.value);
+        for (const peer_address& founder : founders_) lines_of((*this)[founder.node.value]);
     }
     void destroy(std::uint64_t id) { running_.erase(id); }
 
@@ -149,12 +168,6 @@ public:
         return get((*this)[id].async_apply(line, use_future));
     }
     cluster_status status(std::uint64_t id) { return get((*this)[id].async_status(use_future)); }
-    void lead(std::uint64_t id) {
-        write(id, "lead");
-        while (error_of((*this)[id].async_transfer_leadership(node_id(id), use_future)))
-            std::this_thread::sleep_for(20ms);
-        get((*this)[id].async_wait_status([](const cluster_status& s) { return s.leader == s.id; }, use_future));
-    }
     bool reported(const std::string& text) {
         const std::lock_guard hold(mutex_);
         return reports_.find(text) != std::string::npos;

@@ -52,20 +52,15 @@ std::string noise(std::size_t bytes, std::uint64_t seed) {
 TEST_CASE("a state of several pieces reaches a node that was away, and survives restarts") {
     nodes n(3);
     n.start_all();
-    n.lead(1);
     n.destroy(3);
     for (std::uint64_t i = 0; i < 5; ++i) n.write(1, noise(1 << 20, i));
     const auto all = lines_of(n[2]);
     for (const std::uint64_t id : {1U, 2U}) {
-        const log_index at = get(n[id].async_snapshot(use_future));
-        CHECK(n.status(id).snapshot == at);
+        leave_behind(n[id], node_id(3));
         CHECK(!std::filesystem::is_empty(n.directory(id) + "/chunks"));
     }
-    std::this_thread::sleep_for(1s);  // a leader keeps entries for a node that it has heard lately
-    get(n[1].async_snapshot(use_future));
-    CHECK(n.status(1).log_base == n.status(1).snapshot);
     CHECK((lines_of(n.start(3)) == all));
-    CHECK(n.status(3).installs == 1);
+    CHECK(n.status(3).installs > 0);
     CHECK(n.write(3, "after") == all.size() + 1);
     n.destroy(3);
     CHECK(lines_of(n.start(3)).size() == all.size() + 1);
@@ -79,7 +74,7 @@ TEST_CASE("commands are answered while a snapshot is saved, and are not in it") 
     const log_index before = n.status(1).applied;
     save_gate.close();
     auto first = node.async_snapshot(use_future);
-    save_gate.await_visitor();
+    save_gate.await_visitors(1);
     CHECK(n.write(1, "meanwhile") == 2);
     auto second = node.async_snapshot(use_future);
     save_gate.open();

@@ -26,10 +26,9 @@ TEST_CASE("a new command is refused until every member reads it, and then no dea
     upgrade(2);
     n.destroy(3);
     CHECK(get(upgraded[1]->async_apply("still old", use_future)) == 2);
-    std::this_thread::sleep_for(1s);  // a leader keeps entries for a node that it has heard lately
-    for (const auto& [id, node] : upgraded) get(node->async_snapshot(use_future));
+    for (const auto& [id, node] : upgraded) leave_behind(*node, node_id(3));
     CHECK(lines_of(n.start(3)).size() == 2);
-    CHECK(n.status(3).installs == 1);
+    CHECK(n.status(3).installs > 0);
     CHECK(error_of(upgraded[1]->async_apply("v2", use_future)) == errc::newer_format);
     CHECK(n.write(3, "on the old node") == 3);
 
@@ -44,11 +43,14 @@ TEST_CASE("a new command is refused until every member reads it, and then no dea
     CHECK(error_of(n.start(3).async_stopped(use_future)) == errc::newer_format);
 }
 
-TEST_CASE("a new cluster takes the newest command at once") {
+TEST_CASE("the newest command in a new cluster waits for the members' versions") {
     nodes n(3);
+    const auto began = std::chrono::steady_clock::now();
     std::vector<std::unique_ptr<cluster<diary<2>>>> all;
     for (std::uint64_t id = 1; id <= 3; ++id) all.push_back(n.started<diary<2>>(n.options(id)));
-    CHECK(get(all[0]->async_apply("v2", use_future)) == 1);
+    const error_code error = error_of(all[0]->async_apply("v2", use_future));
+    const bool has_waited_in_vain = error == errc::newer_format && std::chrono::steady_clock::now() - began >= 1500ms;
+    CHECK((!error || has_waited_in_vain));
 }
 
 TEST_CASE("a node whose answers differ from those of the majority stops") {

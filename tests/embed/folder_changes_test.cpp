@@ -68,7 +68,7 @@ TEST_CASE("every shared folder reports an edit with its author, once the edit is
     std::map<std::uint64_t, std::uint64_t> cursors;
     for (const std::uint64_t id : {1u, 2u, 3u}) cursors[id] = nodes.cursor(id);
     const auto expect = [&](std::uint64_t editor, const lines& expected) {
-        nodes.settle(editor);
+        nodes.spread(editor);
         for (auto& [id, cursor] : cursors) {
             INFO("node " << id);
             CHECK(texts_of(nodes.take_changes(id, cursor)) == expected);
@@ -108,14 +108,14 @@ TEST_CASE("a conflict copy is reported as one, with the node whose edit it keeps
     folder_cluster<> nodes(3);
     nodes.start_all();
     nodes.write(1, "f", "first");
-    nodes.settle(1);
+    nodes.spread(1);
     nodes.kill(3);
     nodes.write(3, "f", "of node 3");
     nodes.write(1, "f", "of node 1");
-    nodes.settle(1);
+    nodes.spread(1);
     std::uint64_t cursor = nodes.cursor(2);
     nodes.start(3);
-    nodes.settle(3);
+    nodes.spread(3);
     const std::vector<folder_change> changes = nodes.take_changes(2, cursor);
     REQUIRE(changes.size() == 1);
     CHECK(changes[0].conflict_copy);
@@ -171,6 +171,7 @@ TEST_CASE("a path that cannot be written fails a barrier, and holds back no othe
     REQUIRE(::mkfifo(nodes.path(2, "taken").c_str(), 0600) == 0);
     nodes.write(1, "taken", "text");
     auto failed = nodes.barrier(1);
+    while (!failed.error() && !failed.value().not_waited_for.empty()) failed = nodes.barrier(1);
     CHECK(failed.error() == errc::needs_person);
     CHECK(failed.value().missing.find("taken") != std::string::npos);
 
@@ -187,7 +188,7 @@ TEST_CASE("a reader that applies the changes to a listing knows the names of the
     folder_cluster<> nodes(3);
     nodes.start_all();
     for (int i = 0; i < 20; ++i) edit_at_random(nodes, 1, random);
-    nodes.settle(1);
+    nodes.spread(1);
 
     std::map<std::uint64_t, std::uint64_t> cursors;
     std::map<std::uint64_t, node_test::followed_names> known;

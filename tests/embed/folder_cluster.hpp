@@ -98,6 +98,11 @@ public:
         INFO(passed.value().missing);
         REQUIRE_FALSE(passed.error());
     }
+    /// Brings the edits of `editor` to every running node. One barrier leaves out a node that a busy machine delays.
+    void spread(std::uint64_t editor) {
+        settle(editor);
+        for (const auto& each : nodes_) settle(each.first);
+    }
     awaited<lockstep::folder_changes> changes(std::uint64_t id, std::uint64_t cursor) {
         awaited<lockstep::folder_changes> found;
         nodes_.at(id)->async_changes(cursor, found.handler());

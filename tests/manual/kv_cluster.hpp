@@ -62,7 +62,8 @@ struct kv_cluster {
     kv_cluster() {
         for (std::size_t n = 0; n < 3; ++n) start(n);
         for (std::size_t n = 0; n < 3; ++n)
-            REQUIRE(program_test::within(program_test::seconds(60), [&] { return status(n, "leader") != 0; }));
+            REQUIRE(program_test::within(program_test::seconds(60),
+                                         [&] { return ask(http[n], "GET /keys/a").status == 404; }));
     }
 
     void start(std::size_t n) {
@@ -77,6 +78,11 @@ struct kv_cluster {
         const std::string text = ask(http[n], "GET /status").body;
         const std::size_t at = text.find(name + ' ');
         return at == std::string::npos ? 0 : std::stoull(text.substr(at + name.size()));
+    }
+    std::size_t leader() const {
+        std::uint64_t id = 0;
+        REQUIRE(program_test::within(program_test::seconds(60), [&] { return (id = status(0, "leader")) != 0; }));
+        return id - 1;
     }
 
     program_test::scratch files;

@@ -1,9 +1,9 @@
 // The example kv, as its README describes it.
 #include <tests/manual/kv_cluster.hpp>
+#include <tests/program/handover.hpp>
 
 #include <algorithm>
 #include <filesystem>
-#include <future>
 
 using namespace kv_test;
 using namespace program_test;
@@ -41,21 +41,18 @@ TEST_CASE("the key-value server reads, writes, compares and repeats through any 
 
 TEST_CASE("the key-value server hands over on SIGTERM, and tells an unknown outcome from a failure") {
     kv_cluster c;
-    const std::size_t old = c.status(0, "leader") - 1;
-    CHECK(c.nodes.at(old)->end(SIGTERM).code == 0);
-    std::size_t leader = old;
-    const auto has_successor = [&] {
-        leader = c.status((old + 1) % 3, "leader") - 1;
-        return leader < 3 && leader != old;
-    };
-    REQUIRE(within(milliseconds(300), has_successor));  // an election would take longer
+    const std::size_t old = c.leader(), survivor = (old + 1) % 3, victim = (old + 2) % 3;
+    check_stop_hands_over(*c.nodes[old], old + 1);
 
-    REQUIRE(ask(c.http[leader], "PUT /keys/a").status == 201);
-    c.nodes[3 - old - leader]->end(SIGKILL);
-    auto in_the_log = std::async([&] { return ask(c.http[leader], "PUT /keys/a"); });
-    REQUIRE(within(seconds(10), [&] { return c.status(leader, "leader") == 0; }));
-    CHECK(ask(c.http[leader], "PUT /keys/b").status == 503);
-    CHECK(in_the_log.get().status == 504);
+    // A request that comes after the survivor has given up its leader fails for certain. Then the test tries again.
+    REQUIRE(within(seconds(120), [&] {
+        if (!c.nodes[victim]) c.start(victim);
+        if (ask(c.http[survivor], "PUT /keys/a").status / 100 != 2) return false;
+        c.nodes[victim].reset();
+        return ask(c.http[survivor], "PUT /keys/a").status == 504;
+    }));
+    REQUIRE(within(seconds(60), [&] { return c.status(survivor, "leader") == 0; }));
+    CHECK(ask(c.http[survivor], "PUT /keys/b").status == 503);
 }
 
 TEST_CASE("the key-value server refuses bad arguments in one line, and creates nothing") {

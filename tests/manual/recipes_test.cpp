@@ -5,6 +5,7 @@
 #include <tests/program/process.hpp>
 
 #include <array>
+#include <latch>
 #include <memory>
 
 namespace {
@@ -16,6 +17,7 @@ struct site {
     lockstep::cluster_options options_of(std::uint64_t id) const {
         lockstep::cluster_options o{node_id(id), (files.path / std::to_string(id)).string(), addresses.at(id - 1)};
         for (std::uint64_t n = 1; n <= founders; ++n) o.founders.push_back({node_id(n), addresses.at(n - 1)});
+        o.timeout = 60s;
         return o;
     }
     template <class Machine = bank>
@@ -24,7 +26,12 @@ struct site {
         node->async_start(use_future).get();
         return node;
     }
-    auto start_three() { return std::array{start(options_of(1)), start(options_of(2)), start(options_of(3))}; }
+    /// Returns once every node takes part in the cluster.
+    auto start_three() {
+        std::array nodes{start(options_of(1)), start(options_of(2)), start(options_of(3))};
+        for (const auto& node : nodes) node->async_read([](const bank&) {}, use_future).get();
+        return nodes;
+    }
     template <class T>
     T run(asio::awaitable<T> recipe) {
         return asio::co_spawn(pool, std::move(recipe), use_future).get();
@@ -57,16 +64,26 @@ TEST_CASE("the README's sample counts") {
 }
 
 TEST_CASE("the recipe for time-outs tells the four fates of a command apart") {
-    site s;
-    auto nodes = s.start_three();
-    const std::size_t leader = s.run(next_leader(*nodes[0], lockstep::no_node)).value - 1;
-    CHECK(s.run(try_once(*nodes[leader], deposit)) == fate::accepted);
-    CHECK(s.run(try_once(*nodes[leader], {"alice", -11})) == fate::declined);
-    nodes[(leader + 1) % 3].reset();
-    nodes[(leader + 2) % 3].reset();
-    CHECK(s.run(try_once(*nodes[leader], deposit)) == fate::unknown);
-    CHECK(s.run(try_once(*nodes[leader], deposit)) == fate::never_applied);
-    CHECK(s.run(local_balance(*nodes[leader], "alice")) == 10);
+    site alone{1};
+    const auto node = alone.start(alone.options_of(1));
+    CHECK(alone.run(try_once(*node, deposit, 60s)) == fate::accepted);
+    CHECK(alone.run(try_once(*node, {"alice", -11}, 60s)) == fate::declined);
+    CHECK(alone.run(local_balance(*node, "alice")) == 10);
+
+    std::latch reading(1), may_return(1);
+    const auto hold_up_apply = [&](const bank&) {
+        reading.count_down();
+        may_return.wait();
+    };
+    auto read = node->async_read_local(hold_up_apply, use_future);
+    reading.wait();
+    CHECK(alone.run(try_once(*node, deposit, 500ms)) == fate::unknown);
+    may_return.count_down();
+    read.get();
+
+    site three;
+    const auto without_majority = three.start(three.options_of(1));
+    CHECK(three.run(try_once(*without_majority, deposit, 10ms)) == fate::never_applied);
 }
 
 TEST_CASE("the recipes for sessions and reads see one payment on every node") {

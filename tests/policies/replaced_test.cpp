@@ -49,7 +49,7 @@ TEST_CASE("a shared folder runs on a replaced transport, log storage and watcher
 
     nodes.start(3);  // without its log
     nodes.write(3, "b", "more");
-    nodes.settle(3);
+    nodes.spread(3);
     CHECK(nodes.list(3) == nodes.list(1));
     CHECK(nodes.read(1, "b") == "more");
 }

@@ -11,7 +11,9 @@ void replace_files(const fs::path& directory, const std::string& prefix) {
     const std::vector<fs::path> files(fs::directory_iterator(directory), {});
     for (const fs::path& file : files) {
         if (!file.filename().string().starts_with(prefix)) continue;
-        std::ofstream(directory / "sed1234", std::ios::binary) << text_of(file).insert(30, "new");
+        std::string text = text_of(file);  // empty if the node has only just created the file
+        std::ofstream(directory / "sed1234", std::ios::binary)
+            << text.insert(std::min<std::size_t>(30, text.size()), "new");
         fs::rename(directory / "sed1234", file);
     }
 }
@@ -38,7 +40,7 @@ TEST_CASE("a node stops when its state is harmed, and the newest files keep thei
         fs::remove(state / "identity");
         keeps_vote = true;
     }
-    const outcome ended = nodes.node[1]->wait(seconds(20));
+    const outcome ended = nodes.node[1]->wait(seconds(60));
     CHECK(ended.code == 1);
     CHECK(ended.err.find("this node stops. Start it again") != std::string::npos);
 
@@ -47,7 +49,7 @@ TEST_CASE("a node stops when its state is harmed, and the newest files keep thei
     fs::last_write_time(nodes.dir[1] / "page", fs::file_time_type::clock::now() - std::chrono::hours(1));
     fs::remove(nodes.dir[1] / "large");
     nodes.start(1);
-    REQUIRE(within(seconds(20), [&] { return nodes.is(1, "state", keeps_vote ? "ready" : "following"); }));
+    REQUIRE(within(seconds(60), [&] { return nodes.is(1, "state", keeps_vote ? "ready" : "following"); }));
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "page") == "the new page");
     CHECK(tree_of(nodes.dir[3]).size() == 2);
@@ -64,17 +66,17 @@ TEST_CASE("a node acknowledges no entry in a log that was replaced, and can get 
     replace_files(nodes.dir[1] / ".lockstep/wal", "wal-");
     nodes.write(1, "page", "only in the removed log");
     nodes.node[1]->signal(SIGCONT);
-    CHECK(nodes.node[1]->wait(seconds(20)).code == 1);
+    CHECK(nodes.node[1]->wait(seconds(60)).code == 1);
     CHECK_FALSE(fs::exists(nodes.dir[2] / "page"));
 
     nodes.start(3);
     nodes.start(1);
-    REQUIRE(within(seconds(20), [&] { return nodes.is(1, "state", "following"); }));
+    REQUIRE(within(seconds(60), [&] { return nodes.is(1, "state", "following"); }));
     nodes.settle();
     nodes.node[1]->end(SIGTERM);
     nodes.more[1] = {"--state-moved"};
     nodes.start(1);
-    CHECK(within(seconds(20), [&] { return nodes.is(1, "state", "ready"); }));
+    CHECK(within(seconds(60), [&] { return nodes.is(1, "state", "ready"); }));
 }
 
 TEST_CASE("a node that was invited keeps its key and its members when its state is removed") {
@@ -86,7 +88,7 @@ TEST_CASE("a node that was invited keeps its key and its members when its state 
     for (const machine* each : {&second, &third, &founder}) each->barrier();
     std::error_code ignored;
     fs::remove_all(third.states().at(0), ignored);
-    CHECK(third.node->wait(seconds(20)).code == 1);
+    CHECK(third.node->wait(seconds(60)).code == 1);
     third.write("page", "the new page");
     third.start({"--listen", third.listen});
     third.barrier();

@@ -7,6 +7,9 @@ namespace program_test {
 
 inline bool mentions(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
 
+/// A wildcard address. Its port must be free on every address, so it avoids those of free_address() and of the kernel.
+inline std::string wildcard_address() { return "0.0.0.0:" + std::to_string(20'000 + ::getpid() % 10'000); }
+
 struct machine {
     explicit machine(const scratch& s, const std::string& name = "machine")
         : host(s), home(std::filesystem::canonical(s.make(name))), dir(home / "shared") {

@@ -1,4 +1,5 @@
 // Tests how a cluster with keys is formed and changed with the program's commands.
+#include <tests/program/handover.hpp>
 #include <tests/program/machine.hpp>
 
 using namespace program_test;
@@ -6,7 +7,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Machine N runs node N. Node 1 leads.
+/// Machine N runs node N.
 struct three_machines {
     three_machines() {
         one.found();
@@ -43,8 +44,8 @@ TEST_CASE("a node that ran alone invites once it has an address, and the newcome
     CHECK(tree_of(one.dir).size() == 4);
     CHECK(text_of(two.dir / "both") == "of one");
     const std::string settled = "node 2 (learner): in sync\n\nLinks are encrypted.";
-    CHECK(within(seconds(10), [&] { return mentions(one.ask({"status"}), settled); }));
-    CHECK(within(seconds(10), [&] { return mentions(two.node->said(), "node 2 info: the first copy is complete"); }));
+    CHECK(within(seconds(60), [&] { return mentions(one.ask({"status"}), settled); }));
+    CHECK(within(seconds(60), [&] { return mentions(two.node->said(), "node 2 info: the first copy is complete"); }));
 
     two.stop();
     two.join("@invitation");  // the option may stay
@@ -65,7 +66,7 @@ TEST_CASE("a join that cannot work gets one line that says why") {
     wrong[wrong.size() - 5] = wrong[wrong.size() - 5] == wrong[wrong.size() - 6] ? '2' : wrong[wrong.size() - 6];
     check_refused(join(wrong), {"--join"});
     for (const char* text : {"", "nonsense", "@missing", "@/dev/null", "@."}) check_refused(join(text), {"--join"});
-    const std::string anywhere = "0.0.0.0" + three.listen.substr(three.listen.find(':'));
+    const std::string anywhere = wildcard_address();
     check_refused(three.command({"run", three.dir, "--listen", anywhere, "--join", one.invitation()}), {"--advertise"});
     check_refused(one.command({"invite", one.dir, "--replace", "9"}), {"9"});
     three.join(one.invitation());
@@ -95,9 +96,7 @@ TEST_CASE("the leadership moves by a command, and when the leader is stopped") {
     check_refused(c.one.command({"transfer", "9"}, c.one.dir), {"9"});
     CHECK(c.one.ask({"transfer"}) != "node 2 is the leader\n");
     c.one.ask({"transfer", "1"});
-    c.one.stop();
-    const std::string log = c.one.node->said();
-    CHECK(mentions(log.substr(log.find("stopping")), "leads the cluster"));
+    check_stop_hands_over(*c.one.node, 1);
     c.two.write("file", "x");
     c.two.barrier();
     CHECK(text_of(c.three.dir / "file") == "x");

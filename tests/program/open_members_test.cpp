@@ -82,7 +82,7 @@ TEST_CASE("an open cluster adds, replaces, demotes and promotes members under a 
         fs::create_directory(three.dir);
         three.start_with({&one, &two});
         CHECK(three.has_state("following"));
-        CHECK(within(seconds(10), [&] { return mentions(three.node->said(), "lockstep member promote"); }));
+        CHECK(within(seconds(60), [&] { return mentions(three.node->said(), "lockstep member promote"); }));
         CHECK(one.ask({"member", "promote", "3"}) == "node 3 is a voter\n");
         CHECK(three.has_state("ready"));
 

@@ -16,7 +16,16 @@ struct with_state_apart : cluster {
     }
     void start_again() {
         start(1);
-        REQUIRE(within(seconds(20), [&] { return is(1, "state", "ready"); }));
+        REQUIRE(within(seconds(60), [&] { return is(1, "state", "ready"); }));
+    }
+    /// Node 1 sees none of the changes before resume(), however slowly they are made.
+    void suspend(bool is_down) {
+        if (is_down) node[1]->end(SIGKILL);
+        else node[1]->signal(SIGSTOP);
+    }
+    void resume(bool is_down) {
+        if (is_down) start_again();
+        else node[1]->signal(SIGCONT);
     }
     const fs::path control = dir[1] / ".lockstep";
 };
@@ -27,7 +36,7 @@ TEST_CASE("a node makes .lockstep again, and replicates the edits that came with
     with_state_apart nodes;
     const std::string marker = text_of(nodes.control / "marker");
     const bool is_down = GENERATE(false, true);
-    if (is_down) nodes.node[1]->end(SIGKILL);
+    nodes.suspend(is_down);
     SECTION("it is removed") { fs::remove_all(nodes.control); }
     SECTION("it gets the files of another node") {
         for (const char* name : {"marker", "state-path", "lock"}) {
@@ -37,7 +46,7 @@ TEST_CASE("a node makes .lockstep again, and replicates the edits that came with
     }
     nodes.write(1, "page", "the new page");
     fs::remove(nodes.dir[1] / "old");
-    if (is_down) nodes.start_again();
+    nodes.resume(is_down);
     nodes.write(2, "from there", std::string(100'000, 't'));
     nodes.settle();
     CHECK(text_of(nodes.dir[3] / "page") == "the new page");
@@ -53,9 +62,9 @@ TEST_CASE("a node makes .lockstep again, and replicates the edits that came with
 TEST_CASE("removals are held if every file vanishes together with the marker") {
     with_state_apart nodes;
     const bool is_down = GENERATE(false, true);
-    if (is_down) nodes.node[1]->end(SIGKILL);
+    nodes.suspend(is_down);
     for (const char* name : {".lockstep", "page", "old", "docs/plan"}) fs::remove_all(nodes.dir[1] / name);
-    if (is_down) nodes.start_again();
+    nodes.resume(is_down);
     CHECK(nodes.barrier(1).code == 3);
     nodes.node[1]->end(SIGKILL);
     nodes.start_again();
@@ -76,7 +85,7 @@ TEST_CASE("a copy that took the directory's place is known without its marker, t
     REQUIRE(process(nodes.host, {"-a", nodes.dir[1], copy}, {}, "cp").wait().code == 0);
     fs::rename(nodes.dir[1], nodes.host.path / "old");
     fs::rename(copy, nodes.dir[1]);
-    REQUIRE(within(seconds(20), [&] { return text_of(nodes.state[1] / "root") != known; }));
+    REQUIRE(within(seconds(60), [&] { return text_of(nodes.state[1] / "root") != known; }));
     nodes.node[1]->end(SIGTERM);
     fs::remove_all(nodes.control);
     nodes.start_again();

@@ -153,6 +153,6 @@ TEST_CASE("a node of an open cluster does not start without its --id on an addre
     m.start({"--id", "1", "--listen", m.listen});
     m.barrier();
     m.stop();
-    check_refused(m.command({"run", m.dir, "--listen", "0.0.0.0" + m.listen.substr(m.listen.find(':'))}), {"--id"});
+    check_refused(m.command({"run", m.dir, "--listen", wildcard_address()}), {"--id"});
     CHECK(m.states().empty());
 }
