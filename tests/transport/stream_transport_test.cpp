@@ -520,7 +520,7 @@ TEST_CASE("every refusal reports its reason") {
     CHECK(refusal(hello_of(0, 1)) == framing::refusal_reason::unknown_node);
     CHECK(refusal(hello_of(2, 1, 1)) == framing::refusal_reason::protocol);
     CHECK(refusal(hello_of(2, 1, 3)) == framing::refusal_reason::protocol);
-    CHECK(refusal(hello_of(2, 1, 2, channel(2))) == framing::refusal_reason::unknown_channel);
+    CHECK(refusal(hello_of(2, 1, 2, channel(3))) == framing::refusal_reason::unknown_channel);
     CHECK(a.hellos.empty());
     CHECK(a.link.counters().rejected == 7);
 }

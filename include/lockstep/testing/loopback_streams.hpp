@@ -75,7 +75,8 @@ private:
         std::array<end, 2> ends;
         bool cut = false;
         bool stranded = false;
-        bool awake = false;  ///< a call of move() is posted for this connection
+        bool awake = false;    ///< a call of move() is posted for this connection
+        std::size_t turn = 0;  ///< the end that receives first in the next move()
     };
 
     void cut(const connection_ptr& c) {
@@ -105,13 +106,13 @@ private:
         });
     }
 
-    /// Transfers data, and completes at most one read or write. Reads come first, so that a busy writer does not
-    /// delay them.
+    /// Transfers data, and completes at most one read or write. The two directions take turns. In each, reads come
+    /// first, so that a busy writer does not delay them.
     void move(const connection_ptr& c) {
-        for (std::size_t i = 0; i < 2; ++i)
-            if (finish_read(c, c->ends[i], c->ends[1 - i])) return;
-        for (std::size_t i = 0; i < 2; ++i)
-            if (finish_write(c, c->ends[i], c->ends[1 - i])) return;
+        for (const std::size_t to : {c->turn, 1 - c->turn}) {
+            c->turn = 1 - to;
+            if (finish_read(c, c->ends[to], c->ends[1 - to]) || finish_write(c, c->ends[1 - to], c->ends[to])) return;
+        }
     }
 
     bool finish_write(const connection_ptr& c, end& from, end& to) {

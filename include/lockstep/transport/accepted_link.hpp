@@ -1,13 +1,14 @@
-// One accepted connection. This node receives a peer's frames or a newcomer's join request on it, and sends only
-// answers and pongs.
+// One accepted connection: of a peer, of a newcomer with a join request, or of a stranger.
 #pragma once
 
 #include <lockstep/transport/admission.hpp>
+#include <lockstep/transport/conversation.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/hub.hpp>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -30,7 +31,7 @@ public:
         typename framed_stream<Stream>::callbacks c;
         c.received = guarded([](accepted_link& l, std::size_t bytes) {
             l.hub_->count_received(l.channel_, bytes);
-            l.heard_at_ = l.hub_->runtime.now();
+            if (l.talk_) l.talk_->received();
         });
         c.arrived = guarded([](accepted_link& l, frame f) { l.arrived(std::move(f)); });
         c.written = guarded([](accepted_link& l, std::size_t bytes) { l.written(bytes); });
@@ -40,13 +41,15 @@ public:
     }
 
     bool is_idle() const { return !connection_->has_received(); }
-    /// Precondition: the handshake has passed.
+    // Precondition of these two: the handshake has passed.
+    conversation<Runtime, Stream>& talk() { return *talk_; }
     bool is_admitted() const { return still_admitted(hub_->peers, peer_, key_); }
 
     /// Closes the connection without notifying the acceptor. The caller must then release this link.
     void close() {
         timer_.stop();
         connection_->close();
+        if (talk_) talk_->end();
     }
 
 private:
@@ -66,12 +69,8 @@ private:
     }
 
     void arrived(frame f) {
-        if (state_ == state::up && f.type == frame_type::data) {
-            ++hub_->counters.frames_received;
-            hub_->callbacks.frame(peer_.node, channel_, std::move(f.payload));
-        } else if (state_ == state::up && f.type == frame_type::ping) {
-            pong_owed_ = true;
-            send_pong();
+        if (state_ == state::up) {
+            if (!talk_->arrived(std::move(f))) broken(errc::corrupt);
         } else if (state_ == state::greeting && f.type == frame_type::hello) {
             handle_hello(f.payload);
         } else if (state_ == state::greeting && f.type == frame_type::join_request) {
@@ -92,8 +91,8 @@ private:
             if (rejected->answer.reason == refusal_reason::wrong_cluster) hub_->another_cluster(m->from.node);
             return;
         }
-        if (m->on == channel::bulk && !from_owner->has_control_from(m->from)) {
-            // A bulk connection arrived before the control connection. This is normal after this node restarts: the
+        if (m->on != channel::control && !from_owner->has_control_from(m->from)) {
+            // This connection came before the one for control. That is normal after this node restarts: the
             // peer has not yet noticed that its control connection broke. Close without a report; the peer will retry.
             ++hub_->counters.rejected;
             return end();
@@ -105,12 +104,12 @@ private:
         batch b;
         b.add(frame_type::welcome, encode(welcome_message{protocol_version, hub_->self}));
         connection_->write(std::move(b));
-        from_owner->identified(this->shared_from_this(), m->from, channel_);
-        check_alive();
+        timer_.stop();
+        talk_.emplace(*hub_, connection_, hub_->ends(peer_, channel_, /*is_dialled=*/false),
+                      guarded([](accepted_link& l) { l.end(); }));
         ++hub_->counters.connects;
-        if (channel_ == channel::bulk) return;
-        hub_->reachable(peer_.node);
-        hub_->callbacks.connected(m->from);
+        if (from_owner->identified(this->shared_from_this(), peer_, channel_)) hub_->callbacks.interrupted(peer_.node);
+        if (!hub_->stopped && !connection_->closed()) hub_->opened(talk_->ends());
     }
 
     void handle_join(shared_bytes request) {
@@ -141,29 +140,14 @@ private:
         connection_->write(std::move(b));
     }
 
-    void send_pong() {
-        if (!pong_owed_ || connection_->writing()) return;
-        pong_owed_ = false;
-        batch b;
-        b.add(frame_type::pong);
-        connection_->write(std::move(b));
-    }
-
     void written(std::size_t bytes) {
         hub_->count_sent(channel_, bytes);
-        if (state_ != state::parting) send_pong();
-        else if (!connection_->writing()) end();
+        if (talk_) talk_->written(bytes);
+        else if (state_ == state::parting && !connection_->writing()) end();
     }
 
     void end_after(duration time) {
         timer_.set(hub_->runtime.now() + time, guarded([](accepted_link& l) { l.end(); }));
-    }
-
-    /// Closes the connection if the peer has sent nothing, not even pings, for too long.
-    void check_alive() {
-        const time_point until = heard_at_ + hub_->options.silence_max;
-        if (until <= hub_->runtime.now()) return end();
-        timer_.set(until, guarded([](accepted_link& l) { l.check_alive(); }));
     }
 
     void broken(error_code error) {
@@ -178,6 +162,7 @@ private:
     void end() {
         close();
         if (const auto from_owner = owner_.lock()) from_owner->gone(*this);
+        if (talk_) hub_->broke(talk_->ends());
     }
 
     std::shared_ptr<hub<Runtime>> hub_;
@@ -188,8 +173,7 @@ private:
     hello peer_;                          ///< its node is no_node before the handshake
     public_key key_;                      ///< the key that the dialler has proven; empty on a clear connection
     channel channel_ = channel::control;  ///< traffic before the handshake is counted as control traffic
-    time_point heard_at_{};
-    bool pong_owed_ = false;
+    std::optional<conversation<Runtime, Stream>> talk_;
 };
 
 }  // namespace lockstep::framing

@@ -28,23 +28,34 @@ public:
         if (strangers_.size() > hub_->options.strangers_max) close_a_stranger();
     }
 
-    /// Whether `who` has the disk id that the peer sent on its latest control connection. If not, a bulk connection is
-    /// refused: the peer may have restarted with a new disk, and its data must not be attributed to the old disk.
+    /// Whether `who` has the disk id that the peer sent on its latest control connection. If not, its other connections
+    /// are refused: the peer may have restarted with a new disk, and its data must not be attributed to the old disk.
     bool has_control_from(const hello& who) const {
         const auto known = control_disks_.find(who.node);
         return known != control_disks_.end() && known->second == who.disk;
     }
 
     /// Registers a connection that passed its handshake. It replaces any older connection of the same peer and channel,
-    /// which must have broken unnoticed. If the peer has a new disk id, its old bulk connection is closed too.
-    void identified(std::shared_ptr<link> l, const hello& who, channel on) {
+    /// which must have broken unnoticed. If the peer has a new disk id, all its old connections are closed. Returns
+    /// whether a bulk connection was closed.
+    bool identified(std::shared_ptr<link> l, const hello& who, channel on) {
         std::erase(strangers_, l);
         if (hub_->peers.admits_guests && control_disks_.size() >= hub_->peers.peers.size() + guests_max)
             peers_changed();
+        const bool has_new_disk = on == channel::control && !has_control_from(who);
+        const bool ends_bulk = (on == channel::bulk || has_new_disk) && members_.contains({who.node, channel::bulk});
         replace({who.node, on}, std::move(l));
-        if (on == channel::bulk) return;
-        if (!has_control_from(who)) replace({who.node, channel::bulk}, nullptr);
-        control_disks_[who.node] = who.disk;
+        if (has_new_disk) {
+            for (const channel other : {channel::bulk, channel::urgent}) replace({who.node, other}, nullptr);
+            control_disks_[who.node] = who.disk;
+        }
+        return ends_bulk;
+    }
+
+    /// The connection that the peer has dialled for this channel, or null.
+    conversation<Runtime, Stream>* find(node_id peer, channel on) const {
+        const auto found = members_.find({peer, on});
+        return found == members_.end() ? nullptr : &found->second->talk();
     }
 
     void gone(const link& l) {
@@ -58,7 +69,8 @@ public:
         for (const auto& [from, l] : members_)
             if (!l->is_admitted()) barred.push_back(from);
         for (const way& from : barred) replace(from, nullptr);
-        std::erase_if(control_disks_, [&](const auto& d) { return find_peer(hub_->peers, d.first) == nullptr; });
+        for (auto* disks : {&control_disks_, &hub_->disks})
+            std::erase_if(*disks, [&](const auto& d) { return find_peer(hub_->peers, d.first) == nullptr; });
     }
 
     void stop() {

@@ -1,13 +1,12 @@
-// The connection to one peer on one channel, which this node dials and redials. It sends frames and receives only
-// handshake answers and pongs. The peer's frames arrive on the connection that the peer dialled.
+// The connection to one peer on one channel, which this node dials and redials.
 #pragma once
 
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/admission.hpp>
+#include <lockstep/transport/conversation.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/hub.hpp>
-#include <lockstep/transport/send_queue.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -22,29 +21,34 @@ class dialled_link : public std::enable_shared_from_this<dialled_link<Runtime, B
 public:
     using stream = typename ByteStreams::stream;
 
-    /// `control` is the control link to the same peer if this is the bulk link, else nullptr.
+    /// `control` is the control link to the same peer, or nullptr for that link itself.
     dialled_link(std::shared_ptr<hub<Runtime>> h, ByteStreams& streams, peer_address peer,
-                 std::shared_ptr<dialled_link> control = nullptr)
+                 channel on = channel::control, std::shared_ptr<dialled_link> control = nullptr)
         : hub_(std::move(h)), streams_(streams), peer_(std::move(peer)), keyed_(hub_->peers.keyed),
-          control_(std::move(control)), channel_(control_ ? channel::bulk : channel::control), timer_(hub_->runtime),
-          back_off_(hub_->options.back_off_min),
-          queue_(control_ ? hub_->options.bulk_queue_bytes_max : hub_->options.queue_bytes_max,
-                 hub_->options.queue_frames_max) {}
+          control_(std::move(control)), channel_(on), timer_(hub_->runtime), back_off_(hub_->options.back_off_min) {}
 
     bool is_up() const noexcept { return state_ == state::up; }
-    std::size_t queued_bytes() const noexcept { return queue_.bytes(); }
+    /// Null unless is_up().
+    conversation<Runtime, stream>* talk() const noexcept { return talk_.get(); }
+    /// Why the last attempt or connection ended.
+    std::string last_failure() const { return peer_.address.empty() ? "its address is not known" : last_failure_; }
 
-    /// Dials the peer, and redials whenever the connection breaks.
+    /// Dials the peer, and redials whenever the connection breaks. Does nothing a second time.
     void start() {
-        wanted_ = true;
-        set_timer(hub_->runtime.now(), [](dialled_link& l) { l.dial(); });
+        if (!std::exchange(wanted_, true)) dial_now();
+    }
+    /// Ends what start() began.
+    void suspend() {
+        stop();
+        state_ = state::waiting;
+        wanted_ = false;
     }
 
     /// The peer is known to be reachable: dials now instead of waiting for the next attempt.
     void dial_now() {
         if (state_ != state::waiting || !wanted_) return;
         back_off_ = hub_->options.back_off_min;
-        start();
+        set_timer(hub_->runtime.now(), [](dialled_link& l) { l.dial(); });
     }
 
     /// Takes the peer's entry in the hub's new list. If the connection does not fit it, dials again at once.
@@ -53,24 +57,10 @@ public:
             peer.address == peer_.address && keyed_ == hub_->peers.keyed && (!keyed_ || peer.key == peer_.key);
         peer_ = peer;
         keyed_ = hub_->peers.keyed;
-        if (same_end && (!is_up() || log_format_ >= hub_->peers.log_format_min)) return;
+        if (same_end && (!is_up() || talk_->ends().peer.log_format >= hub_->peers.log_format_min)) return;
         stop();
         state_ = state::waiting;
         dial_now();
-    }
-
-    /// Queues a frame. Returns false if there is no connection or no room. The bulk channel connects on demand: its
-    /// first frame is refused, and starts the connection.
-    bool send(shared_bytes payload) {
-        if (payload.size() > hub_->options.frame_bytes_max) return drop();
-        if (!is_up()) {
-            queue_.refuse();
-            if (state_ == state::waiting && !wanted_) start();
-            return drop();
-        }
-        if (!queue_.push(std::move(payload))) return drop();
-        write_queued();
-        return true;
     }
 
     void stop() {
@@ -96,23 +86,16 @@ private:
         timer_.set(at, guarded(f));
     }
 
-    bool drop() {
-        ++hub_->counters.frames_dropped;
-        return false;
-    }
-
     // --- connecting ---
 
     void dial() {
-        // The bulk link connects only after the control link, which identifies this node and shows that the peer is
-        // reachable. Until then the bulk link waits, without a timer, for a call to dial_now().
+        // The other links connect only after the control link, which identifies this node and shows that the peer is
+        // reachable. Until then they wait, without a timer, for a call to dial_now().
         if (control_ && !control_->is_up()) return;
         if (peer_.address.empty()) return;
         state_ = state::connecting;
         ++attempt_;
-        // The timeout includes the handshake. If connect() succeeds after the timeout, guarded() drops the stream,
-        // which closes it.
-        set_timer(hub_->runtime.now() + hub_->options.handshake_timeout, [](dialled_link& l) { l.retry(); });
+        limit_time();  // if connect() succeeds later, guarded() drops the stream, which closes it
         auto done = guarded([](dialled_link& l, result<std::shared_ptr<stream>> connected) {
             if (connected) l.check_key(std::move(*connected));
             else l.connect_failed(connected.error());
@@ -122,9 +105,14 @@ private:
         else give_up("this cluster has keys, and this program was built without encryption");
     }
 
+    void limit_time() {
+        set_timer(hub_->runtime.now() + hub_->options.handshake_timeout,
+                  [](dialled_link& l) { l.retry("its address does not answer"); });
+    }
+
     /// If the peer is down or unreachable, just retries. Reports errors that the operator must fix.
     void connect_failed(error_code error) {
-        retry();
+        retry(error.message());
         const bool no_tls = keyed_ && (error == errc::end_of_stream || error == errc::corrupt);
         handshakes_failed_ = no_tls ? handshakes_failed_ + 1 : 0;
         if (handshakes_failed_ >= handshakes_failed_max) hub_->problem(describe_no_tls(peer_));
@@ -145,11 +133,19 @@ private:
 
     void send_hello(std::shared_ptr<stream> connected) {
         state_ = state::greeting;
+        greeted_at_ = hub_->runtime.now();
+        limit_time();
         connection_ = std::make_shared<framed_stream<stream>>(std::move(connected), handshake_bytes_max);
         typename framed_stream<stream>::callbacks c;
-        c.received = guarded([](dialled_link& l, std::size_t bytes) { l.hub_->count_received(l.channel_, bytes); });
+        c.received = guarded([](dialled_link& l, std::size_t bytes) {
+            l.hub_->count_received(l.channel_, bytes);
+            if (l.talk_) l.talk_->received();
+        });
         c.arrived = guarded([](dialled_link& l, frame f) { l.arrived(std::move(f)); });
-        c.written = guarded([](dialled_link& l, std::size_t bytes) { l.written(bytes); });
+        c.written = guarded([](dialled_link& l, std::size_t bytes) {
+            l.hub_->count_sent(l.channel_, bytes);
+            if (const auto talk = l.talk_) talk->written(bytes);
+        });
         c.broken = guarded([](dialled_link& l, error_code error) { l.broken(error); });
         connection_->start(std::move(c));
         batch b;
@@ -158,9 +154,9 @@ private:
     }
 
     void arrived(frame f) {
-        if (state_ == state::up && f.type == frame_type::pong && ping_unanswered_) {
-            ping_unanswered_ = false;
-            set_timer(std::max(ping_due_, hub_->runtime.now()), [](dialled_link& l) { l.check_alive(); });
+        if (const auto talk = talk_) {
+            if (f.type == frame_type::data && is_of_former_disk()) broken(errc::connection_lost);
+            else if (!talk->arrived(std::move(f))) malformed();
         } else if (state_ == state::greeting && f.type == frame_type::welcome) {
             handle_welcome(f.payload);
         } else if (state_ == state::greeting && f.type == frame_type::refusal) {
@@ -168,6 +164,12 @@ private:
         } else {
             malformed();
         }
+    }
+
+    /// Whether the peer has connected with another disk since. Frames of the former one must not count for it.
+    bool is_of_former_disk() const {
+        const auto known = hub_->disks.find(peer_.node);
+        return talk_->ends().is_two_way && (known == hub_->disks.end() || known->second != talk_->ends().peer.disk);
     }
 
     void handle_welcome(const shared_bytes& payload) {
@@ -193,7 +195,7 @@ private:
     void refuse(const refusal_message& why) {
         if (hub_->callbacks.removed && proves_removal(why, hub_->self, peer_.node, keyed_)) {
             ++hub_->counters.rejected;
-            retry();
+            retry("it says that this node was removed");
             return hub_->callbacks.removed(peer_.node);
         }
         give_up(describe(why, hub_->self, peer_));
@@ -203,66 +205,20 @@ private:
     /// Ends this attempt because one end does not admit the other.
     void give_up(std::string problem) {
         ++hub_->counters.rejected;
-        retry();
+        retry(problem);
         hub_->problem(std::move(problem));
     }
 
     void up(const hello& from) {
         state_ = state::up;
-        log_format_ = from.log_format;
         back_off_ = hub_->options.back_off_min;
-        ping_unanswered_ = ping_owed_ = false;
-        set_timer(hub_->runtime.now() + hub_->options.ping_interval, [](dialled_link& l) { l.check_alive(); });
+        timer_.stop();
+        const link_ends ends = hub_->ends(from, channel_, /*is_dialled=*/true);
+        talk_ = std::make_shared<conversation<Runtime, stream>>(
+            *hub_, connection_, ends, guarded([](dialled_link& l) { l.broken(errc::timed_out); }));
+        talk_->add_sample(hub_->runtime.now() - greeted_at_);
         ++hub_->counters.connects;
-        if (channel_ == channel::bulk) return tell_drained();
-        hub_->control_up(peer_.node);
-        hub_->callbacks.connected(from);
-    }
-
-    // --- connected ---
-
-    /// Writes queued frames. Only one write is in progress at a time; later frames are collected for the next one.
-    void write_queued() {
-        if (connection_->writing()) return;
-        batch b;
-        if (std::exchange(ping_owed_, false)) b.add(frame_type::ping);
-        while (!queue_.empty() && b.bytes() < hub_->options.write_bytes) {
-            b.add(frame_type::data, queue_.pop());
-            ++hub_->counters.frames_sent;
-        }
-        if (!b.empty()) connection_->write(std::move(b));
-    }
-
-    void written(std::size_t bytes) {
-        hub_->count_sent(channel_, bytes);
-        if (state_ != state::up) return;
-        // A ping queues behind the data being written, so on a slow link the pong may come too late. Therefore a large
-        // completed write also counts as a sign of life: with a dead peer, the socket buffers would soon be full.
-        if (bytes >= progress_bytes) silent_since_ = hub_->runtime.now();
-        if (connection_->writing()) return;
-        queue_.written();
-        write_queued();
-        tell_drained();
-    }
-
-    void tell_drained() {
-        if (channel_ == channel::bulk && queue_.take_drained()) hub_->callbacks.drained(peer_.node);
-    }
-
-    /// Sends pings, and closes the connection if no pong arrives. A peer that lost power does not
-    /// close its connections.
-    void check_alive() {
-        const auto& o = hub_->options;
-        const time_point now = hub_->runtime.now();
-        if (!ping_unanswered_) {
-            ping_unanswered_ = ping_owed_ = true;
-            ping_due_ = now + o.ping_interval;
-            silent_since_ = now;
-            write_queued();
-        } else if (silent_since_ + o.silence_max <= now) {
-            return broken(errc::timed_out);
-        }
-        set_timer(silent_since_ + o.silence_max, [](dialled_link& l) { l.check_alive(); });
+        hub_->opened(ends);
     }
 
     // --- connection failures ---
@@ -270,18 +226,19 @@ private:
     void malformed() { broken(errc::corrupt); }
 
     void broken(error_code error) {
-        const bool was_up = is_up();
+        const auto ended = talk_;
         const bool foreign = is_malformed(error);
         if (foreign) ++hub_->counters.malformed;
-        retry();
+        retry(error == errc::timed_out ? "it has stopped answering" : "the connection has ended");
         if (foreign)
             hub_->problem("invalid answer from node " + std::to_string(peer_.node.value) + " at " + peer_.address +
                           ": " + error.message() + ". Is another program listening there?");
-        if (was_up && channel_ == channel::control && !hub_->stopped) hub_->callbacks.disconnected(peer_.node);
+        if (ended && !hub_->stopped) hub_->broke(ended->ends());
     }
 
     /// Closes the connection, if any, and dials again after a delay.
-    void retry() {
+    void retry(std::string why) {
+        last_failure_ = std::move(why);
         drop_connection();
         state_ = state::waiting;
         ++attempt_;
@@ -293,10 +250,9 @@ private:
 
     void drop_connection() {
         if (const auto old = std::exchange(connection_, nullptr)) old->close();
-        hub_->counters.frames_dropped += queue_.clear();
+        if (const auto old = std::exchange(talk_, nullptr)) old->end();
     }
 
-    static constexpr std::size_t progress_bytes = 64 * 1024;
     /// A peer that stops can end one TLS handshake. This many failures in a row are reported.
     static constexpr std::size_t handshakes_failed_max = 3;
 
@@ -310,17 +266,12 @@ private:
     duration back_off_;
     state state_ = state::waiting;
     bool wanted_ = false;
-    std::uint8_t log_format_ = first_log_format;  ///< from the peer's welcome
     std::size_t handshakes_failed_ = 0;
     std::uint64_t attempt_ = 0;  ///< callbacks of earlier attempts are ignored
     std::shared_ptr<framed_stream<stream>> connection_;
-
-    send_queue queue_;
-
-    time_point ping_due_{};
-    time_point silent_since_{};
-    bool ping_owed_ = false;  ///< the next write includes a ping
-    bool ping_unanswered_ = false;
+    std::shared_ptr<conversation<Runtime, stream>> talk_;  ///< shared, since it may end in one of its own calls
+    time_point greeted_at_{};
+    std::string last_failure_ = "it has not answered yet";
 };
 
 }  // namespace lockstep::framing

@@ -71,6 +71,8 @@ public:
     LOCKSTEP_DECL void filled(std::size_t count);
     /// Returns the next frame if it is complete. Errors: corrupt, too_large, newer_format.
     LOCKSTEP_DECL result<std::optional<frame>> next();
+    /// Whether the header of a frame has arrived, and its payload has not.
+    bool is_within_frame() const noexcept { return in_frame_; }
     /// After an error: whether the invalid header is the start of a TLS handshake.
     bool met_tls() const noexcept { return starts_like_tls(header_); }
 

@@ -46,6 +46,7 @@ public:
     void set_payload_max(std::size_t bytes) noexcept { reader_.set_payload_max(bytes); }
     bool writing() const noexcept { return writing_; }
     bool closed() const noexcept { return stream_ == nullptr; }
+    bool is_within_frame() const noexcept { return reader_.is_within_frame(); }
     /// After `broken`: whether the other end began a TLS handshake, which this stream does not speak.
     bool met_tls() const noexcept { return reader_.met_tls(); }
     /// The key that the other end has proven; empty on a clear stream. Precondition: not closed(), and a frame arrived.

@@ -6,10 +6,19 @@
 #include <lockstep/transport/options.hpp>
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
 namespace lockstep::framing {
+
+/// Who is at the other end of a connection that has passed its handshake.
+struct link_ends {
+    hello peer;
+    channel on = channel::control;
+    bool is_dialled = false;  ///< by this node
+    bool is_two_way = false;
+};
 
 /// All connections share ownership of the hub, so it outlives their callbacks. After `stopped` is set, no callback of
 /// the transport is called.
@@ -23,11 +32,21 @@ struct hub {
     peer_list peers;
     transport_callbacks callbacks;
     transport_counters counters;
-    /// Called when a peer has connected to this node, so the peer can be dialled now.
-    unique_function<void(node_id)> reachable;
-    /// Called when the control connection to a peer is up, so the bulk connection can be dialled.
-    unique_function<void(node_id)> control_up;
+    /// Called when a connection has passed its handshake, and when such a connection has broken.
+    unique_function<void(const link_ends&)> opened, broke;
+    /// The disk of each peer, as `connected` last reported it.
+    std::map<node_id, disk_id> disks;
+    /// The peers for which a bulk frame was refused, and `drained` is owed.
+    std::set<node_id> refused;
     bool stopped = false;
+
+    link_ends ends(const hello& peer, channel on, bool is_dialled) const {
+        return {peer, on, is_dialled, self.log_format >= two_way_log_format && peer.log_format >= two_way_log_format};
+    }
+
+    void drained(node_id peer) {
+        if (!stopped && refused.erase(peer) != 0) callbacks.drained(peer);
+    }
 
     void count_sent(channel on, std::size_t bytes) {
         counters.bytes_sent += bytes;

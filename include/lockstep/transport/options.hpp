@@ -12,18 +12,16 @@ struct stream_transport_options {
     /// delay is random, between 50% and 100% of the back-off.
     duration back_off_min = std::chrono::milliseconds(25);
     duration back_off_max = std::chrono::seconds(1);
-    /// Time limit for an outgoing connection including its handshake, and for the handshake of an incoming one.
+    /// Time limit to make a connection, and then again for its handshake.
     duration handshake_timeout = std::chrono::seconds(4);
     /// How long a newcomer's connection waits for the answer to its join request.
     duration join_timeout = std::chrono::seconds(15);
-    /// Interval between pings on connections that this node dialled.
     duration ping_interval = std::chrono::seconds(1);
-    /// An outgoing connection is closed if a ping stays unanswered for this long. An incoming connection is closed if
-    /// no data arrives for this long.
+    /// A connection is closed if no byte arrives for this long and two round trips.
     duration silence_max = std::chrono::seconds(5);
 
     std::size_t frame_bytes_max = 65u << 20;  ///< longer frames are not sent, and close the connection if received
-    std::size_t queue_bytes_max = 96u << 20;  ///< send queue limit per peer on the control channel
+    std::size_t queue_bytes_max = 96u << 20;  ///< send queue limit per peer and channel, except bulk
     /// Send queue limit per peer on the bulk channel. A longer frame is accepted if the queue is empty.
     std::size_t bulk_queue_bytes_max = 8u << 20;
     std::size_t queue_frames_max = 8192;  ///< per peer and channel

@@ -1,5 +1,6 @@
 // A `transport` over any `byte_streams`, with framing, handshake, reconnection, keep-alive and bounded queues. Each
-// node dials every peer, and sends on the connections that it dialled, one per channel.
+// node dials every peer, and sends on the connections that it dialled, one per channel. Where it has none, it
+// sends on the one that the peer dialled.
 #pragma once
 
 #include <lockstep/concepts/byte_streams.hpp>
@@ -12,6 +13,7 @@
 #include <lockstep/transport/join_call.hpp>
 #include <lockstep/transport/options.hpp>
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -21,7 +23,7 @@
 
 namespace lockstep {
 
-/// Models `transport` and `changes_peers`, and over `secure_streams` also `carries_joins`
+/// Models `transport`, `measures_links` and `changes_peers`, and over `secure_streams` also `carries_joins`
 /// (docs/concepts/transport.md). Wire format: docs/formats/frames.md.
 ///
 /// Threads: all calls and callbacks run on the event loop. Lifetime: `rt` and `streams` must outlive the transport. It
@@ -55,10 +57,8 @@ public:
         hub_->self = self;
         hub_->callbacks = completed(std::move(callbacks));
         // Capturing `this` is safe: these callbacks never run after stop(), which the destructor calls.
-        hub_->reachable = [this](node_id peer) {
-            if (const auto l = links_.find({peer, channel::control}); l != links_.end()) l->second->dial_now();
-        };
-        hub_->control_up = [this](node_id peer) { links_.at({peer, channel::bulk})->dial_now(); };
+        hub_->opened = [this](const framing::link_ends& ends) { opened(ends); };
+        hub_->broke = [this](const framing::link_ends& ends) { broke(ends); };
         acceptor_ = std::move(accepts);
         add_links();
         return {};
@@ -71,8 +71,11 @@ public:
         hub_->peers = std::move(list);
         peers_set_ = true;
         if (!acceptor_ || hub_->stopped) return;
+        const std::vector<framing::link_ends> before = routes();
         acceptor_->peers_changed();
         update_links();
+        for (const framing::link_ends& ends : before)
+            if (!find(ends.peer.node, ends.on, ends.is_dialled)) tell_lost_later(ends);
         add_links();
     }
 
@@ -99,23 +102,44 @@ public:
     void set_cluster(cluster_id cluster) { hub_->self.cluster = cluster; }
 
     /// Queues a frame for a peer. Returns false and counts the frame as dropped if the peer is unknown or not
-    /// connected, if the queue is full, or if the frame is longer than frame_bytes_max. The first frame on the bulk
-    /// channel is also dropped: it only starts the connection. Complexity: O(log peers); the frame is not copied.
+    /// connected, if the queue is full, or if the frame is longer than frame_bytes_max. With an older peer, the first
+    /// frame on the bulk channel only starts the connection. Complexity: O(log peers); the frame is not copied.
     bool send(node_id to, channel on, shared_bytes frame) {
-        const auto l = links_.find({to, on});
-        if (l != links_.end()) return l->second->send(std::move(frame));
+        if (frame.size() <= hub_->options.frame_bytes_max) {
+            if (on == channel::urgent && !route(to, on)) on = channel::control;
+            if (conversation* const talk = route(to, on); talk && talk->send(std::move(frame))) return true;
+            if (const auto l = links_.find({to, on}); on == channel::bulk && l != links_.end()) {
+                hub_->refused.insert(to);
+                l->second->start();
+            }
+        }
         ++hub_->counters.frames_dropped;
         return false;
     }
 
     /// Bytes that send() accepted and that are not written yet.
     std::size_t queued_bytes(node_id to, channel on) const {
-        const auto l = links_.find({to, on});
-        return l == links_.end() ? 0 : l->second->queued_bytes();
+        const conversation* const talk = route(to, on);
+        return talk ? talk->queued_bytes() : 0;
     }
-    bool is_connected(node_id to, channel on) const {
-        const auto l = links_.find({to, on});
-        return l != links_.end() && l->second->is_up();
+    bool is_connected(node_id to, channel on) const { return route(to, on) != nullptr; }
+
+    duration round_trip(node_id peer) const {
+        // The pings on the other channels wait behind data.
+        const conversation* talk = route(peer, channel::urgent);
+        if (!talk || talk->round_trip() == duration::zero()) talk = route(peer, channel::control);
+        return talk ? talk->round_trip() : duration::zero();
+    }
+    time_point arriving_at(node_id peer, channel on) const {
+        time_point last{};
+        for (const bool is_dialled : {true, false})
+            if (const conversation* talk = find(peer, on, is_dialled)) last = std::max(last, talk->arriving_at());
+        return last;
+    }
+    std::string why_unconnected(node_id peer) const {
+        if (is_connected(peer, channel::control)) return {};
+        const auto l = links_.find({peer, channel::control});
+        return l == links_.end() ? "it is not a peer of this node" : l->second->last_failure();
     }
     transport_counters counters() const { return hub_->counters; }
 
@@ -135,17 +159,76 @@ private:
     using link = framing::dialled_link<Runtime, ByteStreams>;
     using acceptor = framing::acceptor<Runtime, stream>;
     using join_call = framing::join_call<Runtime, ByteStreams>;
+    using conversation = framing::conversation<Runtime, stream>;
     using way = std::pair<node_id, channel>;
+
+    conversation* find(node_id peer, channel on, bool is_dialled) const {
+        const auto l = links_.find({peer, on});
+        if (l == links_.end()) return nullptr;  // nothing is sent to a guest
+        return is_dialled ? l->second->talk() : acceptor_->find(peer, on);
+    }
+
+    /// The connection that carries frames to the peer now, or null.
+    conversation* route(node_id peer, channel on) const {
+        if (conversation* const dialled = find(peer, on, /*is_dialled=*/true)) return dialled;
+        conversation* const accepted = find(peer, on, /*is_dialled=*/false);
+        return accepted && accepted->sends() ? accepted : nullptr;
+    }
+    std::vector<framing::link_ends> routes() const {
+        std::vector<framing::link_ends> all;
+        for (const auto& [to, l] : links_)
+            if (const conversation* talk = route(to.first, to.second)) all.push_back(talk->ends());
+        return all;
+    }
+
+    void opened(const framing::link_ends& ends) {
+        const node_id peer = ends.peer.node;
+        if (ends.on == channel::bulk && route(peer, ends.on)) hub_->drained(peer);
+        if (ends.on != channel::control) return;
+        hub_->disks[peer] = ends.peer.disk;
+        if (links_.contains({peer, channel::control})) dial_after(ends);
+        hub_->callbacks.connected(ends.peer);
+    }
+
+    void dial_after(const framing::link_ends& control) {
+        const auto link_for = [&](channel on) -> link& { return *links_.at({control.peer.node, on}); };
+        if (!control.is_dialled) return link_for(channel::control).dial_now();
+        if (!control.is_two_way) link_for(channel::urgent).suspend();
+        for (const channel on : {channel::urgent, channel::bulk}) {
+            // Bulk does not wait for its first frame, since the peer may be unable to dial when it has one.
+            if (control.is_two_way) link_for(on).start();
+            link_for(on).dial_now();
+        }
+    }
+
+    void broke(const framing::link_ends& ends) {
+        const bool was_route = ends.is_dialled || (ends.is_two_way && links_.contains({ends.peer.node, ends.on}) &&
+                                                   !find(ends.peer.node, ends.on, /*is_dialled=*/true));
+        if (was_route || ends.on == channel::bulk) tell_lost(ends.peer.node, ends.on);
+    }
+
+    /// Reports that frames may be lost, and then that another connection takes over, if one does.
+    void tell_lost(node_id peer, channel on) {
+        if (on == channel::urgent) return;
+        const auto h = hub_;  // a callback may destroy the transport
+        (on == channel::bulk ? h->callbacks.interrupted : h->callbacks.disconnected)(peer);
+        const conversation* const other = h->stopped ? nullptr : route(peer, on);
+        if (other) opened(framing::link_ends(other->ends()));
+    }
+
+    /// No callback may run inside a call.
+    void tell_lost_later(const framing::link_ends& ends) {
+        hub_->runtime.post([this, weak = std::weak_ptr<hub>(hub_), peer = ends.peer.node, on = ends.on] {
+            if (const auto h = weak.lock(); h && !h->stopped) tell_lost(peer, on);
+        });
+    }
 
     void update_links() {
         for (auto at = links_.begin(); at != links_.end();) {
-            const auto [node, on] = at->first;
-            link& l = *at->second;
-            const bool was_up = l.is_up();
-            const peer_address* peer = framing::find_peer(hub_->peers, node);
-            if (peer) l.peer_changed(*peer);
-            else l.stop();
-            if (on == channel::control && was_up && !l.is_up()) tell_disconnected(node);
+            const peer_address* peer = framing::find_peer(hub_->peers, at->first.first);
+            if (peer) at->second->peer_changed(*peer);
+            else at->second->stop();
+            if (!peer) hub_->refused.erase(at->first.first);
             at = peer ? std::next(at) : links_.erase(at);
         }
     }
@@ -162,17 +245,10 @@ private:
             if (links_.contains({node, channel::control})) continue;
             const auto control = std::make_shared<link>(hub_, streams_, *peer);
             links_.emplace(way(node, channel::control), control);
-            links_.emplace(way(node, channel::bulk), std::make_shared<link>(hub_, streams_, *peer, control));
+            for (const channel on : {channel::bulk, channel::urgent})
+                links_.emplace(way(node, on), std::make_shared<link>(hub_, streams_, *peer, on, control));
             control->start();
         }
-    }
-
-    /// Posts the report, because no callback may run inside a call.
-    void tell_disconnected(node_id peer) {
-        hub_->runtime.post([weak = std::weak_ptr<hub>(hub_), peer] {
-            const auto h = weak.lock();
-            if (h && !h->stopped) h->callbacks.disconnected(peer);
-        });
     }
 
     static transport_callbacks completed(transport_callbacks c) {
@@ -180,6 +256,7 @@ private:
         if (!c.connected) c.connected = [](const hello&) {};
         if (!c.disconnected) c.disconnected = [](node_id) {};
         if (!c.drained) c.drained = [](node_id) {};
+        if (!c.interrupted) c.interrupted = [](node_id) {};
         if (!c.problem) c.problem = [](std::string) {};
         if (!c.another_cluster) c.another_cluster = [](node_id) {};
         return c;

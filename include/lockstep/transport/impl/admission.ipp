@@ -76,7 +76,7 @@ LOCKSTEP_DECL std::optional<rejection> judge_hello(const hello_message& m, const
     if (m.from.log_format < list.log_format_min)
         return rejection{{detail::version_for_old_formats, refusal_reason::protocol, self},
                          describe_old_format(m.from, list)};
-    if (m.on != channel::control && m.on != channel::bulk) return reject(refusal_reason::unknown_channel);
+    if (m.on > channel::urgent) return reject(refusal_reason::unknown_channel);
     return std::nullopt;
 }
 

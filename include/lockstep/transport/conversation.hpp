@@ -1,0 +1,170 @@
+// A connection that has passed its handshake, at either end: its queue of frames, its pings and its round trip.
+#pragma once
+
+#include <lockstep/base/endian.hpp>
+#include <lockstep/transport/framed_stream.hpp>
+#include <lockstep/transport/hub.hpp>
+#include <lockstep/transport/send_queue.hpp>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace lockstep::framing {
+
+/// Between two nodes that read `two_way_log_format`, both ends send data and pings. Otherwise only the dialler does.
+///
+/// The link that owns the connection passes its events on, and keeps the conversation alive during each such call.
+template <class Runtime, class Stream>
+class conversation {
+public:
+    /// `silent` is called if the peer sends nothing for too long: a peer that lost power closes no connections.
+    conversation(hub<Runtime>& h, std::shared_ptr<framed_stream<Stream>> connection, const link_ends& ends,
+                 unique_function<void()> silent)
+        : hub_(h), connection_(std::move(connection)), ends_(ends), silent_(std::move(silent)), timer_(h.runtime),
+          queue_(ends.on == channel::bulk ? h.options.bulk_queue_bytes_max : h.options.queue_bytes_max,
+                 h.options.queue_frames_max),
+          heard_at_(now()), ping_at_(ends.is_two_way ? now() : now() + h.options.ping_interval) {
+        if (ends.is_two_way) connection_->set_payload_max(h.options.frame_bytes_max);
+        if (!sends()) ping_at_ = never;
+        set_timer();
+    }
+
+    const link_ends& ends() const noexcept { return ends_; }
+    bool sends() const noexcept { return ends_.is_dialled || ends_.is_two_way; }
+    std::size_t queued_bytes() const noexcept { return queue_.bytes(); }
+    time_point arriving_at() const noexcept { return connection_->is_within_frame() ? heard_at_ : continued_at_; }
+    /// The shortest of the last samples, so that one pause of a process does not count. 0 without a sample.
+    duration round_trip() const { return std::ranges::min(samples_); }
+
+    void add_sample(duration round_trip) {
+        if (samples_taken_ == 0) samples_.fill(round_trip);
+        samples_[samples_taken_++ % samples_.size()] = round_trip;
+    }
+
+    /// Returns false if there is no room. Precondition: sends().
+    bool send(shared_bytes payload) {
+        if (!queue_.push(std::move(payload))) return false;
+        write_queued();
+        return true;
+    }
+
+    /// Drops the queue. The owner closes the connection.
+    void end() {
+        timer_.stop();
+        hub_.counters.frames_dropped += queue_.clear();
+    }
+
+    // --- events of the connection ---
+
+    void received() {
+        heard_at_ = now();
+        if (connection_->is_within_frame()) continued_at_ = heard_at_;
+    }
+
+    /// Returns false if the peer may not send this frame.
+    bool arrived(frame f) {
+        if (f.type == frame_type::pong) return take_pong(f.payload);
+        if (ends_.is_dialled && !ends_.is_two_way) return false;
+        if (f.type == frame_type::ping) return take_ping(std::move(f.payload));
+        if (f.type != frame_type::data) return false;
+        ++hub_.counters.frames_received;
+        hub_.callbacks.frame(ends_.peer.node, ends_.on, std::move(f.payload));
+        return true;
+    }
+
+    void written(std::size_t bytes) {
+        // An older peer only answers pings, which wait behind the data. So a large write counts as a sign of life: with
+        // a dead peer, the socket buffers would soon be full.
+        if (!ends_.is_two_way && bytes >= progress_bytes) heard_at_ = now();
+        if (connection_->writing()) return;
+        queue_.written();
+        write_queued();
+        if (ends_.on == channel::bulk && queue_.take_drained()) hub_.drained(ends_.peer.node);
+    }
+
+private:
+    static constexpr std::size_t progress_bytes = 64 * 1024;
+    static constexpr std::size_t stamp_bytes = 8;
+
+    time_point now() const { return hub_.runtime.now(); }
+
+    /// Only one write is in progress at a time; later frames are collected for the next one.
+    void write_queued() {
+        if (connection_->writing()) return;
+        batch b;
+        if (pong_owed_) b.add(frame_type::pong, *std::exchange(pong_owed_, std::nullopt));
+        if (std::exchange(ping_owed_, false)) b.add(frame_type::ping, stamp());
+        while (!queue_.empty() && b.bytes() < hub_.options.write_bytes) {
+            b.add(frame_type::data, queue_.pop());
+            ++hub_.counters.frames_sent;
+        }
+        if (!b.empty()) connection_->write(std::move(b));
+    }
+
+    /// The payload of a ping, which its pong repeats.
+    shared_bytes stamp() const {
+        if (!ends_.is_two_way) return {};
+        byte_buffer bytes(stamp_bytes);
+        store_le(bytes.data(), static_cast<std::uint64_t>(now().time_since_epoch().count()));
+        return shared_bytes(std::move(bytes));
+    }
+
+    bool take_ping(shared_bytes payload) {
+        if (ends_.is_two_way && payload.size() != stamp_bytes) return false;
+        pong_owed_ = ends_.is_two_way ? std::move(payload) : shared_bytes();
+        write_queued();
+        return true;
+    }
+
+    bool take_pong(const shared_bytes& payload) {
+        if (!ends_.is_two_way) {
+            if (!unanswered_since_) return false;
+            add_sample(now() - *std::exchange(unanswered_since_, std::nullopt));
+            return true;
+        }
+        if (payload.size() != stamp_bytes) return false;
+        const auto ticks = static_cast<std::uint64_t>(now().time_since_epoch().count());
+        const duration age(static_cast<duration::rep>(ticks - load_le<std::uint64_t>(payload.view().data())));
+        add_sample(std::clamp(age, duration::zero(), hub_.options.silence_max));
+        return true;
+    }
+
+    time_point given_up_at() const { return heard_at_ + hub_.options.silence_max + 2 * round_trip(); }
+
+    void set_timer() {
+        timer_.set(std::min(ping_at_, given_up_at()), [this] { keep_alive(); });
+    }
+
+    void keep_alive() {
+        if (given_up_at() <= now()) return std::exchange(silent_, {})();  // which may destroy this object
+        if (ping_at_ <= now()) {
+            ping_at_ = now() + hub_.options.ping_interval;
+            // Without stamps, only one ping at a time can be matched with its pong.
+            if (!unanswered_since_) ping_owed_ = true;
+            if (!unanswered_since_ && !ends_.is_two_way) unanswered_since_ = now();
+            write_queued();
+        }
+        set_timer();
+    }
+
+    hub<Runtime>& hub_;
+    std::shared_ptr<framed_stream<Stream>> connection_;
+    link_ends ends_;
+    unique_function<void()> silent_;
+    timer<Runtime> timer_;
+    send_queue queue_;
+
+    time_point heard_at_;
+    time_point continued_at_{};  ///< when bytes last continued a frame
+    time_point ping_at_;
+    bool ping_owed_ = false;
+    std::optional<shared_bytes> pong_owed_;
+    std::optional<time_point> unanswered_since_;
+    std::array<duration, 3> samples_{};
+    std::size_t samples_taken_ = 0;
+};
+
+}  // namespace lockstep::framing
