@@ -18,7 +18,7 @@ namespace program::view {
 using boost::json::object;
 using std::chrono::milliseconds;
 
-/// A node that has sent nothing for this time counts as unreachable.
+/// In the status of an earlier release, a node that has sent nothing for this time counts as unreachable.
 inline constexpr milliseconds silence_max = std::chrono::seconds(5);
 inline constexpr milliseconds brief = std::chrono::seconds(2);  ///< edits normally arrive within this time
 
@@ -43,7 +43,8 @@ enum class standing : std::uint8_t {
 inline standing standing_of(const object& peer) {
     if (!is_true(peer, "connected")) return standing::unreachable;
     if (!peer.contains("synced")) return standing::unknown;
-    if (time_of(peer, "silent_ms") > silence_max) return standing::unreachable;
+    if (peer.contains("reachable") ? !is_true(peer, "reachable") : time_of(peer, "silent_ms") > silence_max)
+        return standing::unreachable;
     if (!reason_of(peer, "waiting_for").empty()) return standing::waiting;
     // A node that lacks a file since its start has reached no log index yet.
     if (number_of(peer, "synced") == 0)

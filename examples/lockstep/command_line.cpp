@@ -68,6 +68,9 @@ void add_run(CLI::App& app, command_line& line) {
     command.add_option("--kept-max", given.kept_max,
                        "disk space for old versions of files, which are kept while a program may have them open; "
                        "at this limit, unchanged ones are deleted unless /proc shows them open (default: 1G)");
+    command.add_option("--election-timeout", given.election_timeout,
+                       "how long a leader may be silent before another is elected, such as 2s; it grows with the "
+                       "round trip by itself (default: 500ms)");
     command.add_option("--log-level", given.log_level,
                        "debug (also logs each change), info, warning or error (default: info)");
     add_text(command, "--id", given.id, "for an open cluster, without keys: this node's id, a positive integer");

@@ -121,6 +121,16 @@ std::string check_group(const run_arguments& given, run_settings& out) {
     return {};
 }
 
+std::string check_election_timeout(const run_arguments& given, run_settings& out) {
+    using namespace std::chrono_literals;
+    std::chrono::milliseconds timeout{};
+    if (!parse_duration(given.election_timeout, timeout) || timeout < 300ms || timeout > 60s)
+        return "--election-timeout " + given.election_timeout + ": expected a time from 300ms to 60s";
+    out.node.raft.election_timeout_min = timeout;
+    out.node.raft.election_timeout_max = 2 * timeout;
+    return {};
+}
+
 std::string check_tuning(const run_arguments& given, run_settings& out) {
     const std::map<std::string, lockstep::watcher_choice> watchers{{"auto", lockstep::watcher_choice::automatic},
                                                                    {"inotify", lockstep::watcher_choice::inotify},
@@ -148,7 +158,7 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check : {check_addresses, check_peers, check_group, check_tuning})
+    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_tuning})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");

@@ -13,6 +13,7 @@ namespace program {
 struct run_arguments {
     std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, state;
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
+    std::string election_timeout = "500ms";
     std::vector<std::string> peers, admin_hosts;
     bool insecure = false, state_moved = false, found_on_request = false;
 };

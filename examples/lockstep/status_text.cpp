@@ -179,7 +179,9 @@ std::string line_of(const cluster& all, const object& peer, wall_time now) {
         }
         case standing::unreachable: break;
     }
-    return "unreachable" + since(time_of(peer, "silent_ms"), now) + " (" + text_of(peer, "address") + ")";
+    const std::string why = reason_of(peer, "why_unreachable");
+    return "unreachable" + since(time_of(peer, "silent_ms"), now) + " (" + text_of(peer, "address") + ")" +
+           (why.empty() ? "" : ": " + why);
 }
 
 std::string own_line(const cluster& all, wall_time now) {

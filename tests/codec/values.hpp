@@ -136,6 +136,8 @@ public:
             case 3: return readiness_query{strong<log_index>(), flag(), flag()};
             case 4: return readiness_report{strong<log_index>(), flag(), flag(), flag(), flag()};
             case 5: return join_request{uuid<invitation_secret>(), text(30), flag()};
+            case 7: return log_end_query{number()};
+            case 8: return log_end_answer{number(), strong<log_index>()};
             default:
                 if (flag()) return join_answer{join_verdict::admitted, {}, members()};
                 return join_answer{static_cast<join_verdict>(1 + random_.below(6)), text(30)};

@@ -1,4 +1,4 @@
-// The messages with which nodes join a cluster and change its members. Plain values. Format: docs/formats/members.md.
+// The messages with which nodes join a cluster and change its members, or track their proposals. Plain values. Format: docs/formats/members.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -94,9 +94,21 @@ struct join_answer {
     friend bool operator==(const join_answer&, const join_answer&) = default;
 };
 
+/// Sent to the leader behind proposals: see member/proposal_receipts.hpp.
+struct log_end_query {
+    std::uint64_t number = 0;
+    friend bool operator==(const log_end_query&, const log_end_query&) = default;
+};
+
+struct log_end_answer {
+    std::uint64_t number = 0;  ///< of the query
+    log_index end;             ///< 0 from a node that does not lead
+    friend bool operator==(const log_end_answer&, const log_end_answer&) = default;
+};
+
 /// The position of a type in this list is its number on the wire. Only append to the list.
 using member_message_body = std::variant<members_notice, change_request, change_answer, readiness_query,
-                                         readiness_report, join_request, join_answer>;
+                                         readiness_report, join_request, join_answer, log_end_query, log_end_answer>;
 
 struct member_message {
     member_message_body body;

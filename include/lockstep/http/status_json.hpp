@@ -110,6 +110,9 @@ inline std::string to_json(const node_status& s) {
                                             {"behind_ms", detail::milliseconds(peer.behind)},
                                             {"blocked_ms", detail::milliseconds(peer.blocked)},
                                             {"silent_ms", detail::milliseconds(peer.silent)},
+                                            {"round_trip_ms", detail::milliseconds(peer.round_trip)},
+                                            {"reachable", peer.connected && peer.why_unreachable.empty()},
+                                            {"why_unreachable", detail::json_text(peer.why_unreachable)},
                                             {"unwritable", detail::json_text(peer.unwritable)},
                                             {"waiting_for", detail::json_text(peer.waiting_for)}});
     boost::json::array transfers;

@@ -92,7 +92,7 @@ public:
     /// Proposes what is due. Do not call while a snapshot is fetched: the node cannot see what is committed.
     void turn() {
         if (origin_.is_open() && member_.leader() != no_node) number_waiting();
-        for (auto& piece : origin_.take(rt_.now())) member_.propose(std::move(piece));
+        for (auto& piece : origin_.take(rt_.now(), member_.are_settled())) member_.propose(std::move(piece));
     }
 
 private:

@@ -113,15 +113,19 @@ public:
         return last;
     }
 
-    /// Both functions schedule a resend of all pending commands: lost() after a delay, leader_came() at once.
-    void lost(time_point now) { outbox_.resend_by(now + options_.resend_lost_after); }
+    /// All pending commands are resent: after lost() with a delay and if they are not on their way, else at once.
+    void lost(time_point now) { outbox_.doubt_by(now + options_.resend_lost_after); }
     void leader_came(time_point now) { outbox_.resend_by(now); }
 
-    /// The commands to propose now, in order.
+    /// The commands to propose now, in order. For `are_settled`, see outbox::resend_due().
     std::vector<outbox::piece> take(time_point now) {
+        return take(now, [](time_point) { return true; });
+    }
+    template <class Settled>
+    std::vector<outbox::piece> take(time_point now, Settled are_settled) {
         auto pieces = outbox_.take_leaving();
         // If a resend is due, `pieces` can be discarded: take_all() returns the new commands too.
-        if (!outbox_.resend_due(now)) return pieces;
+        if (!outbox_.resend_due(now, are_settled)) return pieces;
         sometimes(probe::commands_said_again);
         return outbox_.take_all(now);
     }

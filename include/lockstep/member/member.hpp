@@ -17,6 +17,7 @@
 #include <lockstep/member/members_report.hpp>
 #include <lockstep/member/membership.hpp>
 #include <lockstep/member/newer_format.hpp>
+#include <lockstep/member/proposal_receipts.hpp>
 #include <lockstep/member/replica.hpp>
 #include <lockstep/member/rollback_watch.hpp>
 #include <lockstep/member/start_checks.hpp>
@@ -191,6 +192,10 @@ public:
     void yield_leadership() { step(raft::input::yield_leadership{}); }
     /// Precondition: `begun` was called.
     void propose(std::vector<shared_bytes> commands) { replica_->propose(std::move(commands)); }
+    /// The function that outbox::resend_due() needs.
+    auto are_settled() {
+        return [this](time_point time) { return receipts_.are_settled(time, rt_.now()); };
+    }
     /// Calls `done(true, …)` once everything that any member had committed before this call is applied here. Calls
     /// `done(false, …)` if no leader confirmed the commit index: try again. Precondition: `begun` was called.
     void read_barrier(unique_function<void(bool ok, log_index)> done) { replica_->read_barrier(std::move(done)); }
@@ -232,7 +237,10 @@ public:
 
     /// Whether this node can send to `node`, which may be itself.
     bool is_connected(node_id node) const { return node == id() || transport().is_connected(node, channel::control); }
-    // member_links describes these four.
+    // member_links describes these five.
+    std::string why_unreachable(node_id peer) const {
+        return links_.why_unreachable(peer, is_leader() || peer == leader());
+    }
     std::set<node_id> reachable() const { return links_.reachable(); }
     duration silence_of(node_id peer) const { return links_.silence_of(peer); }
     duration round_trip(node_id peer) const { return links_.round_trip(peer); }
@@ -553,6 +561,8 @@ private:
     void received(node_id from, const member_message_body& body) {
         if (options_.log_format < members_log_format) return;
         if (const auto* notice = std::get_if<members_notice>(&body)) membership_.handle(from, *notice);
+        else if (const auto* query = std::get_if<log_end_query>(&body)) receipts_.handle(from, *query);
+        else if (const auto* answer = std::get_if<log_end_answer>(&body)) receipts_.handle(*answer);
         else changes_.handle(from, body);
     }
 
@@ -599,6 +609,7 @@ private:
     std::unique_ptr<replica_type> replica_;
     digest_watch digests_;
     rollback_watch rollbacks_;
+    proposal_receipts<member> receipts_{*this};
 
     member_records<runtime_type> records_;
     member_recovery<runtime_type, typename P::log_storage> recovery_;

@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -51,7 +52,10 @@ public:
             linked_.insert(peer.node);
             gone.erase(peer.node);
         }
-        for (const node_id peer : gone) heard_.erase(peer);
+        for (const node_id peer : gone) {
+            heard_.erase(peer);
+            unconnected_since_.erase(peer);
+        }
         return gone;
     }
 
@@ -83,12 +87,22 @@ public:
         else return {};
     }
 
-    /// This node, and the peers that sent something within the last election time-out.
+    /// This node, and the peers that it has heard, and could send to, within the last election time-out.
     std::set<node_id> reachable() const {
         std::set<node_id> nodes{options_.id};
         for (const auto& [node, at] : heard_)
-            if (silence_of(node) <= raft::timeout_max(options_.raft, round_trip(node))) nodes.insert(node);
+            if (std::max(silence_of(node), unconnected_for(node)) <= timeout_for(node)) nodes.insert(node);
         return nodes;
+    }
+    /// Empty if the peer is reachable and connected. `beats`: one of the two nodes leads. Without heartbeats, nodes
+    /// hear each other only when they ask for their progress.
+    std::string why_unreachable(node_id peer, bool beats) const {
+        if (!transport_.is_connected(peer, channel::control)) {
+            if constexpr (is_measured) return transport_.why_unconnected(peer);
+            else return "there is no connection";
+        }
+        const bool is_silent = silence_of(peer) > timeout_for(peer) + (beats ? duration{} : questions_apart_max);
+        return is_silent ? "it is connected, but does not answer" : "";
     }
     /// How long ago the peer last sent something. If it sent nothing yet: how long ago this node started.
     duration silence_of(node_id peer) const {
@@ -103,6 +117,8 @@ public:
         duration longest{};
         std::vector<node_id> sending;
         for (const node_id peer : linked_) {
+            if (transport_.is_connected(peer, channel::control)) unconnected_since_.erase(peer);
+            else unconnected_since_.try_emplace(peer, reported_at_);
             if (members.is_voter(peer)) longest = std::max(longest, round_trip(peer));
             if (arriving_at(peer) > since) sending.push_back(peer);
         }
@@ -111,6 +127,14 @@ public:
     }
 
 private:
+    static constexpr duration questions_apart_max = std::chrono::seconds(2);
+
+    duration timeout_for(node_id peer) const { return raft::timeout_max(options_.raft, round_trip(peer)); }
+    duration unconnected_for(node_id peer) const {
+        const auto since = unconnected_since_.find(peer);
+        if (since == unconnected_since_.end() || transport_.is_connected(peer, channel::control)) return {};
+        return rt_.now() - since->second;
+    }
     time_point arriving_at(node_id peer) const {
         return std::max(arriving_at(peer, channel::control), arriving_at(peer, channel::bulk));
     }
@@ -124,6 +148,7 @@ private:
     typename P::transport transport_;
     std::set<node_id> linked_;             ///< the peers, as the transport has them
     std::map<node_id, time_point> heard_;  ///< time of the last valid message from each peer
+    std::map<node_id, time_point> unconnected_since_;
     time_point started_at_{};
     time_point reported_at_{};
     duration reported_round_trip_{};

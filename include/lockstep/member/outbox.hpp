@@ -1,7 +1,7 @@
 // Buffers proposed commands until they are decided, that is, committed and applied. New commands are sent at the end of
-// the current turn of the event loop. All are resent after a timeout without progress, or when a new leader is elected.
-// The timeout doubles with each resend, because duplicates cost bandwidth and log space in a cluster that may already
-// be slow. The class reads no clock: callers pass the time in.
+// the current turn of the event loop. All are resent when a new leader is elected, or if the oldest is lost. That is in
+// doubt after a timeout without progress, which doubles with each resend. The class reads no clock: callers pass the
+// time in.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
@@ -18,7 +18,8 @@ namespace lockstep {
 class outbox {
 public:
     using piece = std::vector<shared_bytes>;
-    static constexpr std::size_t piece_bytes = 8 << 20;  ///< approximate size of one message to the leader
+    /// The approximate size of one message to the leader, which passes on only whole messages.
+    static constexpr std::size_t piece_bytes = 64 << 10;
 
     /// The longest pause between resends, unless `resend_after` is longer. The back-off is capped because a leader may
     /// drop a command, which then waits for the next resend.
@@ -48,12 +49,23 @@ public:
         heard(now);
     }
 
-    /// Call when commands may be lost. Schedules a resend of all undecided commands no later than `at`.
+    /// Schedules a resend of all undecided commands no later than `at`.
     void resend_by(time_point at) {
+        doubt_by(at);
+        is_certain_ = !undecided_.empty();
+    }
+    /// Call when commands may be lost. Ends the timeout no later than `at`.
+    void doubt_by(time_point at) {
         if (!undecided_.empty()) resend_at_ = std::min(resend_at_, at);
     }
 
     bool resend_due(time_point now) const noexcept { return resend_at_ <= now; }
+    /// The same, unless the commands are still on their way. `are_settled(time)` tells whether each command that was
+    /// sent until `time` is decided or lost.
+    template <class Settled>
+    bool resend_due(time_point now, Settled are_settled) const {
+        return resend_due(now) && (is_certain_ || are_settled(waiting_since_));
+    }
 
     std::vector<piece> take_leaving() { return cut(std::exchange(leaving_, {})); }
 
@@ -77,7 +89,11 @@ private:
         return std::ranges::lower_bound(undecided_, sequence, {}, &command_list::value_type::first);
     }
 
-    void wait(time_point now) { resend_at_ = now + patience_; }
+    void wait(time_point now) {
+        waiting_since_ = now;
+        resend_at_ = now + patience_;
+        is_certain_ = false;
+    }
     void heard(time_point now) {
         if (!undecided_.empty()) return wait(now);
         patience_ = resend_after_;
@@ -103,6 +119,8 @@ private:
     command_list undecided_;  ///< in the order of their sequence numbers
     piece leaving_;
     time_point resend_at_ = never;
+    time_point waiting_since_{};
+    bool is_certain_ = false;  ///< the resend needs no proof of a loss
 };
 
 }  // namespace lockstep

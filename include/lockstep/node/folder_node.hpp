@@ -143,7 +143,7 @@ public:
     void ask_peers() {
         if (!member_.core()) return;
         peer_disks_.ask(member_.members().known().peers(), member_.commit_index(), rt_.now(),
-                        [this](node_id to, const synced_query& query) { member_.send(to, query); });
+                        [this](node_id to, const synced_query& query) { member_.send(to, query, channel::urgent); });
         peer_disks_.answered(
             options_.id, {peer_disks::progress_query, condition().synced_index(), condition().blocked_by()}, rt_.now());
     }
@@ -259,7 +259,10 @@ private:
         callbacks.peers = [this] { return member_.peers(); };
         callbacks.joining = [this] { return member_.members().joining(); };
         callbacks.reachable = [this] { return member_.reachable(); };
-        callbacks.send = [this](node_id to, const envelope_body& message) { member_.send(to, message); };
+        callbacks.send = [this](node_id to, const envelope_body& message) {
+            member_.send(to, message, channel::urgent);
+        };
+        callbacks.round_trip = [this](node_id peer) { return member_.round_trip(peer); };
         callbacks.confirm_committed = [this](auto done) { member_.read_barrier(std::move(done)); };
         callbacks.can_sync = [this] { return mirror_running_; };
         callbacks.flush_edits = [this](auto until, auto done) { mirror_->flush(std::move(done), std::move(until)); };

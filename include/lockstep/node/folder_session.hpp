@@ -96,12 +96,12 @@ public:
     }
 
     /// Call when a proposal may have been lost.
-    void lost() { outbox_.resend_by(rt_.now() + options_.resend_lost_after); }
+    void lost() { outbox_.doubt_by(rt_.now() + options_.resend_lost_after); }
     void leader_elected() { outbox_.resend_by(rt_.now()); }
 
     /// Sends all undecided commands again, if it is time.
     void turn(time_point now) {
-        if (outbox_.resend_due(now)) {
+        if (outbox_.resend_due(now, member_.are_settled())) {
             sometimes(probe::commands_said_again);
             propose(outbox_.take_all(now));
         }

@@ -213,7 +213,7 @@ private:
 
     void turn() {
         if (!member_.core()) return;
-        for (auto& piece : origin_.take(rt_.now())) member_.propose(std::move(piece));
+        for (auto& piece : origin_.take(rt_.now(), member_.are_settled())) member_.propose(std::move(piece));
         for (auto& read : std::exchange(reads_, {})) ask(std::move(read));
     }
 

@@ -23,11 +23,13 @@ struct peer_status {
     std::size_t queued_bytes = 0;
     /// The log index up to which the peer has written all edits to its directory; 0: unknown. Updated by ask_peers().
     log_index synced;
-    duration behind{};        ///< how long the peer's directory has lacked committed edits; 0 if up to date
-    duration silent{};        ///< time since this node last received something from the peer
-    std::string unwritable;   ///< a path that the peer cannot write, and the reason; empty if there is none
-    std::string waiting_for;  ///< what keeps the peer from replicating, such as a missing directory; or empty
-    duration blocked{};       ///< how long `waiting_for` has been set
+    duration behind{};            ///< how long the peer's directory has lacked committed edits; 0 if up to date
+    duration silent{};            ///< time since this node last received something from the peer
+    std::string unwritable;       ///< a path that the peer cannot write, and the reason; empty if there is none
+    std::string waiting_for;      ///< what keeps the peer from replicating, such as a missing directory; or empty
+    duration blocked{};           ///< how long `waiting_for` has been set
+    std::string why_unreachable;  ///< empty if the peer is reachable, and so barriers wait for it
+    duration round_trip{};        ///< 0: unknown
 };
 
 /// A file that two nodes edited at the same time. The later edit was kept under another name.

@@ -23,7 +23,7 @@ public:
     /// A problem is over once it has been absent for this long. A file that cannot be replicated briefly disappears
     /// from the node status during a rescan. That gap must not count as the end of the problem.
     static constexpr duration ends_after = std::chrono::seconds(3);
-    /// A node that is silent for longer counts as unreachable.
+    /// A node that is silent for longer, and four round trips, counts as unreachable in any case.
     static constexpr duration silence_max = std::chrono::seconds(5);
 
     std::vector<report> update(const node_status& status, time_point now) {
@@ -37,7 +37,9 @@ public:
         return take_news(now);
     }
 
-    static bool is_reachable(const peer_status& peer) { return peer.connected && peer.silent <= silence_max; }
+    static bool is_reachable(const peer_status& peer) {
+        return peer.connected && peer.why_unreachable.empty() && peer.silent <= silence_max + 4 * peer.round_trip;
+    }
 
 private:
     struct problem {
@@ -51,7 +53,8 @@ private:
     void see_peer(const peer_status& peer, time_point now) {
         if (is_reachable(peer)) return;
         const std::string name = "node " + std::to_string(peer.id.value);
-        see(name, now, {report::level::warning, name + " (" + peer.address + ") is unreachable"},
+        const std::string why = peer.why_unreachable.empty() ? "" : ": " + peer.why_unreachable;
+        see(name, now, {report::level::warning, name + " (" + peer.address + ") is unreachable" + why},
             name + " is reachable again");
     }
 

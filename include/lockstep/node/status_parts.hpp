@@ -29,6 +29,8 @@ peer_status status_of_peer(const Member& member, const peer_address& peer, const
     s.counts = member.members().counts(peer.node);
     s.lost_entries = member.lost_entries(peer.node);
     s.silent = member.silence_of(peer.node);
+    s.why_unreachable = member.why_unreachable(peer.node);
+    s.round_trip = member.round_trip(peer.node);
     s.synced = disks.synced(peer.node).value_or(log_index{});
     s.behind = disks.behind(peer.node, now);
     s.unwritable = disks.unwritable(peer.node);

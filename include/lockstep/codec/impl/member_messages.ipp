@@ -46,5 +46,13 @@ void serialize(Archive& ar, join_answer& a) {
     ar(codec::bounded_enum<join_verdict>{a.verdict, join_verdict::waiting}, codec::note_field{a.text});
     if (a.verdict == join_verdict::admitted) ar(a.committed);
 }
+template <class Archive>
+void serialize(Archive& ar, log_end_query& q) {
+    ar(q.number);
+}
+template <class Archive>
+void serialize(Archive& ar, log_end_answer& a) {
+    ar(a.number, a.end);
+}
 
 }  // namespace lockstep

@@ -40,6 +40,7 @@ struct barriers_callbacks {
     unique_function<std::set<node_id>()> reachable;  ///< the nodes that a barrier waits for, including this one
     unique_function<std::set<node_id>()> joining = [] { return std::set<node_id>{}; };  ///< still in their first copy
     unique_function<void(node_id, const envelope_body&)> send;
+    unique_function<duration(node_id)> round_trip = [](node_id) { return duration{}; };
     /// Runs a Raft read barrier. Passes false if no leader confirmed the commit index.
     unique_function<void(unique_function<void(bool ok, log_index)>)> confirm_committed;
 
@@ -64,7 +65,7 @@ struct barriers_callbacks {
 /// Runs on the event loop of node `self`. Repeats unanswered queries every `retry`.
 class barriers {
 public:
-    /// How long a barrier for the reachable nodes waits for the nodes that it asks itself.
+    /// How long a barrier for the reachable nodes waits for the nodes that it asks itself, beyond their round trip.
     static constexpr duration direct_answers_wait = std::chrono::seconds(1);
 
     barriers(node_id self, duration retry, barriers_callbacks callbacks)
@@ -203,6 +204,12 @@ private:
         return path ? "read access to " + (path->empty() ? "its directory" : *path) : waits;
     }
 
+    duration longest_round_trip() const {
+        duration longest{};
+        for (const node_id peer : callbacks_.peers()) longest = std::max(longest, callbacks_.round_trip(peer));
+        return longest;
+    }
+
     /// Makes a sentence of the result of `waiting_for`, which is a phrase such as "a leader".
     static std::string waiting_text(const std::string& waiting_for) {
         return waiting_for.empty() ? "this node is still starting" : "this node waits for " + waiting_for;
@@ -278,7 +285,8 @@ private:
             open.answer->unconfirmed.insert(self_);
             for (node_id node : waited_for) open.answer->unconfirmed.erase(node);
         } else if (!open.answer || open.answer->what != what) {
-            open.answer = final_answer{what, missing, callbacks_.peers(), now + direct_answers_wait};
+            open.answer =
+                final_answer{what, missing, callbacks_.peers(), now + direct_answers_wait + longest_round_trip()};
             ask_directly(at);
         }
         if (can_conclude(open, now)) conclude(at);
