@@ -35,6 +35,7 @@
 #include <lockstep/os/impl/connect_to_any.ipp>
 #include <lockstep/os/impl/linux_kernel_events.ipp>
 #include <lockstep/os/impl/mount_points.ipp>
+#include <lockstep/os/impl/name_lookups.ipp>
 #include <lockstep/os/impl/posix_attributes.ipp>
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>

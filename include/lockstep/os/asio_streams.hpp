@@ -5,6 +5,7 @@
 #include <lockstep/concepts/byte_streams.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/connect_to_any.hpp>
+#include <lockstep/os/name_lookups.hpp>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -90,7 +91,7 @@ public:
         return parts && parts->port != 0 && parts->host.find_first_not_of("0.:") != std::string::npos;
     }
     /// Resolves host names at each call, and tries all addresses. Errors: address_invalid, address_unavailable,
-    /// host_not_found, connection_refused, connection_lost, timed_out, too_many_open_files, other.
+    /// host_not_found, connection_refused, connection_lost, timed_out, too_many_open_files, would_block, other.
     LOCKSTEP_DECL void connect(const std::string& address,
                                unique_function<void(result<std::shared_ptr<stream>>)> connected);
 
@@ -103,6 +104,7 @@ private:
     asio_runtime& runtime_;
     asio_streams_options options_;
     std::shared_ptr<listener> listener_;
+    name_lookups names_;
     std::map<std::string, std::size_t> turns_;  ///< number of connect() calls per address
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -117,7 +117,7 @@ struct asio_streams::listener {
 };
 
 LOCKSTEP_DECL asio_streams::asio_streams(asio_runtime& rt, asio_streams_options options)
-    : runtime_(rt), options_(options) {}
+    : runtime_(rt), options_(options), names_(rt.context()) {}
 
 LOCKSTEP_DECL asio_streams::~asio_streams() {
     *alive_ = false;
@@ -205,9 +205,8 @@ LOCKSTEP_DECL std::uint16_t asio_streams::listening_port() const {
 // --- connecting ---
 
 struct asio_streams::attempt {
-    attempt(boost::asio::io_context& context, std::shared_ptr<bool> a)
-        : resolver(context), deadline(context), alive(std::move(a)) {}
-    boost::asio::ip::tcp::resolver resolver;
+    attempt(boost::asio::io_context& context, std::shared_ptr<bool> a) : deadline(context), alive(std::move(a)) {}
+    std::uint64_t look_up = 0;  ///< ticket of name_lookups
     boost::asio::steady_timer deadline;
     /// Set once the addresses are resolved. It is owned by its pending operations, and owns this attempt.
     std::weak_ptr<connect_to_any> connecting;
@@ -228,8 +227,10 @@ LOCKSTEP_DECL void asio_streams::connect(const std::string& address,
         return;
     }
     a->deadline.expires_after(options_.connect_timeout);
-    a->deadline.async_wait([a](const error_code& error) {
-        if (!error) finish(a, error_code(errc::timed_out));
+    a->deadline.async_wait([this, a](const error_code& error) {
+        if (error) return;
+        if (*a->alive) names_.cancel(a->look_up);
+        finish(a, error_code(errc::timed_out));
     });
     const auto connect_to = [a, &context = runtime_.context()](std::vector<tcp::endpoint> endpoints) {
         a->connecting = connect_to_any::start(context, std::move(endpoints),
@@ -238,17 +239,13 @@ LOCKSTEP_DECL void asio_streams::connect(const std::string& address,
     if (const auto endpoint = detail::numeric_endpoint(*where)) return connect_to({*endpoint});
     // Another service may listen on one of the addresses. So each attempt starts with a different one.
     const std::size_t turn = turns_[address]++;
-    a->resolver.async_resolve(where->host, std::to_string(where->port),
-                              [a, turn, connect_to](const error_code& error, const tcp::resolver::results_type& found) {
-                                  if (!a->connected) return;
-                                  if (error || found.empty())
-                                      return finish(a, error ? network_error(error) : error_code(errc::host_not_found));
-                                  std::vector<tcp::endpoint> endpoints(found.begin(), found.end());
-                                  std::rotate(endpoints.begin(),
-                                              endpoints.begin() + static_cast<std::ptrdiff_t>(turn % endpoints.size()),
-                                              endpoints.end());
-                                  connect_to(std::move(endpoints));
-                              });
+    a->look_up = names_.look_up(where->host, [a, turn, port = where->port, connect_to](result<host_addresses> found) {
+        if (!found) return finish(a, found.error());
+        std::vector<tcp::endpoint> endpoints;
+        for (std::size_t i = 0; i < found->size(); ++i)
+            endpoints.emplace_back((*found)[(turn + i) % found->size()], port);
+        connect_to(std::move(endpoints));
+    });
 }
 
 LOCKSTEP_DECL void asio_streams::finish(const std::shared_ptr<attempt>& a,
@@ -256,7 +253,6 @@ LOCKSTEP_DECL void asio_streams::finish(const std::shared_ptr<attempt>& a,
     if (!a->connected) return;
     const auto connected = std::exchange(a->connected, nullptr);
     a->deadline.cancel();
-    a->resolver.cancel();
     if (const auto connecting = a->connecting.lock()) connecting->cancel();
     if (!*a->alive) return;
     if (!socket) return connected(socket.error());
