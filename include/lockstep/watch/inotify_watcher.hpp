@@ -120,15 +120,20 @@ public:
     }
 
     /// Creates a marker file and waits for its event. Events arrive in order, so all earlier ones have been
-    /// processed by then.
+    /// processed by then. The file is made on a lane, because the disk may hang.
     void flush(unique_function<void(error_code)> done) {
         const std::uint64_t number = ++last_mark_;
-        const std::string name = mark_name(number);
-        auto made = fs_.open_file(*marks_, name, open_mode::create_or_open, 0600);
-        if (made) (void)fs_.remove_file(*marks_, name);
-        auto [at, fresh] = flushes_.emplace(number, pending_flush{std::move(done), 0});
-        const time_point until = rt_.now() + (made && !counters_.polling ? options_.flush_deadline : duration{});
-        at->second.timer = rt_.schedule(until, guarded([this, number] { finish(number, /*late=*/true); }));
+        flushes_.emplace(number, pending_flush{std::move(done), 0});
+        auto mark = [&fs = fs_, marks = marks_, name = mark_name(number)] {
+            const auto made = fs.open_file(*marks, name, open_mode::create_or_open, 0600);
+            if (made) (void)fs.remove_file(*marks, name);
+            return made.has_value();
+        };
+        offload(rt_, lane::scan, std::move(mark), [this, number, alive = std::weak_ptr(alive_)](bool made) {
+            if (alive.expired() || !flushes_.contains(number)) return;
+            const time_point until = rt_.now() + (made && !counters_.polling ? options_.flush_deadline : duration{});
+            flushes_.at(number).timer = rt_.schedule(until, guarded([this, number] { finish(number, /*late=*/true); }));
+        });
     }
 
     watcher_counters counters() const {
@@ -166,7 +171,7 @@ private:
     result<> watch_marks(const directory& marks) {
         auto opened = fs_.open_directory_at(marks, "");
         if (!opened) return opened.error();
-        marks_.emplace(std::move(*opened));
+        marks_ = std::make_shared<directory>(std::move(*opened));
         auto watch = kernel_.add(*marks_);
         if (!watch) return watch.error();
         marks_watch_ = *watch;
@@ -357,7 +362,7 @@ private:
     inotify_watcher_options options_;
     watcher_callbacks callbacks_;
     watcher_counters counters_;
-    std::optional<directory> marks_;
+    std::shared_ptr<directory> marks_;
     watch_id marks_watch_ = -1;
     std::optional<directory> root_;  ///< the replicated directory
     std::map<watch_id, std::string> paths_;
