@@ -24,10 +24,18 @@ struct reports {
     void observe(const report& r) { text += r.text + "\n"; }
 };
 
+/// All nodes share it. Each watches the lane whose number is its id.
+struct hanging_runtime : testing::manual_runtime {
+    std::optional<std::uint64_t> progress_of(lane l) const {
+        return hanging == node_id(static_cast<std::uint64_t>(l)) ? std::optional<std::uint64_t>(1) : std::nullopt;
+    }
+    node_id hanging;
+};
+
 using network = testing::loopback_network<testing::manual_runtime>;
 
 struct member_test_policies {
-    using runtime = testing::manual_runtime;
+    using runtime = hanging_runtime;
     using file_system = os::posix_file_system;
     using byte_streams = network::node;
     using transport = stream_transport<runtime, byte_streams>;
@@ -37,8 +45,7 @@ struct member_test_policies {
 
 /// A minimal node that records the callbacks of its member.
 struct plain_node {
-    plain_node(testing::manual_runtime& loop, network& net, os::posix_file_system& fs, std::uint64_t id,
-               std::uint64_t members)
+    plain_node(hanging_runtime& loop, network& net, os::posix_file_system& fs, std::uint64_t id, std::uint64_t members)
         : rt(loop), streams(net), part(options_of(id, members), loop, fs, streams, observer, callbacks()) {}
 
     static member_options options_of(std::uint64_t id, std::uint64_t members) {
@@ -50,6 +57,7 @@ struct plain_node {
             if (peer != id) o.peers.push_back({node_id(peer), "node" + std::to_string(peer)});
         o.group = group_id(7);
         o.digest_interval = 4;
+        o.disk_lanes = {static_cast<lane>(id)};
         return o;
     }
     member_callbacks callbacks() {
@@ -118,7 +126,7 @@ struct cluster {
             [&] { return std::ranges::all_of(nodes, [&](const auto& n) { return n->applied.size() == count; }); });
     }
 
-    testing::manual_runtime rt;
+    hanging_runtime rt;
     network net{rt};
     os::posix_file_system fs;
     std::vector<std::unique_ptr<plain_node>> nodes;
@@ -185,4 +193,25 @@ TEST_CASE("a late copy of a demotion does not undo the promotion that followed i
     leader.changes().handle(other, change_request{.kind = change_request::what::demote, .node = other});
     c.rt.advance(10s);
     CHECK(leader.members().voters().contains(other));
+}
+
+TEST_CASE("a member whose disk hangs stops leading, and leads again only after the disk has answered") {
+    cluster c(3);
+    plain_node& hung = *c.leader();
+    c.rt.hanging = hung.part.id();
+    c.rt.advance(hanging_disk::hang_after + 1s);
+    CHECK_FALSE(hung.part.is_leader());
+    CHECK(hung.part.waiting_for().ends_with("which hangs"));
+    for (int i = 0; i < 5; ++i) {
+        REQUIRE(c.rt.run_until([&] { return c.leader() != nullptr; }));
+        REQUIRE(c.leader() != &hung);
+        c.rt.advance(500ms);
+        c.leader()->part.yield_leadership();
+    }
+    c.rt.hanging = no_node;
+    for (int i = 0; i < 50 && c.leader() != &hung; ++i) {
+        if (c.leader()) c.leader()->part.yield_leadership();
+        c.rt.advance(2s);
+    }
+    CHECK(hung.part.is_leader());
 }

@@ -114,3 +114,31 @@ TEST_CASE("asio_runtime: stop() waits for running jobs and destroys pending call
     CHECK(first_end == std::this_thread::get_id());
     CHECK(second_end == std::this_thread::get_id());
 }
+
+TEST_CASE("a lane shows progress while its job works, and none while the job is blocked") {
+    asio_runtime rt;
+    CHECK_FALSE(rt.progress_of(lane::files));
+    std::atomic<bool> works = true;
+    std::promise<void> release;
+    const std::future<void> released = release.get_future();
+    rt.offload(
+        lane::files,
+        [&] {
+            while (works) std::this_thread::yield();
+            released.wait();
+        },
+        [] {});
+    const auto eventually = [&](bool changes) {
+        for (int i = 0; i < 1000; ++i) {
+            const auto before = rt.progress_of(lane::files);
+            std::this_thread::sleep_for(20ms);
+            if (before && (rt.progress_of(lane::files) != before) == changes) return true;
+        }
+        return false;
+    };
+    CHECK(eventually(/*changes=*/true));
+    works = false;
+    CHECK(eventually(/*changes=*/false));
+    release.set_value();
+    rt.stop();
+}

@@ -44,6 +44,13 @@ concept runtime = requires(R& r, time_point at, timer_id id, lane l, task f) {
     { r.random() } -> std::same_as<std::uint64_t>;               // unpredictable; from a seed in a simulation
 };
 
+/// A runtime that can tell a long job from one that hangs. progress_of() is empty while the lane runs no job.
+/// Otherwise its value changes whenever the job does anything, and with each job.
+template <class R>
+concept watches_lanes = requires(R& r, lane l) {
+    { r.progress_of(l) } -> std::same_as<std::optional<std::uint64_t>>;
+};
+
 /// Runs `job` on a lane, then passes its result to `done` on the event loop.
 template <class Runtime, class Job, class Done>
 void offload(Runtime& rt, lane l, Job job, Done done) {

@@ -9,6 +9,7 @@
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/member/digest_watch.hpp>
+#include <lockstep/member/hanging_disk.hpp>
 #include <lockstep/member/member_changes.hpp>
 #include <lockstep/member/member_links.hpp>
 #include <lockstep/member/member_options.hpp>
@@ -224,7 +225,7 @@ public:
 
     /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
-        return !stopped_ && links_.send(to, message, on);
+        return !stopped_ && !(disk_.hangs() && asks_for_votes(message)) && links_.send(to, message, on);
     }
     node_id id() const noexcept { return options_.id; }
     const membership& members() const noexcept { return membership_; }
@@ -291,6 +292,8 @@ public:
     bool is_writing_identity() const noexcept { return records_.is_writing_identity(); }
     /// Whether a write of the identity file is waiting for free disk space.
     bool waits_for_room() const noexcept { return records_.waits_for_room(); }
+    /// While its disk hangs, a member does not lead.
+    const hanging_disk& disk() const noexcept { return disk_; }
     /// Durably replaces the identity file, and then calls `done`. Waits while the disk is full. After other errors, the
     /// member fails.
     void write_identity(node_identity identity, unique_function<void()> done) {
@@ -314,6 +317,7 @@ public:
     /// What the member waits for, for messages. Empty if it takes part in the cluster.
     std::string waiting_for() const {
         if (!membership_.is_open()) return "its state directory to be opened";
+        if (disk_.hangs()) return "the disk of " + options_.directory + ", which hangs";
         if (waits_for_room()) return "free space on the disk of " + options_.directory;
         if (!replica_) return membership_.waiting_for();
         if (auto why = without_majority(); !why.empty()) return why;
@@ -579,10 +583,24 @@ private:
     void tick() {
         if (replica_)
             links_.report(core()->configuration().value, [this](raft::input_value in) { step(std::move(in)); });
+        watch_disk();
         turn();
         changes_.turn();
         if (replica_) tell_without_majority();  // on a timer, so that one report names all non-voting members
         tick_ = rt_.schedule(rt_.now() + options_.turn_interval, alive_.guard([this] { tick(); }));
+    }
+
+    void watch_disk() {
+        const bool hung = disk_.hangs();
+        disk_.look(rt_);
+        if (disk_.hangs()) yield_leadership();
+        if (disk_.hangs() == hung) return;
+        if (hung) observe(report::level::info, "the disk of this node answers again");
+        else observe(report::level::error, "a disk of this node hangs: other nodes lead until it answers");
+    }
+    static bool asks_for_votes(const envelope_body& message) {
+        const auto* const m = std::get_if<raft::message>(&message);
+        return m && std::holds_alternative<raft::vote_request>(m->body);
     }
 
     void turn() {
@@ -610,6 +628,7 @@ private:
     digest_watch digests_;
     rollback_watch rollbacks_;
     proposal_receipts<member> receipts_{*this};
+    hanging_disk disk_{options_.disk_lanes};
 
     member_records<runtime_type> records_;
     member_recovery<runtime_type, typename P::log_storage> recovery_;

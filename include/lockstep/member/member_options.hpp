@@ -5,6 +5,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/envelope.hpp>
+#include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/raft/io.hpp>
@@ -55,6 +56,8 @@ struct member_options {
     /// A name for a new cluster, which this node founds alone from its stored state. It does nothing in the
     /// cluster that was founded under this name.
     std::string found_anew{};
+    /// The node's disk counts as hanging if a job of these lanes does. The other lanes may run a user's code.
+    std::vector<lane> disk_lanes{lane::log, lane::files, lane::reads, lane::chunks};
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,

@@ -23,6 +23,7 @@ struct node_condition {
     /// The value of node_status::state.
     std::string state_text() const {
         if (member.stopped()) return "stopped";
+        if (member.disk().hangs()) return "disk_failing";
         if (!member.core() && !member.waits_for_room()) return member.members().is_open() ? "waiting" : "starting";
         if (const error_code why = disk_trouble())
             return why == errc::no_space              ? "disk_full"
@@ -45,6 +46,7 @@ struct node_condition {
 
     /// What the node waits for, for messages. Empty if it waits for nothing.
     std::string waiting_for() const {
+        if (member.disk().hangs()) return "the disk of " + hanging_path() + ", which hangs";
         if (!member.core()) return member.waiting_for();
         if (member.waits_for_room()) return full_state();
         if (recovery.error()) return recovery.explain();
@@ -98,6 +100,14 @@ struct node_condition {
     }
 
 private:
+    /// The lanes `files` and `reads` work in both directories.
+    std::string hanging_path() const {
+        const auto& disk = member.disk();
+        if (disk.hangs(lane::log) || disk.hangs(lane::chunks)) return state_path(options);
+        if (disk.hangs(lane::scan) || disk.hangs(lane::large) || options.state_directory.empty())
+            return options.directory;
+        return options.directory + " or of " + options.state_directory;
+    }
     std::string full_state() const {
         return "the disk of " + state_path(options) + ": " + make_error_code(errc::no_space).message();
     }

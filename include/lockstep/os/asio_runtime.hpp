@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <thread>
 #include <utility>
@@ -31,6 +32,7 @@ public:
     lane_worker& operator=(const lane_worker&) = delete;
 
     LOCKSTEP_DECL void add(task job, task done);
+    LOCKSTEP_DECL std::optional<std::uint64_t> progress();
     /// Prevents further jobs from starting. Does not wait for the running one.
     LOCKSTEP_DECL void halt();
     /// Waits for the running job, then destroys the queued ones. Precondition: halt() was called.
@@ -46,8 +48,10 @@ private:
     boost::asio::io_context& loop_;
     std::mutex mutex_;
     std::condition_variable wake_;
-    std::deque<work> queue_;  ///< guarded by mutex_
-    bool halted_ = false;     ///< guarded by mutex_
+    std::deque<work> queue_;   ///< guarded by mutex_
+    bool halted_ = false;      ///< guarded by mutex_
+    bool running_ = false;     ///< guarded by mutex_
+    std::uint64_t begun_ = 0;  ///< number of jobs; guarded by mutex_
     std::thread thread_;
 };
 
@@ -77,6 +81,8 @@ public:
     LOCKSTEP_DECL void cancel(timer_id id);
     LOCKSTEP_DECL void offload(lane l, task job, task done);
     LOCKSTEP_DECL std::uint64_t random();
+    /// Follows the processor time of the lane's thread. That stands still while a system call hangs.
+    LOCKSTEP_DECL std::optional<std::uint64_t> progress_of(lane l);
 
 private:
     using timer_key = std::pair<time_point, timer_id>;
@@ -95,7 +101,7 @@ private:
     std::array<std::unique_ptr<detail::lane_worker>, lane_count> lanes_;
 };
 
-static_assert(runtime<asio_runtime>, "see docs/concepts/runtime.md");
+static_assert(runtime<asio_runtime> && watches_lanes<asio_runtime>, "see docs/concepts/runtime.md");
 
 }  // namespace lockstep
 

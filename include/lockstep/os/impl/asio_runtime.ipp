@@ -6,6 +6,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
+
+#include <pthread.h>
 
 namespace lockstep {
 namespace detail {
@@ -24,6 +27,15 @@ LOCKSTEP_DECL void lane_worker::add(task job, task done) {
         queue_.push_back({std::move(job), std::move(done)});
     }
     wake_.notify_one();
+}
+
+LOCKSTEP_DECL std::optional<std::uint64_t> lane_worker::progress() {
+    const std::lock_guard<std::mutex> hold(mutex_);
+    clockid_t clock{};
+    timespec used{};
+    if (!running_ || ::pthread_getcpuclockid(thread_.native_handle(), &clock) != 0) return std::nullopt;
+    if (::clock_gettime(clock, &used) != 0) return std::nullopt;
+    return begun_ + static_cast<std::uint64_t>(used.tv_sec * 1'000'000'000 + used.tv_nsec);
 }
 
 LOCKSTEP_DECL void lane_worker::halt() {
@@ -48,12 +60,15 @@ LOCKSTEP_DECL void lane_worker::run() {
         if (halted_) return;
         work next = std::move(queue_.front());
         queue_.pop_front();
+        running_ = true;
+        ++begun_;
         hold.unlock();
         next.job();
         // Destroy the job's inputs before `done` can run. `done` itself must only be destroyed in the event loop.
         next.job = task();
         boost::asio::post(loop_, std::move(next.done));
         hold.lock();
+        running_ = false;
     }
 }
 
@@ -133,6 +148,10 @@ LOCKSTEP_DECL void asio_runtime::fire() {
 
 LOCKSTEP_DECL void asio_runtime::offload(lane l, task job, task done) {
     lanes_[static_cast<std::size_t>(l)]->add(std::move(job), std::move(done));
+}
+
+LOCKSTEP_DECL std::optional<std::uint64_t> asio_runtime::progress_of(lane l) {
+    return lanes_[static_cast<std::size_t>(l)]->progress();
 }
 
 LOCKSTEP_DECL std::uint64_t asio_runtime::random() {

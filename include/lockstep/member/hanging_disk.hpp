@@ -1,0 +1,59 @@
+// Notices that a disk hangs: a background job makes no progress. Such a job returns no error, and the event loop goes
+// on, so the node would look well to its peers and to monitoring.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+#include <lockstep/concepts/runtime.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// Finds no hang unless the runtime models `watches_lanes`. Runs on the event loop.
+class hanging_disk {
+public:
+    static constexpr duration hang_after = std::chrono::seconds(10);
+
+    /// The jobs of these lanes wait for nothing but disks.
+    explicit hanging_disk(const std::vector<lane>& lanes) {
+        for (const lane which : lanes) lanes_.push_back({which});
+    }
+
+    /// Call a few times a second.
+    template <class Runtime>
+    void look(Runtime& rt) {
+        if constexpr (watches_lanes<Runtime>) {
+            // A longer gap means that the whole process was suspended, which is not the disk's fault.
+            const time_point now = rt.now();
+            const duration gap = std::min(now - std::exchange(looked_at_, now), hang_after / 4);
+            for (watched& w : lanes_) {
+                const std::optional<std::uint64_t> progress = rt.progress_of(w.which);
+                w.still_for = progress && progress == w.progress ? w.still_for + gap : duration::zero();
+                w.progress = progress;
+            }
+        }
+    }
+
+    bool hangs() const { return std::ranges::any_of(lanes_, &watched::hangs); }
+    bool hangs(lane which) const {
+        return std::ranges::any_of(lanes_, [which](const watched& w) { return w.which == which && w.hangs(); });
+    }
+
+private:
+    struct watched {
+        lane which;
+        std::optional<std::uint64_t> progress{};
+        duration still_for{};
+        bool hangs() const noexcept { return still_for >= hang_after; }
+    };
+
+    std::vector<watched> lanes_;
+    time_point looked_at_{};
+};
+
+}  // namespace lockstep
