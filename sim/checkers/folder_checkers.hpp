@@ -184,9 +184,9 @@ private:
             sizes.push_back({id, "waiting_bytes_max", node->gate().waiting_bytes(), gate_max});
             sizes.push_back({id, "content_cache_bytes", node->contents().bytes(), tuned_.node.content_cache_bytes});
             if (!node->sync()) continue;
-            // Allow for large files that were being read when the limit was reached, and for the second proposal of a
-            // move to an occupied path.
-            const std::uint64_t more = tuned_.node.large_files_at_once + 1;
+            // Allow for large files that were being read or sent when the limit was reached, and for the second
+            // proposal of a move to an occupied path.
+            const std::uint64_t more = tuned_.node.large_files_at_once + tuned_.node.proposals_max / 2 + 1;
             const proposed all = contents_proposed(*node);
             sizes.push_back({id, "proposals_max", all.contents, tuned_.node.proposals_max + more});
             sizes.push_back(

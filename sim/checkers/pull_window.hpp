@@ -1,13 +1,13 @@
 // Checks, by counting frames, that the number and size of a node's unanswered chunk queries to a peer are
 // bounded. So answers cannot overwhelm the node. A query stops counting after half the answer timeout, or
-// when the node makes a new connection.
+// when either node makes a new connection.
 // Source: docs/architecture.md, "Everything is bounded"; docs/traps.md 41 (scylla #31402).
 #pragma once
 
 #include <sim/world.hpp>
 
 #include <lockstep/codec/node_messages.hpp>
-#include <lockstep/content/pull_plan.hpp>
+#include <lockstep/content/pull_options.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -37,7 +37,8 @@ public:
         if (q.chunks.size() > 1 && bytes > options_.query_bytes_max)
             wrong(by, bytes, "bytes of one query", of, options_.query_bytes_max);
         way& w = ways_[{by, of}];
-        if (const std::uint64_t now = connects_(by); std::exchange(w.connects, now) != now) w.open.clear();
+        if (const std::uint64_t now = connects_(by) + connects_(of); std::exchange(w.connects, now) != now)
+            w.open.clear();
         std::erase_if(w.open,
                       [this](const auto& open) { return open.second + options_.answer_within / 2 < world_.now(); });
         w.open[q.id] = world_.now();
@@ -50,12 +51,12 @@ public:
 
 private:
     struct way {
-        std::uint64_t connects = 0;                ///< the node's connection count at its last query
+        std::uint64_t connects = 0;                ///< the connection count of both nodes at the last query
         std::map<std::uint64_t, time_point> open;  ///< send time by query id
     };
 
-    /// Twice the option: a node that learns late of a broken connection repeats queries already sent on the new one.
-    std::size_t per_peer() const { return 2 * options_.queries_per_peer; }
+    /// A node repeats its queries when the control connection ends, and for each of the two bulk connections.
+    std::size_t per_peer() const { return 4 * options_.queries_per_peer; }
     void wrong(node_id node, std::uint64_t count, const char* what, node_id of, std::uint64_t bound) {
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " has " + std::to_string(count) +
                                                  " " + what + " outstanding at node " + std::to_string(of.value) +

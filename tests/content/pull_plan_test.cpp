@@ -4,7 +4,6 @@
 
 #include <tests/catch.hpp>
 
-#include <deque>
 #include <memory>
 #include <utility>
 
@@ -107,35 +106,70 @@ TEST_CASE("chunks requested from a lost or silent peer are requested from anothe
         REQUIRE(again.size() == 1);
         CHECK(again[0].to == three);
     }
-    CHECK(answer(plan, q[0], true).empty());  // too late: the query was given up
+    CHECK(answer(plan, q[0], true) == q[0].chunks);  // late, but the first copy
+}
+
+TEST_CASE("a peer that let a query expire is asked only for chunks that the others lack") {
+    pull_plan plan;
+    plan.reachable(one);
+    plan.reachable(two);
+    plan.want(chunk(1), one);
+    REQUIRE(plan.take_queries(start).at(0).to == one);
+    REQUIRE(plan.take_queries(start + 10s).at(0).to == two);
+    plan.want(chunk(2), one);
+    const auto next = plan.take_queries(start + 11s);
+    CHECK(next.at(0).to == two);
+    answer(plan, next.at(0), false, start + 11s);
+    CHECK(plan.take_queries(start + 11s).at(0).to == one);
+}
+
+TEST_CASE("after a late answer, its chunks are not requested again, and a second copy is ignored") {
+    pull_plan plan;
+    plan.reachable(one);
+    plan.want(chunk(1), one);
+    const auto first = plan.take_queries(start);
+    plan.interrupted(one);
+    SECTION("before the next query") {
+        CHECK(answer(plan, first.at(0), true).size() == 1);
+        CHECK(plan.take_queries(start).empty());
+    }
+    SECTION("after it") {
+        const auto second = plan.take_queries(start);
+        CHECK(answer(plan, first.at(0), true).size() == 1);
+        CHECK(answer(plan, second.at(0), true).empty());
+    }
+}
+
+TEST_CASE("a query waits as long as its peer sends, unless a later query was answered") {
+    pull_plan plan;
+    plan.reachable(one);
+    for (std::uint8_t i = 0; i < 3; ++i) plan.want(chunk(i, 60'000), one);
+    const auto q = plan.take_queries(start);
+    REQUIRE(q.size() == 3);
+    answer(plan, q[1], true, start + 1s);
+    std::vector<chunk_ref> again;
+    for (time_point now = start + 2s; now < start + 15s; now += 1s) {
+        plan.measured(one, 100ms, now);
+        for (const auto& repeated : plan.take_queries(now))
+            again.insert(again.end(), repeated.chunks.begin(), repeated.chunks.end());
+    }
+    CHECK(again == q[0].chunks);
 }
 
 TEST_CASE("a slow peer gets more time for its answers") {
     pull_plan plan;
     plan.reachable(one);
-    for (std::uint8_t i = 0; i < 20; ++i) plan.want(chunk(i), one);
-    constexpr duration takes = 33s;  // the time for an answer over a slow link
-    std::deque<std::pair<time_point, pull_query>> under_way;
-    std::vector<chunk_ref> arrived;
-    time_point now = start;
-    while (arrived.empty() && now < start + 5min) {
-        for (auto& q : plan.take_queries(now)) under_way.emplace_back(now + takes, std::move(q));
-        now = std::min(plan.deadline(), under_way.front().first);
-        if (now != under_way.front().first) continue;
-        arrived = answer(plan, under_way.front().second, true, now);
-        under_way.pop_front();
-    }
-    CHECK(arrived.size() == 20);
-    for (const auto& ref : arrived) plan.stored(ref.hash);
+    plan.want(chunk(1), one);
+    const auto first = plan.take_queries(start);
+    CHECK(plan.take_queries(start + 10s).empty());
+    const auto second = plan.take_queries(start + 11s);
+    CHECK(plan.deadline() == start + 31s);
+    CHECK(answer(plan, first.at(0), true, start + 30s).size() == 1);
     // The longer timeout is remembered, and decreases again over time.
-    plan.want(chunk(30), one);
-    const auto next = plan.take_queries(now);
-    REQUIRE(next.size() == 1);
-    CHECK(plan.deadline() == now + 2 * takes);
-    CHECK(answer(plan, next[0], true, now).size() == 1);
-    plan.want(chunk(31), one);
-    REQUIRE(plan.take_queries(now).size() == 1);
-    CHECK(plan.deadline() == now + takes);
+    answer(plan, second.at(0), true, start + 30s);
+    plan.want(chunk(2), one);
+    REQUIRE(plan.take_queries(start + 30s).size() == 1);
+    CHECK(plan.deadline() == start + 60s);
 }
 
 TEST_CASE("queries are limited in size, chunks and number") {
@@ -157,7 +191,7 @@ TEST_CASE("queries are limited in size, chunks and number") {
     CHECK(next[0].chunks == std::vector{chunk(50, 9000)});
 }
 
-TEST_CASE("released chunks are not requested, and late answers are ignored") {
+TEST_CASE("released chunks are not requested, and their answers are ignored") {
     pull_plan plan;
     plan.reachable(one);
     plan.want(chunk(1), one);

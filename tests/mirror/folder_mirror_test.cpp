@@ -955,6 +955,22 @@ TEST_CASE("a restart reads no file whose timestamps were trusted in the last run
     CHECK(w.same());
 }
 
+TEST_CASE("large files that wait for peers let others be read, up to half the limit of proposals") {
+    large_world w;
+    w[1].options.proposals_max = 20;
+    w[1].options.large_files_at_once = 1;
+    w.restart(1);
+    w.settle();
+    w.leaderless(true);
+    for (int i = 0; i < 12; ++i) w.write(1, "f" + std::to_string(i), std::to_string(i) + w.text.substr(0, 200));
+    w.look(1);
+    w.pass_seconds(2);
+    CHECK(w.preparing() == 10);
+    w.leaderless(false);
+    w.settle();
+    CHECK(w.same());
+}
+
 TEST_CASE("a write to a displaced large file becomes a conflict copy") {
     large_world w;
     w.write(1, "f", w.text);

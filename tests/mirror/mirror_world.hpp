@@ -51,11 +51,13 @@ class world;
 /// A cluster of one member for the content exchange. All sites share its chunk store, so no chunk is transferred.
 struct alone {
     template <class Message>
-    void send(node_id, const Message&) {}
+    void send(node_id, const Message&, channel = channel::control) {}
     bool send(node_id, const chunk_answer&, channel) { return false; }
     void turn_soon() {
         rt->post([this] { turn(); });
     }
+    duration round_trip(node_id) const { return {}; }
+    time_point arriving_at(node_id, channel) const { return {}; }
     node_id id() const { return node_id(1); }
     node_id leader() const { return leads ? node_id(1) : no_node; }
     std::set<node_id> peers() const { return {}; }
@@ -120,6 +122,7 @@ public:
         }
         rt_.run_until_idle();
     }
+    std::size_t preparing() const { return exchange_.preparing(); }
     bool is_full() const { return exchange_.is_full(); }
     bool contents_to_be_had = true;  ///< whether inline contents can be read from the log
     std::size_t contents_asked_for = 0;

@@ -73,12 +73,15 @@ TEST_CASE("the installation fails if the source no longer has the snapshot") {
     CHECK(!c.behind.catching.under_way());
 }
 
-TEST_CASE("a source that does not answer is asked again") {
+TEST_CASE("a source that does not answer is asked again, after ever longer pauses") {
     behind_and_ahead c;
     c.ahead.write("f", "x");
     c.behind.catching.begin(c.wish());
     c.behind.catching.turn();
     CHECK(c.behind.asked.size() == 1);
+    REQUIRE(c.w.pass(1s));
+    c.behind.catching.turn();
+    CHECK(c.behind.asked.size() == 2);
     REQUIRE(c.w.pass(1s));
     c.behind.catching.turn();
     CHECK(c.behind.asked.size() == 2);

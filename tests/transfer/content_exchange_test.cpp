@@ -314,6 +314,25 @@ TEST_CASE("answers wait while the bulk channel is full, and reconnections do not
     CHECK(t.times == 1);
 }
 
+TEST_CASE("chunks are requested again when their bulk connection ends, and not while their answer arrives") {
+    exchange_world w(2);
+    const made_content c = make_content(1, 3);
+    REQUIRE(w[2].put(c.all()));
+    w[2].bulk_is_full = true;
+    told t;
+    w[1].exchange->ensure(c.refs(), node_id(2), t.once());
+    for (int i = 0; i < 20; ++i) {
+        REQUIRE(w.pass(5s));
+        w[1].bulk_arriving_at = w.loop().now();
+    }
+    CHECK(w[1].chunks_asked == 3);
+    w[2].exchange->unreachable(node_id(1));  // drops the answer
+    w[2].bulk_is_full = false;
+    w[1].exchange->interrupted(node_id(2));
+    REQUIRE(w.settle());
+    CHECK(t.times == 1);
+}
+
 TEST_CASE("a manifest with malformed list pieces stays incomplete without a busy loop") {
     exchange_world w(2);
     const made_content c = make_content(1, 700, 50);
@@ -389,6 +408,19 @@ TEST_CASE("a content is not prepared while only the leader of three nodes has it
     w[1].exchange->prepare(c.manifest, t.once());
     REQUIRE(w.pass(5s));
     CHECK(t.times == 0);
+}
+
+TEST_CASE("of many prepare queries, few are repeated each second, and the peer keeps fetching all contents") {
+    exchange_world w(2);
+    w[1].bulk_is_full = true;
+    told t;
+    for (std::uint64_t i = 0; i < 100; ++i) w[1].exchange->prepare(make_content(10 * i, 5, 10).manifest, t.once());
+    REQUIRE(w.pass(10s));
+    CHECK(w[1].prepare_queries < 200);
+    const auto missing = w[2].exchange->bytes_missing();
+    CHECK(missing > 0);
+    REQUIRE(w.pass(100s));
+    CHECK(w[2].exchange->bytes_missing() == missing);
 }
 
 TEST_CASE("a node answers a prepare query only when the whole content is durable") {

@@ -22,8 +22,8 @@ struct fetching {
     // --- the member interface that the exchange uses ---
 
     template <class Message>
-    void send(node_id, const Message&) {}
-    void send(node_id, const chunk_query& q) {
+    void send(node_id, const Message&, channel = channel::control) {}
+    void send(node_id, const chunk_query& q, channel) {
         chunk_answer answer{q.id, {}};
         for (const auto& wanted : q.chunks) {
             answer.chunks.push_back(has.at(wanted.hash));
@@ -32,6 +32,8 @@ struct fetching {
         rt.post([this, answer = std::move(answer)] { exchange.handle(peer, answer); });
     }
     bool send(node_id, const chunk_answer&, channel) { return true; }
+    duration round_trip(node_id) const { return {}; }
+    time_point arriving_at(node_id, channel) const { return {}; }
     void turn_soon() {
         rt.post([this] { exchange.turn(); });
     }

@@ -66,7 +66,7 @@ public:
         // --- the member interface that the exchange uses ---
 
         template <class Message>
-        void send(node_id to, const Message& m) {
+        void send(node_id to, const Message& m, channel = channel::control) {
             count(m);
             w_.carry(self_, to, m);
         }
@@ -82,6 +82,8 @@ public:
                 if (alive.lock()) exchange->turn();
             });
         }
+        duration round_trip(node_id) const { return {}; }
+        time_point arriving_at(node_id, channel) const { return bulk_arriving_at; }
         node_id id() const { return self_; }
         node_id leader() const { return w_.leader; }
         std::set<node_id> peers() const {
@@ -120,7 +122,9 @@ public:
         std::map<node_id, std::uint64_t> queries_to;
         std::uint64_t answers_sent = 0;
         std::vector<node_id> prepared_for;  ///< the receiver of each delivered prepare_answer
+        std::uint64_t prepare_queries = 0;
         bool bulk_is_full = false;
+        time_point bulk_arriving_at{};
         std::function<void(chunk_answer&)> forge;
         std::function<void()> answering;  ///< called when the node sends a prepare_answer
         bool failed = false;
@@ -134,7 +138,7 @@ public:
     private:
         friend class exchange_world;
         void count(const chunk_query& q) { chunks_asked += q.chunks.size(); }
-        void count(const prepare_query&) {}
+        void count(const prepare_query&) { ++prepare_queries; }
         void count(const prepare_answer&) {
             if (answering) answering();
         }

@@ -70,6 +70,7 @@ public:
     }
     void step(const raft::input::install_failed& what) { failed.push_back(what.what.at.index); }
     void send(node_id to, const snapshot_query& q) { asked.emplace_back(to, q.at); }
+    duration round_trip(node_id) const { return {}; }
     log_index log_end() const { return history.last; }
     log_index log_durable() const { return history.last; }
     log_index log_base() const { return base; }

@@ -79,7 +79,8 @@ public:
     template <class Sink>
     content_hash finish(Sink&& sink) {
         for (std::size_t from = 0; from < held_.size();) from += emit(from, sink);
-        held_.clear();
+        held_ = byte_buffer();  // a finished cutter holds no memory
+        zero_bytes_ = byte_buffer();
         bytes_ = 0;
         return whole_.finish();
     }

@@ -1,11 +1,13 @@
 // Decides which missing chunks to request from which peer. No I/O: the caller reports wanted chunks, reachable peers
-// and their answers, and sends the queries that the plan returns. Queries are limited in size, so that answers
-// cannot flood the node.
+// and their answers, and sends the queries that the plan returns. A window for each peer limits the queries, so that
+// answers fill the link and flood neither the network nor the node.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
+#include <lockstep/content/peer_window.hpp>
+#include <lockstep/content/pull_options.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -16,16 +18,6 @@
 #include <vector>
 
 namespace lockstep::content {
-
-struct pull_options {
-    std::size_t query_bytes_max = 1 << 20;  ///< total size of the chunks in a query; a larger chunk is requested alone
-    std::size_t query_chunks_max = 64;
-    std::size_t queries_per_peer = 3;                   ///< unanswered queries per peer
-    duration answer_within = std::chrono::seconds(10);  ///< initial timeout; it grows for peers that need longer
-    /// Delay before a peer that lacked a chunk is asked for it again. The delay doubles with each miss, up to 8
-    /// times this value.
-    duration ask_again_after = std::chrono::milliseconds(500);
-};
 
 struct pull_query {
     node_id to;
@@ -53,7 +45,7 @@ public:
         open_.emplace(wanted.order, chunk.hash);
         bytes_ += chunk.bytes;
     }
-    /// Undoes one want(). When the reference count reaches 0, the chunk is forgotten and a late answer is ignored.
+    /// Undoes one want(). When the reference count reaches 0, the chunk is forgotten.
     void release(const content_hash& hash) {
         const auto at = wanted_.find(hash);
         if (at != wanted_.end() && --at->second.reasons == 0) erase(at);
@@ -79,34 +71,62 @@ public:
     void reachable(node_id peer) { peers_[peer]; }
     /// Forgets the peer. The chunks in its unanswered queries will be requested from other peers.
     void unreachable(node_id peer) {
+        interrupted(peer);
+        peers_.erase(peer);
+    }
+    /// Call when answers of the peer may be lost. Their chunks are requested again at once.
+    void interrupted(node_id peer) {
+        const auto at = peers_.find(peer);
+        while (at != peers_.end() && !at->second.queries.empty()) give_up(*at->second.queries.begin());
+    }
+    /// Tells what the transport knows: the peer's round trip, or 0, and when a part of an answer last arrived.
+    void measured(node_id peer, duration round_trip, time_point arriving_at) {
         const auto at = peers_.find(peer);
         if (at == peers_.end()) return;
-        for (const std::uint64_t id : std::exchange(at->second.queries, {})) give_up(id);
-        peers_.erase(at);
+        at->second.window.set_round_trip(round_trip);
+        progressed(at->second, arriving_at);
+    }
+    std::vector<node_id> peers() const {
+        std::vector<node_id> nodes;
+        for (const auto& [node, p] : peers_) nodes.push_back(node);
+        return nodes;
     }
 
-    /// Processes a peer's answer. `had` says for each chunk of the query whether the peer sent it. Returns the chunks
-    /// that arrived and are still wanted. Returns nothing if the query is unknown or was given up.
+    /// Processes a peer's answer, also to a query that was given up. `had` says for each chunk of the query whether
+    /// the peer sent it. Returns the chunks that are still wanted and have not arrived before.
     std::vector<chunk_ref> answered(node_id from, std::uint64_t id, std::span<const bool> had, time_point now) {
-        const auto at = queries_.find(id);
-        if (at == queries_.end() || at->second.to != from || had.size() != at->second.chunks.size()) return {};
+        const bool is_late = given_up_.contains(id);
+        auto& known = is_late ? given_up_ : queries_;
+        const auto at = known.find(id);
+        if (at == known.end() || at->second.to != from || had.size() != at->second.chunks.size()) return {};
+        const sent_query query = std::move(known.extract(at).mapped());
         std::vector<chunk_ref> arrived;
+        std::uint64_t received = 0;
         for (std::size_t i = 0; i < had.size(); ++i) {
-            const auto wanted = wanted_.find(at->second.chunks[i].hash);
-            if (wanted == wanted_.end() || wanted->second.asked != id) continue;
+            if (had[i]) received += query.chunks[i].bytes;
+            const auto found = wanted_.find(query.chunks[i].hash);
+            if (found == wanted_.end() || found->second.state == progress::arrived) continue;
+            item& wanted = found->second;
             if (had[i]) {
-                wanted->second.state = progress::arrived;
-                wanted->second.asked = 0;
-                arrived.push_back(wanted->second.chunk);
-            } else {
-                mark_absent(wanted->second, from, now);
-                reopen(wanted->second);
+                wanted.state = progress::arrived;
+                wanted.asked = 0;
+                open_.erase(wanted.order);
+                arrived.push_back(wanted.chunk);
+            } else if (wanted.asked == id) {
+                mark_absent(wanted, from, now);
+                reopen(wanted);
             }
         }
-        peer_state& peer = peers_[from];
+        const auto sender = peers_.find(from);
+        if (sender == peers_.end()) return arrived;
+        peer_state& peer = sender->second;
         peer.queries.erase(id);
-        peer.timeout = std::max({options_.answer_within, 2 * (now - at->second.at), peer.timeout / 2});
-        queries_.erase(at);
+        peer.is_silent = false;
+        if (!is_late) peer.window.answered(query.request, received, now);
+        const duration silence = now - std::max(query.request.at, std::exchange(peer.answered_at, now));
+        peer.timeout = std::max(2 * silence, peer.timeout / 2);
+        progressed(peer, now);
+        peer.newest_answered = std::max(peer.newest_answered, id);
         return arrived;
     }
 
@@ -126,10 +146,11 @@ public:
             pull_query& query = filling[to];
             std::size_t bytes = wanted.chunk.bytes;
             for (const auto& chunk : query.chunks) bytes += chunk.bytes;
-            if (!query.chunks.empty() &&
-                (bytes > options_.query_bytes_max || query.chunks.size() >= options_.query_chunks_max)) {
+            const auto bytes_max =
+                std::min<std::uint64_t>(options_.query_bytes_max, peers_.at(to).window.query_bytes());
+            if (!query.chunks.empty() && (bytes > bytes_max || query.chunks.size() >= options_.query_chunks_max)) {
                 send(to, std::exchange(query, {}), now, out);
-                continue;  // choose a peer for this chunk again: `to` may have reached queries_per_peer
+                continue;  // choose a peer for this chunk again: `to` may have no more room
             }
             query.chunks.push_back(wanted.chunk);
             wanted.state = progress::asked;
@@ -167,17 +188,23 @@ private:
     };
     struct peer_state {
         std::set<std::uint64_t> queries;
-        duration timeout{};  ///< about twice the peer's recent response time; used if above answer_within
+        peer_window window;
+        duration timeout{};  ///< about twice the recent pauses between its answers; used if above answer_within
+        time_point answered_at{};
+        bool is_silent = false;             ///< a query has expired since its last answer
+        std::uint64_t newest_answered = 0;  ///< id of a query
     };
     struct sent_query {
         node_id to;
         std::vector<chunk_ref> chunks;
-        time_point at;
+        peer_window::request request;
         time_point until;
     };
     /// The longest timeout, as a multiple of answer_within. The timeout doubles whenever a query expires. Without this
     /// limit, a silent peer would delay the chunks requested from it ever longer.
     static constexpr int timeout_max = 64;
+    /// How many queries that were given up are remembered, for the sake of late answers.
+    static constexpr std::size_t given_up_max = 256;
     using filling_queries = std::map<node_id, pull_query>;
 
     /// Records that the peer lacks the chunk, and backs off exponentially before asking that peer again.
@@ -187,27 +214,44 @@ private:
         a.until = now + options_.ask_again_after * (1 << std::min(a.times++, doublings_max));
     }
 
+    duration timeout_of(const peer_state& peer) const {
+        return std::clamp(peer.timeout, options_.answer_within, timeout_max * options_.answer_within);
+    }
+    /// Gives more time to the queries whose answers may be behind the data that arrive. A peer answers in order, so a
+    /// query that a later one has overtaken is probably lost.
+    void progressed(const peer_state& peer, time_point at) {
+        for (auto id = peer.queries.upper_bound(peer.newest_answered); id != peer.queries.end(); ++id) {
+            time_point& until = queries_.at(*id).until;
+            until = std::max(until, at + timeout_of(peer));
+        }
+    }
+
     bool has_room(const filling_queries& filling) const {
         return std::any_of(peers_.begin(), peers_.end(), [&](const auto& p) { return room_at(p.first, filling); });
     }
     bool room_at(node_id node, const filling_queries& filling) const {
-        const auto& queries = peers_.at(node).queries;
+        const peer_state& peer = peers_.at(node);
         const auto mine = filling.find(node);
         const bool begun = mine != filling.end() && !mine->second.chunks.empty();
-        return queries.size() + (begun ? 1 : 0) < options_.queries_per_peer || begun;
+        return begun || (peer.queries.size() < options_.queries_per_peer && peer.window.has_room());
     }
 
     /// Chooses the peer to ask: `wanted.source` if it is available, else the peer with the fewest unanswered queries.
+    /// A silent peer is asked only if the others lack the chunk: its disk may hang.
     node_id choose(item& wanted, const filling_queries& filling, time_point now) {
+        const auto may_ask_at = [&](node_id node) {
+            const auto absent = wanted.absent_at.find(node);
+            return absent == wanted.absent_at.end() ? now : absent->second.until;
+        };
+        const bool avoids_silent = std::ranges::any_of(
+            peers_, [&](const auto& other) { return !other.second.is_silent && may_ask_at(other.first) <= now; });
         node_id best = no_node;
         for (const auto& [node, p] : peers_) {
-            if (const auto absent = wanted.absent_at.find(node); absent != wanted.absent_at.end()) {
-                if (now < absent->second.until) {
-                    retry_at_ = std::min(retry_at_, absent->second.until);
-                    continue;
-                }
+            if (const time_point at = may_ask_at(node); now < at) {
+                retry_at_ = std::min(retry_at_, at);
+                continue;
             }
-            if (!room_at(node, filling)) continue;
+            if ((p.is_silent && avoids_silent) || !room_at(node, filling)) continue;
             if (node == wanted.source) return node;
             if (best == no_node || p.queries.size() < peers_.at(best).queries.size()) best = node;
         }
@@ -217,11 +261,14 @@ private:
     void send(node_id to, pull_query query, time_point now, std::vector<pull_query>& out) {
         query.to = to;
         query.id = next_query_++;
-        for (const auto& chunk : query.chunks) wanted_.at(chunk.hash).asked = query.id;
+        std::uint64_t bytes = 0;
+        for (const auto& chunk : query.chunks) {
+            wanted_.at(chunk.hash).asked = query.id;
+            bytes += chunk.bytes;
+        }
         peer_state& peer = peers_[to];
         peer.queries.insert(query.id);
-        queries_.emplace(query.id,
-                         sent_query{to, query.chunks, now, now + std::max(options_.answer_within, peer.timeout)});
+        queries_.emplace(query.id, sent_query{to, query.chunks, peer.window.asked(bytes, now), now + timeout_of(peer)});
         out.push_back(std::move(query));
     }
 
@@ -231,11 +278,10 @@ private:
             if (query.until <= now) late.push_back(id);
         for (const std::uint64_t id : late) {
             const sent_query& query = queries_.at(id);
-            peer_state& peer = peers_[query.to];
-            peer.queries.erase(id);
-            // Allow more time after a timeout. On a slow link, all answers would come too late otherwise.
-            peer.timeout =
-                std::min(std::max(peer.timeout, 2 * (query.until - query.at)), timeout_max * options_.answer_within);
+            // Without a transport that reports arriving bytes, only a longer timeout lets slow answers come in time.
+            peer_state& peer = peers_.at(query.to);
+            peer.is_silent = true;
+            peer.timeout = std::max(peer.timeout, 2 * (query.until - std::max(query.request.at, peer.answered_at)));
             for (const auto& chunk : query.chunks)
                 if (const auto wanted = wanted_.find(chunk.hash); wanted != wanted_.end())
                     wanted->second.absent_at[query.to].until = now + options_.ask_again_after;
@@ -249,7 +295,11 @@ private:
             const auto wanted = wanted_.find(chunk.hash);
             if (wanted != wanted_.end() && wanted->second.asked == id) reopen(wanted->second);
         }
-        queries_.erase(at);
+        peer_state& peer = peers_.at(at->second.to);
+        peer.queries.erase(id);
+        peer.window.given_up(at->second.request);
+        if (given_up_.size() == given_up_max) given_up_.erase(given_up_.begin());
+        given_up_.insert(queries_.extract(at));
     }
 
     void reopen(item& wanted) {
@@ -269,6 +319,7 @@ private:
     std::map<std::uint64_t, content_hash> open_;  // wanted chunks that are not requested yet, in order
     std::map<node_id, peer_state> peers_;
     std::map<std::uint64_t, sent_query> queries_;
+    std::map<std::uint64_t, sent_query> given_up_;
     std::uint64_t next_order_ = 1;
     std::uint64_t next_query_ = 1;
     std::uint64_t bytes_ = 0;

@@ -234,7 +234,10 @@ private:
                 .inline_max = o.inline_max};
     }
     static large_files_options large_files_options_of(const mirror_options& o) {
-        return {.piece_bytes = o.piece_bytes, .at_once = o.large_files_at_once, .cuts = o.cuts};
+        return {.piece_bytes = o.piece_bytes,
+                .at_once = o.large_files_at_once,
+                .cuts = o.cuts,
+                .sending_max = o.proposals_max / 2};
     }
 
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.

@@ -200,6 +200,7 @@ private:
         callbacks.peer_up = [this](node_id peer) { tree_.exchange().reachable(peer); };
         callbacks.peer_down = [this](node_id peer) { tree_.exchange().unreachable(peer); };
         callbacks.peer_drained = [this](node_id peer) { tree_.exchange().drained(peer); };
+        callbacks.peer_interrupted = [this](node_id peer) { tree_.exchange().interrupted(peer); };
         callbacks.leader_elected = [this] {
             sometimes(probe::election_while_change_undecided, mirror_ && !mirror_->tracker().proposals().empty());
             session_.leader_elected();

@@ -194,6 +194,7 @@ private:
         };
         callbacks.peer_down = [this](node_id peer) { keeper_.exchange().unreachable(peer); };
         callbacks.peer_drained = [this](node_id peer) { keeper_.exchange().drained(peer); };
+        callbacks.peer_interrupted = [this](node_id peer) { keeper_.exchange().interrupted(peer); };
         callbacks.leader_elected = [this] {
             commands_.leader_came();
             member_.turn_soon();

@@ -5,7 +5,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/content/chunk.hpp>
-#include <lockstep/content/pull_plan.hpp>
+#include <lockstep/content/pull_options.hpp>
 #include <lockstep/raft/options.hpp>
 
 #include <string>

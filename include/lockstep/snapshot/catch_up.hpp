@@ -16,6 +16,7 @@
 #include <lockstep/raft/io.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <set>
@@ -64,8 +65,8 @@ public:
     }
 
     void handle(node_id from, const snapshot_answer& a) {
-        if (!job_ || job_->asked_at == never || from != job_->wanted.from || a.at != job_->wanted.at) return;
-        job_->asked_at = never;
+        if (!job_ || job_->ask_again_at == never || from != job_->wanted.from || a.at != job_->wanted.at) return;
+        job_->ask_again_at = never;
         // An answer without a valid manifest means that the peer has replaced the requested snapshot.
         if (!content::decode_manifest(a.manifest.view())) {
             sometimes(probe::snapshot_gone_at_source);
@@ -80,7 +81,7 @@ public:
         // Keep a job that is writing: dropping it would also drop the deferred request in `next`.
         if (!job_ || job_->storing || job_->keeping) return;
         if (state_.applied().index >= job_->wanted.at.index) return drop();
-        if (job_->asked_at != never && rt_.now() - job_->asked_at >= ask_again_after) ask();
+        if (job_->ask_again_at <= rt_.now()) ask();
         if (!job_->large.empty() && exchange_.is_full() && exchange_.why_full() == errc::no_space) leave_out_large();
     }
     bool under_way() const noexcept { return job_ != nullptr; }
@@ -90,10 +91,12 @@ public:
 
 private:
     static constexpr duration ask_again_after = std::chrono::seconds(1);
+    static constexpr duration pause_max = std::chrono::seconds(8);
 
     struct job {
         raft::install_request wanted;
-        time_point asked_at = never;  ///< when the snapshot query was last sent; `never` once it is answered
+        time_point ask_again_at = never;   ///< when to repeat the snapshot query; `never` once it is answered
+        duration pause = ask_again_after;  ///< doubles with each query, since the answer may only be slow
         snapshot_type snapshot;
         std::set<typename Exchange::id> waiting;
         std::vector<typename Exchange::id> large;   ///< the fetches of large contents
@@ -111,7 +114,8 @@ private:
     }
 
     void ask() {
-        job_->asked_at = rt_.now();
+        job_->ask_again_at = rt_.now() + job_->pause + 2 * member_.round_trip(job_->wanted.from);
+        job_->pause = std::min(2 * job_->pause, pause_max);
         member_.send(job_->wanted.from, snapshot_query{job_->wanted.at});
     }
 

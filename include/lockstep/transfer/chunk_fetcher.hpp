@@ -5,6 +5,7 @@
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/content/pull_plan.hpp>
 
@@ -54,7 +55,7 @@ public:
     id ensure(const content_hash& manifest, node_id source, unique_function<void()> done) {
         const id ticket = begin(source, std::move(done));
         wishes_.at(ticket).manifest = manifest;
-        request(ticket, {{manifest, content::encoded_manifest_bytes_max}});
+        request(ticket, {{manifest, usual_manifest_bytes}});
         member_.turn_soon();
         return ticket;
     }
@@ -107,26 +108,41 @@ public:
         }
     }
 
-    /// Hashes the received chunks outside the event loop, and stores those that were requested.
+    /// Hashes the received chunks outside the event loop, and stores those that are wanted. The next query does not
+    /// wait for that.
     void handle(node_id from, const chunk_answer& a) {
+        const auto had = std::make_unique<bool[]>(a.chunks.size());
+        for (std::size_t i = 0; i < a.chunks.size(); ++i) had[i] = !a.chunks[i].empty();
+        auto arrived = plan_.answered(from, a.id, {had.get(), a.chunks.size()}, rt_.now());
+        member_.turn_soon();
+        if (arrived.empty()) return;
+        std::size_t bytes = 0;
+        for (const auto& chunk : a.chunks) bytes += chunk.size();
+        unstored_bytes_ += bytes;
         offload(
             rt_, lane::reads,
             [chunks = a.chunks] {
-                std::map<content_hash, shared_bytes> named;
+                chunks_by_hash named;
                 for (const auto& chunk : chunks)
                     if (!chunk.empty()) named.emplace(sha256(chunk.view()), chunk);
                 return named;
             },
-            alive_.guard([this, from, a](std::map<content_hash, shared_bytes> named) { answered(from, a, named); }));
+            alive_.guard([this, from, bytes, refs = std::move(arrived)](const chunks_by_hash& named) {
+                unstored_bytes_ -= bytes;
+                verify(from, refs, named);
+            }));
     }
 
     void reachable(node_id peer) { plan_.reachable(peer); }
     void unreachable(node_id peer) { plan_.unreachable(peer); }
+    void interrupted(node_id peer) { plan_.interrupted(peer); }
 
     void turn() {
         if (is_overrun()) return;
+        for (const node_id peer : plan_.peers())
+            plan_.measured(peer, member_.round_trip(peer), member_.arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
-            member_.send(query.to, chunk_query{query.id, std::move(query.chunks)});
+            member_.send(query.to, chunk_query{query.id, std::move(query.chunks)}, channel::urgent);
     }
     /// The time at which turn() must be called next.
     time_point deadline() const { return is_overrun() ? never : plan_.deadline(); }
@@ -136,6 +152,9 @@ public:
 private:
     static constexpr std::size_t unstored_bytes_max = 16 << 20;  ///< limit for received bytes that are not durable yet
     static constexpr std::size_t complete_max = 1 << 16;
+    /// What a manifest counts for in a query. Its size is unknown, and is larger only for files of many gigabytes.
+    static constexpr std::uint32_t usual_manifest_bytes = 2 << 10;
+    using chunks_by_hash = std::map<content_hash, shared_bytes>;
 
     /// The steps of a fetch. `pieces` fetches a chunk list that is too long for the manifest, and is itself chunked.
     enum class stage : std::uint8_t { manifest, pieces, chunks };
@@ -152,11 +171,9 @@ private:
     /// Whether too many received bytes wait for the disk. Then no more chunks are requested.
     bool is_overrun() const noexcept { return unstored_bytes_ >= unstored_bytes_max; }
 
-    void answered(node_id from, const chunk_answer& a, const std::map<content_hash, shared_bytes>& named) {
-        const auto had = std::make_unique<bool[]>(a.chunks.size());
-        for (std::size_t i = 0; i < a.chunks.size(); ++i) had[i] = !a.chunks[i].empty();
+    void verify(node_id from, const std::vector<content::chunk_ref>& refs, const chunks_by_hash& named) {
         std::vector<content::named_chunk> arrived;
-        for (const auto& ref : plan_.answered(from, a.id, {had.get(), a.chunks.size()}, rt_.now())) {
+        for (const auto& ref : refs) {
             const auto at = named.find(ref.hash);
             if (at == named.end()) plan_.refused(ref.hash, from, rt_.now());
             else arrived.push_back({at->first, at->second});
@@ -216,7 +233,7 @@ private:
         reader_.read({manifest}, [this, ticket, manifest](std::vector<std::optional<shared_bytes>> read) {
             const auto at = wishes_.find(ticket);
             if (at == wishes_.end()) return;
-            if (!read.front()) return request(ticket, {{manifest, content::encoded_manifest_bytes_max}});
+            if (!read.front()) return request(ticket, {{manifest, usual_manifest_bytes}});
             auto list = content::decode_manifest(read.front()->view());
             if (!list) return;  // not the hash of a manifest: the request can never be completed
             at->second.list = std::move(*list);

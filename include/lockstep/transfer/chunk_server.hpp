@@ -58,7 +58,7 @@ public:
 
 private:
     static constexpr std::size_t chunks_max = 256;  ///< maximum number of chunks in one query
-    static constexpr std::size_t serving_max = 8;   ///< maximum number of pending answers per peer
+    static constexpr std::size_t serving_max = 16;  ///< pending answers per peer: its queries, and their repetition
 
     Member& member_;
     Store& store_;

@@ -117,6 +117,11 @@ public:
     void handle(node_id from, const prepare_query& q) { preparer_.handle(from, q); }
     void handle(node_id from, const prepare_answer& a) { preparer_.handle(from, a); }
     void drained(node_id peer) { server_.drained(peer); }
+    /// Call when a bulk connection to or from the peer has ended.
+    void interrupted(node_id peer) {
+        fetcher_.interrupted(peer);
+        member_.turn_soon();
+    }
     void reachable(node_id peer) {
         fetcher_.reachable(peer);
         preparer_.reachable(peer);

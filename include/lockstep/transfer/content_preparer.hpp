@@ -5,6 +5,7 @@
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/manifest.hpp>
 
 #include <algorithm>
@@ -31,8 +32,9 @@ public:
     /// the content is in this node's chunk store.
     id prepare(const shared_bytes& manifest, unique_function<void()> done) {
         const id ticket = fetcher_.next_id();
-        preparations_[ticket] = {manifest, {}, std::move(done)};
-        ask_to_prepare(ticket, member_.peers());
+        preparations_[ticket] = {manifest, {}, std::move(done), rt_.now(), rt_.now() + renew_after};
+        for (const node_id peer : member_.peers()) member_.send(peer, prepare_query{ticket, manifest});
+        if (preparations_.size() == 1) ask_again_at_ = rt_.now() + ask_again_after;
         member_.turn_soon();
         return ticket;
     }
@@ -65,8 +67,8 @@ public:
     }
 
     void reachable(node_id peer) {
-        for (auto& [ticket, p] : preparations_)
-            if (!p.ready.contains(peer)) ask_to_prepare(ticket, {peer});
+        for (const auto& [ticket, p] : preparations_)
+            if (!p.ready.contains(peer)) member_.send(peer, prepare_query{ticket, p.manifest});
     }
 
     /// Call while the disk is full. Stops fetching a content if the proposing peer has not repeated its request lately.
@@ -74,9 +76,10 @@ public:
     void forget_stale_requests() { forget_peers(fetched_for - stale_after); }
 
     void turn() {
+        const bool needs_peers = !preparations_.empty() && !member_.is_quorum({member_.id()});
         for (auto at = preparations_.begin(); at != preparations_.end();) {
             const auto next = std::next(at);
-            if (prepared(at->second)) {
+            if ((!needs_peers || !at->second.ready.empty()) && prepared(at->second)) {
                 auto done = std::move(at->second.done);
                 preparations_.erase(at);
                 done();
@@ -84,15 +87,7 @@ public:
             at = next;
         }
         if (forget_peers_at_ <= rt_.now()) forget_peers({});
-        if (ask_again_at_ <= rt_.now()) {
-            ask_again_at_ = rt_.now() + ask_again_after;
-            for (const auto& [ticket, p] : preparations_) {
-                std::set<node_id> silent;
-                for (const node_id node : member_.peers())
-                    if (!p.ready.contains(node)) silent.insert(node);
-                ask_to_prepare(ticket, silent);
-            }
-        }
+        if (ask_again_at_ <= rt_.now()) ask_again();
     }
     /// The time at which turn() must be called next.
     time_point deadline() const { return std::min(preparations_.empty() ? never : ask_again_at_, forget_peers_at_); }
@@ -101,6 +96,10 @@ public:
 private:
     static constexpr std::size_t pins_max = 1 << 16;
     static constexpr duration ask_again_after = std::chrono::seconds(1);
+    /// Bytes of queries that are repeated to one peer after each `ask_again_after`; at least one query is.
+    static constexpr std::size_t repeated_bytes_max = 1 << 10;
+    /// Every query is repeated after this time, so that the peer goes on fetching (`fetched_for`).
+    static constexpr duration renew_after = std::chrono::seconds(25);
     /// How long a content that was fetched for a peer is protected from garbage collection.
     static constexpr duration pinned_for = std::chrono::seconds(60);
     /// How long fetching a content continues after the peer's last request for it.
@@ -117,6 +116,8 @@ private:
         shared_bytes manifest;
         std::set<node_id> ready;
         unique_function<void()> done;
+        time_point began;
+        time_point renew_at;
     };
 
     void fetch_for(node_id peer, const shared_bytes& manifest, std::optional<id> question) {
@@ -129,7 +130,7 @@ private:
         const id ticket = fetcher_.ensure(manifest, peer, [this, key] {
             const auto had = for_peers_.extract(key);
             if (pins_.size() < pins_max) pins_[key.second] = rt_.now() + pinned_for;
-            for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q});
+            for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
         });
         if (const auto waits = for_peers_.find(key); waits != for_peers_.end()) waits->second.ticket = ticket;
     }
@@ -148,9 +149,23 @@ private:
         }
     }
 
-    void ask_to_prepare(id ticket, const std::set<node_id>& nodes) {
-        if (ask_again_at_ == never) ask_again_at_ = rt_.now() + ask_again_after;
-        for (const node_id node : nodes) member_.send(node, prepare_query{ticket, preparations_.at(ticket).manifest});
+    /// Repeats the oldest queries: they may be lost, or the peer's disk may be full (`stale_after`). Repeating those of
+    /// hundreds of files each time would fill a slow link.
+    void ask_again() {
+        const time_point now = rt_.now();
+        ask_again_at_ = now + ask_again_after;
+        const std::set<node_id> peers = member_.peers();
+        std::map<node_id, std::size_t> repeated_bytes;
+        for (auto& [ticket, p] : preparations_) {
+            const bool renews = p.renew_at <= now;
+            if (renews) p.renew_at = now + renew_after;
+            for (const node_id peer : peers) {
+                if (p.ready.contains(peer) || now - p.began < 2 * member_.round_trip(peer)) continue;
+                if (!renews && repeated_bytes[peer] >= repeated_bytes_max) continue;
+                repeated_bytes[peer] += p.manifest.size();
+                member_.send(peer, prepare_query{ticket, p.manifest});
+            }
+        }
     }
 
     bool prepared(const preparation& p) const {

@@ -105,22 +105,22 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
     const auto ask = [&](std::size_t chunks) { checker.asked(n1, n2, {++last, std::vector(chunks, chunk)}); };
     const auto verdict = [&] { return w.failed() ? w.failed()->text : std::string(); };
     SECTION("open queries are bounded") {
-        ask(1);
-        ask(1);
+        const auto fill = [&] {
+            for (int i = 0; i < 4; ++i) ask(1);
+        };
+        fill();
         checker.asked(n1, n3, {++last, {chunk}});
         checker.answered(n2, n1, {1, {}});
         ask(1);
         connects = 2;
-        ask(1);
-        ask(1);
+        fill();
         w.run_until(w.now() + options.answer_within);
         ask(1);
         checker.started(n1);
-        ask(1);
-        ask(1);
+        fill();
         CHECK(verdict().empty());
         ask(1);
-        CHECK(verdict() == "node 1 has 3 queries outstanding at node 2, above the limit of 2");
+        CHECK(verdict() == "node 1 has 5 queries outstanding at node 2, above the limit of 4");
     }
     SECTION("a query for too many bytes fails") {
         ask(2);

@@ -247,7 +247,9 @@ private:
         found_.trusted_in_ns = until_stamps_reveal_writes(disk, started_ns_, racy_ns);
         found_.stamps_trusted = !found_.has_writer && found_.trusted_in_ns == 0;
         out.done = true;
+        // Many finished cutters may wait for peers.
         file_.reset();
+        buffer_ = byte_buffer();
     }
 
     static constexpr std::int64_t racy_ns = 50'000'000;

@@ -27,6 +27,12 @@ struct large_files_options {
     /// The maximum number of files read at a time. The same limit applies separately to files being built.
     std::size_t at_once = 4;
     content::chunking cuts;
+    /// Files that were read, and wait for the chunk store or for peers, do not count for `at_once`. No more are read
+    /// while this many wait, or while they have `sending_bytes_max`.
+    std::size_t sending_max = 512;
+    /// Enough for the windows of the peers, and for the round trips before and after them. A file counts for an eighth
+    /// of this at most, so that one huge file does not stop the others.
+    std::uint64_t sending_bytes_max = 32 << 20;
 };
 
 struct large_file_reader_callbacks {
@@ -171,12 +177,23 @@ private:
         bool cut = false;         ///< the whole file is split into chunks
         std::size_t storing = 0;  ///< number of pieces being stored
         std::uint64_t done_bytes = 0;
+        bool sending = false;  ///< the file is read, and counts in sending_
         /// Id from exchange_.prepare(); 0 until other nodes are asked to fetch the chunks.
         std::uint64_t transfer_id = 0;
     };
 
+    bool has_slot() const noexcept {
+        const std::size_t started = readings_.size() - waiting_.size();
+        if (started < options_.at_once) return true;
+        return started - sending_ < options_.at_once && sending_ < options_.sending_max &&
+               sending_bytes_ < options_.sending_bytes_max;
+    }
+    std::uint64_t weight_of(const reading& r) const noexcept {
+        return std::min(r.done_bytes, options_.sending_bytes_max / 8);
+    }
+
     void start_waiting() {
-        while (readings_.size() - waiting_.size() < options_.at_once && !waiting_.empty() && callbacks_.has_room()) {
+        while (!waiting_.empty() && has_slot() && callbacks_.has_room()) {
             const key k = std::move(waiting_.front());
             waiting_.pop_front();
             cut_next(k);
@@ -207,6 +224,11 @@ private:
         if (cut.changed) return give_up(k, sync::finding::kind::changing);
         if (cut.error) return cut.error == errc::halted ? void() : give_up(k, sync::finding::kind::unreadable);
         r.done_bytes = r.cutter->bytes_read();
+        if (r.cut) {
+            r.sending = true;
+            ++sending_;
+            sending_bytes_ += weight_of(r);
+        }
         for (const auto& chunk : cut.chunks)
             r.chunks.push_back({chunk.hash, static_cast<std::uint32_t>(chunk.bytes.size())});
         // Consecutive equal chunks, such as those of a hole, are stored once.
@@ -218,6 +240,7 @@ private:
             store(k, std::move(cut.chunks), [this, k] { was_stored(k); });
         }
         resume_reading(k);
+        start_waiting();
         callbacks_.progress();
     }
 
@@ -305,6 +328,10 @@ private:
         const reading r = std::move(readings_.at(k));
         if (r.cut) remember_checksum(found.hash, r.cutter->checksum());
         readings_.erase(k);
+        if (r.sending) {
+            --sending_;
+            sending_bytes_ -= weight_of(r);
+        }
         if (--read_entries_.at(r.entry) == 0) read_entries_.erase(r.entry);
         if (r.again && k.first.empty()) callbacks_.scan_again(k.second, r.again_grace_over, *r.again);
         callbacks_.found(std::move(found), std::min(r.generation, r.again.value_or(r.generation)), k.first, r.known);
@@ -338,6 +365,8 @@ private:
     std::deque<key> waiting_;                       ///< keys of files that are not started yet
     std::map<entry_id, std::size_t> read_entries_;  ///< number of files being read, by entry
     std::uint64_t last_reading_ = 0;
+    std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
+    std::uint64_t sending_bytes_ = 0;
     static constexpr duration prepared_checks = std::chrono::seconds(5);
     static constexpr std::size_t checksums_max = 256;
     std::map<content_hash, std::uint64_t> checksums_;  ///< checksums of files with large holes, by content hash
