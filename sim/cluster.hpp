@@ -66,6 +66,8 @@ public:
         w_.add_checker(in_force_);
         consensus_.seen().add(admitted_);
         if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });
+        else if (std::ranges::count(what_.faults, fault_kind::secure, &fault::kind) != 0)
+            network_.watch_writes([this](const link_write& write) { admitted_.wrote_if_keyed(write); });
         attendant_ = std::make_unique<attendant>(w_, *faults_);
         if (hooks_.after_event) w_.set_after_event(hooks_.after_event);
         if (hooks_.prepare) hooks_.prepare(w_);

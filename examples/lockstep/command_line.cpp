@@ -162,6 +162,12 @@ void add_member_commands(CLI::App& app, command_line& line) {
 
     add_changes(*app.add_subcommand("member", "add, replace, remove, promote or demote a member"), line);
 
+    CLI::App& securing =
+        add_port_request(app, "secure", "give an open cluster keys, so that its links are encrypted", line);
+    add_operand(securing, "DIR", directory_help);
+    add_text(securing, "--timeout", line.timeout, "give up after this time (default: 10m)");
+    securing.footer("Every member must be running. There is no way back.");
+
     CLI::App& transfer = add_port_request(app, "transfer", "make another member the leader", line);
     add_operand(transfer, "ID", "the new leader (default: any other voter)");
     add_text(transfer, "--timeout", line.timeout, "give up after this time (default: 30s)");

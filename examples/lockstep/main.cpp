@@ -115,6 +115,7 @@ int request_command(const command_line& line, const node_target& node) {
     if (command == "member remove") return change_command(line, node, what::remove);
     if (command == "member promote") return change_command(line, node, what::promote);
     if (command == "member demote") return change_command(line, node, what::demote);
+    if (command == "secure") return request_change(line, node, {what::secure, lockstep::no_node});
     if (command == "transfer") return change_command(line, node, what::transfer);
     if (command == "member") return misused("a command is required: add, replace, remove, promote or demote");
     return misused("a command is required, such as run, status or barrier (see lockstep --help)");

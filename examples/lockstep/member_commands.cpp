@@ -1,4 +1,4 @@
-// The commands that ask a running node about its cluster's members: members, invite, member and transfer.
+// The commands that ask a running node about its cluster's members: members, invite, member, secure and transfer.
 #include "admin_client.hpp"
 #include "commands.hpp"
 #include "json_fields.hpp"
@@ -45,6 +45,7 @@ change_words words_for(change_kind kind) {
         case change_kind::remove: return {"/remove-member", "the removal", "is removed"};
         case change_kind::promote: return {"/promote-member", "the promotion", "is a voter"};
         case change_kind::demote: return {"/demote-member", "the demotion", "is a learner"};
+        case change_kind::secure: return {"/secure", "the change to keys", ""};
         case change_kind::transfer: break;
     }
     return {"/transfer", "the transfer", "is the leader"};
@@ -62,8 +63,8 @@ std::string query_value(const std::string& text) {
 }
 
 std::string change_request(const lockstep::member_change& change, std::chrono::milliseconds wait) {
-    std::string target = std::string(words_for(change.kind).path) + "?node=" + std::to_string(change.node.value) +
-                         "&timeout_ms=" + std::to_string(wait.count());
+    std::string target = std::string(words_for(change.kind).path) + "?timeout_ms=" + std::to_string(wait.count());
+    if (change.node != lockstep::no_node) target += "&node=" + std::to_string(change.node.value);
     if (change.force) target += "&force=true";
     if (!change.address.empty()) target += "&address=" + query_value(change.address);
     if (change.kind == change_kind::replace) target += "&replace=" + std::to_string(change.replaces.value);
@@ -73,7 +74,17 @@ std::string change_request(const lockstep::member_change& change, std::chrono::m
 /// The leader that the node knows. 0: none, or the node does not answer.
 std::uint64_t known_leader(const node_target& node) { return number_of(ask_status(node).body, "leader"); }
 
+int report_keys(const node_target& node) {
+    const answer got = ask_status(node);
+    if (!got.problem.empty()) return complain("the cluster has keys, but they cannot be shown: " + got.problem);
+    std::printf("Links are encrypted. Compare these keys with the one that `lockstep status` shows on each machine:\n");
+    for (const auto* member : list_of(got.body, "members"))
+        std::printf("node %s  %s\n", text_of(*member, "id").c_str(), text_of(*member, "key").c_str());
+    return 0;
+}
+
 int report_change(const node_target& node, const lockstep::member_change& change) {
+    if (change.kind == change_kind::secure) return report_keys(node);
     const std::uint64_t id = change.node == lockstep::no_node ? known_leader(node) : change.node.value;
     std::string line = (id == 0 ? "another node" : "node " + std::to_string(id)) + " " + words_for(change.kind).result;
     if (change.kind == change_kind::replace) line += " node " + std::to_string(change.replaces.value);
@@ -117,7 +128,7 @@ int change_members(const node_target& node, lockstep::member_change change, std:
     await_start(node);
     const auto deadline = steady_clock::now() + timeout;
     // A transfer to any voter must not be repeated once it has happened.
-    const std::uint64_t old_leader = change.node == lockstep::no_node ? known_leader(node) : 0;
+    const std::uint64_t old_leader = !goes_on && change.node == lockstep::no_node ? known_leader(node) : 0;
     for (std::string told;;) {
         const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - steady_clock::now());
         const auto wait = std::clamp(left, std::chrono::milliseconds(0), step);

@@ -55,7 +55,12 @@ lockstep::admin_hooks hooks_of(real_node& node, bool insecure) {
     hooks.removals = [&node](const std::string& path, lockstep::removal_choice choice) {
         return node.decide_removals(path, choice);
     };
-    hooks.invite = [&node](lockstep::node_id replaces) { return node.invite(replaces); };
+    hooks.invite = [&node](lockstep::node_id replaces) {
+        lockstep::invite_result made = node.invite(replaces);
+        if (!made.is_early && !node.status().members.encrypted)
+            made.refusal += ": use `lockstep member add`, or first `lockstep secure`";
+        return made;
+    };
     hooks.change_members = [&node, insecure](lockstep::member_change change, lockstep::duration timeout,
                                              lockstep::unique_function<void(lockstep::change_result)> done) {
         std::string refusal = refusal_of(change, node.status().members.encrypted, insecure);

@@ -4,6 +4,7 @@
 
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/node/member_files.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
@@ -30,6 +31,15 @@ bool is_there(const fs::path& path) { return ::faccessat(AT_FDCWD, path.c_str(),
 bool is_forbidden(const fs::path& path) { return !is_there(path / ".") && errno == EACCES; }
 bool holds_file(const fs::path& place, const char* name) {
     return !place.empty() && (is_there(place / name) || is_there(place / "rescued" / name));
+}
+
+/// Whether the state in `place` has a key that its cluster uses. The node itself reports files that cannot be read.
+bool uses_key(const fs::path& place) {
+    if (!is_there(place / "key")) return false;
+    lockstep::os::posix_file_system files;
+    auto opened = files.open_directory(place.string());
+    lockstep::member_files held;
+    return !opened || lockstep::read_member_files(files, *opened, place.string(), held).code || held.is_keyed();
 }
 
 bool is_same(const fs::path& a, const fs::path& b) {
@@ -201,9 +211,9 @@ std::string place_state(const std::string& directory, lockstep::node_options& no
         return wrong;
     if (!is_given && found.kind == found_state::what::apart) node.state_directory = found.state;
     // Without --id, any address is allowed. That must not open the links of a cluster without keys.
-    if (!holds_state(state) || holds_file(state, "key") || is_there(state / "rescued/key")) return {};
+    if (!holds_state(state) || uses_key(state) || uses_key(state / "rescued")) return {};
     return "the state in " + state.string() +
-           " has no key. Start a node of an open cluster with its --id and --peer, or "
+           " has no key that its cluster uses. Start a node of an open cluster with its --id and --peer, or "
            "first run " +
            leave_command(directory);
 }

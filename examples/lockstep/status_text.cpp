@@ -208,7 +208,9 @@ std::string node_lines(const cluster& all, wall_time now) {
     std::string text;
     for (const auto& [id, line] : progress_of_nodes(all.status, now))
         text += "node " + std::to_string(id) + role_notes(all, id) + ": " + line + "\n";
-    return all.members.empty() ? text : text + "\n" + links_text(all.status) + "\n";
+    if (all.members.empty()) return text;
+    const std::string key = text_of(all.member(number_of(all.status, "id")), "key");
+    return text + "\n" + links_text(all.status) + (key.empty() ? "" : " This node's key is " + key + ".") + "\n";
 }
 
 void add_transfers(std::string& text, const object& status) {

@@ -42,6 +42,11 @@ public:
                   "sends to node " + std::to_string(owner->second.value) + ", although it knows of its removal");
     }
 
+    /// For an open cluster that gets keys: the rules hold for a node once it has stored them.
+    void wrote_if_keyed(const link_write& what) {
+        if (const auto known = stored_(what.from); known && known->value.keyed) wrote(what);
+    }
+
 private:
     /// A connection that opens with one of these frames carries no other.
     static bool is_for_strangers(byte_view opening) {

@@ -62,6 +62,7 @@ enum class fault_kind : std::uint8_t {
     crash_changing,  ///< power fails when the `by`-th new configuration first reaches any disk; down for `lasts`
     promote,         ///< a member is made a voter; not drawn for folders
     demote,          ///< a member is made a learner; not drawn for folders
+    secure,          ///< an open cluster gets keys; not drawn
 };
 
 /// Whether the administrator carries out this kind of fault (members/administrator.hpp).
@@ -145,6 +146,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "crash-changing", .by = true, .lasts = true, .low = 1, .high = 100},
     {.name = "promote"},
     {.name = "demote"},
+    {.name = "secure", .anybody = true},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

@@ -92,7 +92,7 @@ public:
     std::string stuck() const {
         if (!joins_.idle()) return "a newcomer is not admitted";
         if (!removals_.idle()) return "a removal is not done";
-        if (!named_.idle()) return "an addition, a promotion or a demotion is not done";
+        if (!named_.idle()) return "an addition, a promotion, a demotion or the change to keys is not done";
         if (!strangers_.idle()) return "a stranger gets no answer";
         for (const auto& [old, successor] : joins_.successors())
             if (!members_.is_removed(old) && !members_.is_leaving(successor) && !members_.is_lost(successor))
@@ -120,6 +120,7 @@ private:
                 return true;
             case fault_kind::promote: return change_role(member_change::what::promote, id);
             case fault_kind::demote: return change_role(member_change::what::demote, id);
+            case fault_kind::secure: named_.secure(); return true;
             case fault_kind::remove:
                 if (!has_another_voter(id) || !ask_to_leave(id)) return false;
                 removals_.add(id);

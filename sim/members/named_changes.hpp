@@ -1,5 +1,5 @@
-// Adds and replaces members of an open cluster, and promotes and demotes members of any cluster. Asks for one change at
-// a time, at any member, until it is done. So the spare machines are added in the order of their numbers.
+// Adds and replaces members of an open cluster, gives it keys, and promotes and demotes members of any cluster. Asks
+// for one change at a time, at any member, until it is done. So spare machines are added in the order of their numbers.
 #pragma once
 
 #include <sim/members/site.hpp>
@@ -28,6 +28,7 @@ public:
     }
     /// `kind` is `promote` or `demote`.
     void change_role(member_change::what kind, node_id id) { waiting_.push_back({kind, id}); }
+    void secure() { waiting_.push_back({member_change::what::secure, no_node}); }
     bool idle() const noexcept { return waiting_.empty(); }
 
     void turn() {
@@ -50,6 +51,7 @@ private:
     /// Whether the change waits for a member that will not come back.
     bool is_hopeless(const member_change& change) const {
         const census& members = site_.members();
+        if (change.kind == member_change::what::secure) return false;
         return members.is_removed(change.node) ||
                (members.is_lost(change.node) && members.committed().members.contains(change.node) &&
                 change.kind != member_change::what::demote);
@@ -72,6 +74,7 @@ private:
 
     bool is_committed(const member_change& change) const {
         const raft::configuration& c = site_.members().committed();
+        if (change.kind == member_change::what::secure) return c.keyed;
         if (!c.members.contains(change.node)) return false;
         if (change.kind == member_change::what::promote) return c.voters.contains(change.node);
         if (change.kind == member_change::what::demote) return !c.is_voter(change.node);

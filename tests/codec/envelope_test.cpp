@@ -99,7 +99,7 @@ std::vector<golden> one_of_each() {
         {barrier_verdict{3, barrier_state::unwritable, "a"}, "0f 0300000000000000 02 01000000 61", "03"},
         {member_message{change_answer{3, change_answer::what::refused, "a"}}, "10 02 0300000000000000 01 01000000 61",
          "04"},
-        {member_message{readiness_query{log_index(7), true, false}}, "10 03 0700000000000000 01 00", "04"},
+        {member_message{readiness_query{log_index(7), true, false}}, "10 03 0700000000000000 01 00 00", "04"},
         {member_message{join_answer{join_verdict::expired}}, "10 06 03 00000000", "04"},
     };
 }

@@ -127,14 +127,14 @@ public:
         switch (random_.below(std::variant_size_v<member_message_body>)) {
             case 0: return members_notice{members(), text(30)};
             case 1:
-                return change_request{number(),           static_cast<change_request::what>(random_.below(6)),
+                return change_request{number(),           static_cast<change_request::what>(random_.below(7)),
                                       strong<node_id>(),  flag(),
                                       strong<node_id>(),  {hash().bytes},
                                       text(30),           strong<node_id>(),
                                       strong<log_index>()};
             case 2: return change_answer{number(), static_cast<change_answer::what>(random_.below(3)), text(30)};
-            case 3: return readiness_query{strong<log_index>(), flag(), flag()};
-            case 4: return readiness_report{strong<log_index>(), flag(), flag(), flag(), flag()};
+            case 3: return readiness_query{strong<log_index>(), flag(), flag(), flag()};
+            case 4: return readiness_report{strong<log_index>(), flag(), flag(), flag(), flag(), flag(), {hash().bytes}, text(30)};
             case 5: return join_request{uuid<invitation_secret>(), text(30), flag()};
             case 7: return log_end_query{number()};
             case 8: return log_end_answer{number(), strong<log_index>()};

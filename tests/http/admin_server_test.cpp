@@ -576,6 +576,18 @@ TEST_CASE("a loopback port passes on the changes of an open cluster") {
     CHECK((s.changes[3].kind == member_change::what::demote && s.changes[3].node == node_id(3)));
 }
 
+TEST_CASE("a loopback port still answers /secure once the cluster has keys") {
+    served s;
+    s.status.members.list.emplace_back();
+    s.status.members.encrypted = true;
+    client c(s);
+    CHECK(c.ask("POST", "/secure?node=2").result_int() == 400);
+    CHECK(c.ask("POST", "/demote-member?node=2").result_int() == 403);
+    CHECK(c.ask("POST", "/secure?timeout_ms=10").result_int() == 200);
+    REQUIRE(s.changes.size() == 1);
+    CHECK(s.changes[0].kind == member_change::what::secure);
+}
+
 TEST_CASE("a port on another address than loopback changes no members, even in an open cluster") {
     admin_hooks hooks;
     hooks.status = [] {

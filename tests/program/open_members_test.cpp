@@ -1,51 +1,8 @@
 // Tests how the program's commands change the members of an open cluster.
-#include <tests/program/machine.hpp>
-
-#include <atomic>
-#include <thread>
+#include <tests/program/open_machine.hpp>
 
 using namespace program_test;
 namespace fs = std::filesystem;
-
-namespace {
-
-/// A machine of an open cluster.
-struct open_machine : machine {
-    open_machine(const scratch& s, int number)
-        : machine(s, "node" + std::to_string(number)), id(std::to_string(number)) {}
-
-    std::string as_peer() const { return id + "=" + listen; }
-    void start_with(const std::vector<const open_machine*>& peers) {
-        arguments options{"--id", id, "--listen", listen, "--admin", admin};
-        for (const open_machine* peer : peers) options.insert(options.end(), {"--peer", peer->as_peer()});
-        start(options);
-    }
-    bool has_state(const std::string& state) const {
-        return within(seconds(60), [&] { return mentions(ask({"status", "--json"}), "\"state\":\"" + state + "\""); });
-    }
-
-    std::string id;
-    std::string admin = free_address();
-};
-
-/// Writes one new file after the other, until it is destroyed.
-class writer {
-public:
-    writer(const machine& on, std::size_t& written)
-        : thread_([this, &on, &written] {
-              for (; !ends_; pause(milliseconds(100))) on.write("file" + std::to_string(++written), "text");
-          }) {}
-    ~writer() {
-        ends_ = true;
-        thread_.join();
-    }
-
-private:
-    std::atomic<bool> ends_ = false;
-    std::thread thread_;
-};
-
-}  // namespace
 
 TEST_CASE("an open cluster adds, replaces, demotes and promotes members under a writer") {
     scratch s;
@@ -56,7 +13,7 @@ TEST_CASE("an open cluster adds, replaces, demotes and promotes members under a 
     one.barrier();
     std::size_t written = 0;
     {
-        const writer writing(one, written);
+        const file_writer writing(one, written);
 
         four.start_with({&three});
         CHECK(four.has_state("waiting"));
@@ -104,6 +61,7 @@ TEST_CASE("a change of members that cannot work gets one line that says why") {
         words.insert(words.begin(), "member");
         return one.command(words, one.dir);
     };
+    check_refused(one.command({"invite"}, one.dir), {"lockstep member add", "lockstep secure"});
     check_refused(member({"add"}), {"ID=HOST:PORT"});
     check_refused(member({"add", "2"}), {"ID=HOST:PORT"});
     check_refused(member({"replace", "2=" + free_address()}), {"OLD"});

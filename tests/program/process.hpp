@@ -166,6 +166,9 @@ public:
     /// Returns the standard output so far.
     std::string said() const { return text_of(out_); }
 
+    /// Returns the standard error so far.
+    std::string complained() const { return text_of(err_); }
+
     /// Returns the CPU time used so far.
     long cpu_ms() const {
         const std::string all = text_of("/proc/" + std::to_string(pid_) + "/stat");

@@ -27,6 +27,7 @@ struct change_request {
         add_named = 3,  ///< a newcomer of an open cluster, with the id `node`
         promote = 4,
         demote = 5,
+        secure = 6,  ///< list the key of each member of an open cluster
     };
     std::uint64_t id = 0;
     what kind = what::add;
@@ -58,6 +59,7 @@ struct readiness_query {
     log_index index;     ///< of the leader's configuration
     bool audit = false;  ///< check that every content is stored, and fetch those that are not
     bool flush = false;  ///< commit the edits that were made so far, since the member is about to be dropped
+    bool key = false;    ///< make a key, unless the member has one
     friend bool operator==(const readiness_query&, const readiness_query&) = default;
 };
 
@@ -67,6 +69,9 @@ struct readiness_report {
     bool has_room = false;
     bool audited = false;  ///< it stores every content of its state at `index` or later
     bool flushed = false;
+    bool encrypts = false;         ///< it admits only the members' keys, also after a restart
+    public_key key{};              ///< its own, once that is durable
+    std::string leader_address{};  ///< where it dials the sender of the query
     friend bool operator==(const readiness_report&, const readiness_report&) = default;
 };
 

@@ -87,6 +87,7 @@ private:
         if (path == "/remove-member") return member_change::what::remove;
         if (path == "/promote-member") return member_change::what::promote;
         if (path == "/demote-member") return member_change::what::demote;
+        if (path == "/secure") return member_change::what::secure;
         if (path == "/transfer") return member_change::what::transfer;
         return std::nullopt;
     }
@@ -103,7 +104,8 @@ private:
         if (caller == admin_caller::owner) return {};
         if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
         if (path == "/invite") return path + " is answered only on the node's Unix socket";
-        if (change_at(path) && (caller != admin_caller::loopback || !is_open_cluster()))
+        // /secure changes nothing in a cluster with keys. Its sender repeats it until every member has switched.
+        if (change_at(path) && (caller != admin_caller::loopback || (path != "/secure" && !is_open_cluster())))
             return path + " is answered only on the node's Unix socket, and on a loopback port in an open cluster";
         const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
         if (caller == admin_caller::loopback && path != "/healthz" && is_foreign_host(host, host_names_))
@@ -164,12 +166,16 @@ private:
     reaction change(member_change::what kind, const std::string& query, const std::string& body) {
         request_parameters given;
         const bool adds = kind == member_change::what::add;
+        const bool secures = kind == member_change::what::secure;
         const auto read = [&](const std::string& text) {
+            if (secures) return given.read(text, {"timeout_ms"});
             return adds ? given.read(text, {"node", "address", "replace", "timeout_ms"})
                         : given.read(text, {"node", "force", "timeout_ms"});
         };
-        if (!read(body) || !read(query) || given.timeout_ms > timeout_ms_max ||
-            (kind != member_change::what::transfer && given.node == 0) || (adds && given.address.empty()))
+        const bool is_read = read(body) && read(query) && given.timeout_ms <= timeout_ms_max;
+        if (secures && !is_read) return bad_request("timeout_ms must be a number of milliseconds");
+        const bool needs_node = !secures && kind != member_change::what::transfer;
+        if (!is_read || (needs_node && given.node == 0) || (adds && given.address.empty()))
             return bad_request(std::string("node must be the id of a node, timeout_ms a number of milliseconds, ") +
                                (adds ? "address a HOST:PORT, and replace an id" : "and force true or false"));
         if (!hooks_.change_members) return bad_request("this node cannot change members");

@@ -37,9 +37,10 @@ public:
     /// Precondition: this node leads.
     change_answer decide(const change_request& request) {
         if (request.kind == change_request::what::transfer) return transfer(request);
+        if (request.kind == change_request::what::secure) return secure(request);
         if (is_done(request)) {
             if (request.known == core().committed_configuration().index) return {request.id, outcome::done, {}};
-            return {request.id, outcome::waiting, "this node and the leader to agree on the members"};
+            return {request.id, outcome::waiting, agreement};
         }
         if (!Member::can_change_members) return {request.id, outcome::refused, "the transport has fixed peers"};
         if (!has_changed() && !present().members.contains(request.node) && request.kind == change_request::what::remove)
@@ -60,6 +61,7 @@ public:
     void handle(node_id from, const readiness_report& report) {
         if (!member_.is_leader()) return;
         reports_[from] = report;
+        if (Member::is_address(report.leader_address)) dialled_at_ = report.leader_address;
         advance();
     }
     /// Call when a peer connects or is dropped. It may have restarted, perhaps with another disk.
@@ -69,6 +71,7 @@ private:
     using outcome = change_answer::what;
     /// A member follows if it has the entries that were committed this long ago, or at most twice as long.
     static constexpr duration lag_max = std::chrono::seconds(1);
+    static constexpr const char* agreement = "this node and the leader to agree on the members";
 
     const raft::core& core() const { return *member_.core(); }
     bool has_changed() const { return core().configuration().index != log_index{}; }
@@ -109,6 +112,11 @@ private:
         return is_role && request.known != core().configuration().index;
     }
 
+    std::string address_in_use(node_id node) const {
+        std::string address = node == member_.id() ? dialled_at_ : member_.members().known().address_of(node);
+        return Member::is_address(address) ? address : std::string();
+    }
+
     progress_map progress() const {
         const auto reachable = member_.reachable();
         progress_map all;
@@ -119,6 +127,8 @@ private:
             p.answers = true;
             p.disk = member_.members().disk_of(node);
             p.address = member_.members().known().address_told_by(node);
+            // A member that listens on all addresses knows none of its own, and a newcomer has no option that names it.
+            if (p.address.empty() && record.address.empty()) p.address = address_in_use(node);
             p.follows = !replication || replication->match >= recent_commit_;
             const auto report = reports_.find(node);
             if (report != reports_.end() && report->second.index == core().configuration().index)
@@ -141,15 +151,32 @@ private:
         if (member_.may_store_configurations()) member_.step(raft::input::change_configuration{std::move(next)});
     }
 
-    void ask() {
+    void ask(bool for_keys = false) {
         const raft::configuration_at c = core().configuration();
         const bool drops = awaits_drop(c.value);
         for (const auto& [node, record] : c.value.members) {
             const bool votes = c.value.is_voter(node);
-            const readiness_query query{c.index, drops && votes, !votes && record.goal == raft::member_goal::gone};
+            const readiness_query query{c.index, drops && votes, !votes && record.goal == raft::member_goal::gone, for_keys};
             if (node == member_.id()) reports_[node] = member_.readiness(query);
             else member_.send(node, member_message{query});
         }
+    }
+
+    /// Unlike the other changes, this one writes no goal: one entry lists all keys.
+    change_answer secure(const change_request& request) {
+        if (!Member::can_have_keys) return {request.id, outcome::refused, "the leader's streams cannot be encrypted"};
+        std::string waits = has_changed() ? std::string() : member_.members().waits_for_upgrade(member_.reachable());
+        if (!waits.empty()) return {request.id, outcome::waiting, std::move(waits)};
+        // A request that only waits for an absent member leaves the disks as they are.
+        if (present().keyed || progress().size() == present().members.size()) ask(/*for_keys=*/true);
+        granted_request granted = grant(present(), request, progress());
+        if (granted.next) {
+            propose(std::move(*granted.next));
+            return {request.id, outcome::waiting, "a majority of the voters"};
+        }
+        if (!granted.waits_for.empty()) return {request.id, outcome::waiting, std::move(granted.waits_for)};
+        if (request.known != core().committed_configuration().index) return {request.id, outcome::waiting, agreement};
+        return {request.id, outcome::done, {}};
     }
 
     change_answer transfer(const change_request& request) {
@@ -181,6 +208,7 @@ private:
 
     Member& member_;
     std::map<node_id, readiness_report> reports_;
+    std::string dialled_at_;  ///< where another member reaches this one
     log_index recent_commit_;
     log_index sampled_commit_;
     time_point sample_at_{};

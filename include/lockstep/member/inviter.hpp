@@ -30,7 +30,8 @@ public:
     invite_result invite(const invitation_secret& secret, node_id replaces, duration lifetime, time_point now) {
         if (!member_.core()) return {{}, "this node waits for " + member_.waiting_for(), /*is_early=*/true};
         if (!known().is_keyed()) return {{}, "only a cluster with keys takes invitations"};
-        if (known().own().address.empty())
+        const std::string address = member_.listens() ? known().address_of(member_.id()) : std::string();
+        if (address.empty())
             return {{},
                     "this node has no address that others can reach. Start it with node_options::listen, and with "
                     "node_options::advertise if it listens on all addresses"};
@@ -38,7 +39,7 @@ public:
             return {{}, node_text(replaces) + " is not a member"};
         if (!given_.add(secret, replaces, now + lifetime, now))
             return {{}, std::to_string(invitations::kept_max) + " invitations are open already"};
-        return {to_text({known().own().address, hash_of(known().own().key), secret}), {}};
+        return {to_text({address, hash_of(known().own().key), secret}), {}};
     }
 
     /// `key` has been proven.

@@ -276,9 +276,14 @@ public:
         return lockstep::status_of_members(membership_, [this](node_id peer) { return is_connected(peer); });
     }
     readiness_report readiness(const readiness_query& query) {
-        if (applied_index() < query.index) return {query.index, false, false, false, false};
-        return callbacks_.readiness ? callbacks_.readiness(query)
-                                    : readiness_report{query.index, true, true, true, true};
+        if (query.key) make_key();
+        readiness_report answer{query.index};
+        if (applied_index() >= query.index)
+            answer = callbacks_.readiness ? callbacks_.readiness(query)
+                                          : readiness_report{query.index, true, true, true, true};
+        answer.encrypts = files().is_keyed();
+        answer.key = membership_.known().own().key;
+        return answer;
     }
     /// Whether a configuration may go into the log. If not yet, it may soon.
     bool may_store_configurations() {
@@ -289,6 +294,7 @@ public:
     // --- this node's identity ----------------------------------------------------------------------------------------
 
     const node_identity& identity() const noexcept { return records_.identity(); }
+    const member_files& files() const noexcept { return records_.files(); }
     bool is_writing_identity() const noexcept { return records_.is_writing_identity(); }
     /// Whether a write of the identity file is waiting for free disk space.
     bool waits_for_room() const noexcept { return records_.waits_for_room(); }
@@ -357,7 +363,7 @@ private:
             if (const auto& all = files.members->value.members; all.size() > 1 && all.contains(options_.id))
                 options_.listen = all.at(options_.id).address;
         membership::stored stored{own_address(),
-                                  recovery_.key(),
+                                  files.is_keyed() ? recovery_.key() : public_key{},
                                   {},
                                   recovery_.logged(),
                                   founders_at_start(options_.founders, identity(), files)};
@@ -365,10 +371,13 @@ private:
             if (*c) stored.committed.push_back(**c);
         if (auto wrong = membership_.open(identity(), recovery_.log(), stored); !wrong.empty())
             return {errc::wrong_cluster, std::move(wrong), start_option::peers};
+        membership_.set_key(recovery_.key());
         const roster& known = membership_.known();
         const member_means means{listens(), files.key.has_value(), can_have_keys, can_change_members};
         if (auto why = check_roster(known, means, options_.directory); why.code) return why;
         if (records_.is_configured() || known.has_founders()) links_.follow(known);
+        // After a crash, the snapshot may be ahead of the file.
+        if (known.is_keyed() && !files.is_keyed()) records_.write(known.committed());
         return {};
     }
 
@@ -475,15 +484,28 @@ private:
     void roster_changed(bool committed) {
         const roster& known = membership_.known();
         if (known.is_removed()) return leave();
+        if (known.is_keyed() && known.own().key.empty())
+            return rt_.post(alive_.guard([this] { fail(keyless_text(options_.id), errc::wrong_cluster); }));
         for (const node_id peer : links_.follow(known)) forget(peer);
         if (known.committed().value.is_voter(options_.id, identity().disk)) records_.forget_copy();
         if (!committed) return;
+        if (known.is_keyed() && !files().is_keyed()) observe(report::level::info, "links are encrypted from now on");
         records_.write(known.committed());
         if (!changes_.requests().empty()) changes_.turn_soon();
         for (const node_id peer : peers()) membership_.notify(peer);
         changes_.invitations().reconfigured();
         const std::string roles = roles_text(known.committed().value);
         if (std::exchange(told_roles_, roles) != roles) observe(report::level::info, roles);
+    }
+
+    /// From then on this member of an open cluster also accepts encrypted connections. So it hears that the cluster has
+    /// got keys even if it is away at that moment.
+    void make_key() {
+        if constexpr (can_have_keys) {
+            if (!records_.needs_key() || !may_store_configurations()) return;
+            const private_key key = streams_.new_key();
+            records_.write(key, [this, key] { membership_.set_key(streams_.set_key(key)); });
+        }
     }
 
     void forget(node_id peer) {

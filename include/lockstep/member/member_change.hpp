@@ -20,6 +20,7 @@ struct member_change {
         replace,   ///< like `add`; the newcomer then takes the place of the member `replaces`
         promote,   ///< make the member a voter
         demote,    ///< make the member a learner
+        secure,    ///< give an open cluster keys; every member must answer, and `node` is not used
     };
     what kind = what::remove;
     node_id node;

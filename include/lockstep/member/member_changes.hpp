@@ -84,7 +84,9 @@ public:
         } else if (const auto* answer = std::get_if<change_answer>(&body)) {
             requests_.handle(*answer);
         } else if (const auto* query = std::get_if<readiness_query>(&body)) {
-            tell(from, member_.readiness(*query));
+            readiness_report mine = member_.readiness(*query);
+            mine.leader_address = member_.members().known().address_of(from);
+            tell(from, std::move(mine));
         } else if (const auto* report = std::get_if<readiness_report>(&body)) {
             desk_.handle(from, *report);
         }
@@ -133,6 +135,7 @@ private:
                         .replaces = wanted.replaces};
             case member_change::what::promote: return {.kind = kind::promote, .node = wanted.node};
             case member_change::what::demote: return {.kind = kind::demote, .node = wanted.node};
+            case member_change::what::secure: return {.kind = kind::secure};
             case member_change::what::transfer: break;
         }
         return {.kind = kind::transfer, .node = wanted.node};

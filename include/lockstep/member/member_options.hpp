@@ -35,6 +35,8 @@ struct member_start {
     member_files files{};
     /// Replaces the file `members` and fsyncs it. Blocking; runs outside the event loop.
     std::function<result<>(const raft::configuration_at&)> write_members{};
+    /// Writes the file `key` with the purpose `securing`, and fsyncs it. Blocking; runs outside the event loop.
+    std::function<result<>(const private_key&)> write_key{};
 };
 
 struct member_options {

@@ -1,5 +1,5 @@
-// The small files in which a member records who it is and who the others are: `identity` and `members`. Runs on the
-// event loop.
+// The small files in which a member records who it is and who the others are: `identity`, `key` and `members`.
+// Runs on the event loop.
 #pragma once
 
 #include <lockstep/member/identity_writes.hpp>
@@ -16,7 +16,7 @@ public:
     /// `waits` is called when a write of the identity begins to wait for free space, and `failed` after other errors.
     member_records(Runtime& rt, unique_function<void()> waits,
                    unique_function<void(const std::string& file, const error_code&)> failed)
-        : identities_(rt, std::move(waits)), members_(rt, [] {}), failed_(std::move(failed)) {}
+        : identities_(rt, std::move(waits)), members_(rt, [] {}), keys_(rt, [] {}), failed_(std::move(failed)) {}
 
     /// Takes the identity and the writers out of `with`.
     void start(member_start& with) {
@@ -24,13 +24,19 @@ public:
         is_configured_ = identity_.configured;
         identities_.start(std::exchange(with.write_identity, {}));
         members_.start(std::exchange(with.write_members, {}));
+        files_ = with.files;
+        needs_key_ = !files_.key && with.write_key;
+        keys_.start(std::exchange(with.write_key, {}));
     }
     void stop() {
         identities_.stop();
         members_.stop();
+        keys_.stop();
     }
 
     const node_identity& identity() const noexcept { return identity_; }
+    /// The durable content of the files `key` and `members`.
+    const member_files& files() const noexcept { return files_; }
     bool is_writing_identity() const noexcept { return !identities_.empty(); }
     bool waits_for_room() const noexcept { return identities_.is_waiting(); }
 
@@ -48,15 +54,29 @@ public:
     void write(const raft::configuration_at& committed, unique_function<void()> done = {}) {
         configure();
         has_members_ = true;
-        members_.add(committed, [this, done = std::move(done)](const result<>& written) {
-            if (!written) failed_("members", written.error());
-            else if (done) done();
+        members_.add(committed, [this, committed, done = std::move(done)](const result<>& written) {
+            if (!written) return failed_("members", written.error());
+            files_.members = committed;
+            if (done) done();
         });
     }
     /// Stores the founders' addresses, unless a later configuration has been given to write() meanwhile.
     void write_founders(const raft::configuration_at& founders, unique_function<void()> done) {
         if (has_members_) done();
         else write(founders, std::move(done));
+    }
+    /// Whether this node has no key, and could begin to store one.
+    bool needs_key() const noexcept { return needs_key_; }
+    /// Stores the key of a member of an open cluster, and then calls `done`. Precondition: needs_key(), and
+    /// is_configured(), since the next start would otherwise ignore the file.
+    void write(const private_key& key, unique_function<void()> done) {
+        needs_key_ = false;
+        keys_.add(key, [this, key, done = std::move(done)](const result<>& written) {
+            if (!written) return failed_("key", written.error());
+            files_.key = key;
+            files_.purpose = key_purpose::securing;
+            done();
+        });
     }
     /// Call once the present disk is a voter. The disk that the state was copied from can then never vote again.
     void forget_copy() {
@@ -78,8 +98,11 @@ public:
 private:
     identity_writes<Runtime> identities_;
     identity_writes<Runtime, raft::configuration_at> members_;
+    identity_writes<Runtime, private_key> keys_;
     unique_function<void(const std::string&, const error_code&)> failed_;
     node_identity identity_;  ///< `configured` is set ahead of the disk, so that no other write can undo it
+    member_files files_;
+    bool needs_key_ = false;
     bool is_configured_ = false;
     bool has_members_ = false;  ///< this run has begun to write the file `members`
 };

@@ -138,7 +138,7 @@ private:
     void leave_cluster() {
         if (is_blank(recovered_)) return callbacks_.refuse({errc::corrupt, lost_log_text(), start_option::found_anew});
         const auto former = former_configurations();
-        const bool is_keyed = with_.files.key || former.rbegin()->second.keyed;
+        const bool is_keyed = with_.files.is_keyed() || former.rbegin()->second.keyed;
         if (is_keyed && key_.empty())
             return callbacks_.refuse(
                 {errc::unsupported,
@@ -148,9 +148,10 @@ private:
         if (address.size() > raft::address_bytes_max)
             return callbacks_.refuse({errc::address_invalid, bad_address_text(options_.id), start_option::listen});
         records_.configure();
+        const peer_address self{options_.id, address, is_keyed ? key_ : public_key{}};
         write_cluster(
             random_id<cluster_id>(),
-            [this, sole = sole_configuration({options_.id, address, key_}, identity().disk, former)] { force(sole); });
+            [this, sole = sole_configuration(self, identity().disk, former)] { force(sole); });
     }
 
     std::map<log_index, raft::configuration> former_configurations() const {

@@ -28,15 +28,13 @@ members_status status_of_members(const membership& members, IsUp is_up) {
     members_status status{{}, known.is_keyed(), 0};
     if (!members.founded()) return status;
     const raft::configuration& c = known.newest();
-    const std::vector<peer_address> peers = known.peers();
     for (const auto& [node, record] : c.members) {
-        const auto peer = std::ranges::find(peers, node, &peer_address::node);
-        // In an open cluster, the others dial this node at its listed address, wherever it listens.
-        const std::string& own = known.is_keyed() || record.address.empty() ? known.own().address : record.address;
-        const std::string& given = peer != peers.end() ? peer->address : own;
+        const std::string given = known.address_of(node);
+        // A person compares this node's real key with the one that the others list.
+        const public_key& key = node == known.own().node && known.is_keyed() ? known.own().key : record.key;
         status.list.push_back({.id = node,
                                .address = given.empty() ? record.address : given,
-                               .key = record.key.empty() ? key_hash{} : hash_of(record.key),
+                               .key = key.empty() ? key_hash{} : hash_of(key),
                                .voter = c.is_voter(node),
                                .counts = members.counts(node),
                                .joining = record.joining,

@@ -64,6 +64,9 @@ public:
     /// For a node that takes its id from its state. Call before open().
     void set_self(node_id self) noexcept { self_ = self; }
 
+    /// Takes the key of a node that need not be in a cluster with keys yet. Call after open().
+    void set_key(const public_key& key) { known_.set_key(key); }
+
     /// What a node knows at its start, besides the founding record.
     struct stored {
         std::string address;

@@ -31,7 +31,7 @@ inline raft::configuration founding_configuration(const founding_record& record)
 /// The founders of a node that starts with the option `listed`. Once it has a cluster, its stored state decides.
 inline std::vector<peer_address> founders_at_start(const std::vector<peer_address>& listed,
                                                    const node_identity& identity, const member_files& files) {
-    if (files.key) return {};
+    if (files.is_keyed()) return {};
     if (!identity.founding) return listed;
     std::vector<peer_address> founders;
     if (files.members && files.members->index == log_index{}) {
@@ -51,8 +51,8 @@ public:
     /// Otherwise `configured` only overrides addresses.
     explicit roster(std::vector<peer_address> configured) : configured_(std::move(configured)) {}
 
-    /// `own` has this node's address and key, if it has them. `founders` may omit this node. Later, their addresses
-    /// count only for members that have none.
+    /// `own` has this node's address, and its key if the cluster has keys. `founders` may omit this node. Later, their
+    /// addresses count only for members that have none.
     void open(peer_address own, std::vector<peer_address> founders = {}) {
         own_ = std::move(own);
         founders_ = std::move(founders);
@@ -63,6 +63,8 @@ public:
         members[own_.node] = {own_.address, own_.key, false, no_node, raft::member_goal::automatic};
         for (const peer_address& peer : configured_) members[peer.node].address = peer.address;
     }
+    /// Takes this node's key. A member of an open cluster has one before the cluster uses it.
+    void set_key(const public_key& key) { own_.key = key; }
     void found(const founding_record& record) {
         if (has_changed()) return;
         const raft::configuration founding = founding_configuration(record);
@@ -104,7 +106,9 @@ public:
     const raft::configuration& newest() const noexcept {
         return later_.empty() ? committed_.value : later_.back().value;
     }
-    bool is_keyed() const noexcept { return newest().keyed; }
+    /// An open cluster gets keys only at the commit. A leader that switched earlier could never be told that its entry
+    /// was lost, since it would refuse all other members.
+    bool is_keyed() const noexcept { return committed_.value.keyed; }
     bool is_removed() const { return has_changed() && committed_.value.has_removed(own_.node); }
     bool has_founders() const noexcept { return !founders_.empty(); }
     /// Whether the node takes a configuration from a stranger: it may be added by a member that is no founder.
@@ -116,6 +120,17 @@ public:
     std::string address_told_by(node_id node) const {
         if (node == own_.node) return is_keyed() ? own_.address : std::string();
         return told_.contains(node) ? told_.at(node) : std::string();
+    }
+
+    /// Where this node dials a member, or where the others dial this node. Empty if that is not known.
+    std::string address_of(node_id node) const {
+        for (peer_address& peer : peers())
+            if (peer.node == node) return std::move(peer.address);
+        if (node != own_.node) return {};
+        const auto listed = newest().members.find(node);
+        const bool is_listed = listed != newest().members.end() && !listed->second.address.empty();
+        // In an open cluster, the others dial the listed address, wherever this node listens.
+        return is_listed && (!is_keyed() || own_.address.empty()) ? listed->second.address : own_.address;
     }
 
     /// The other members.

@@ -83,6 +83,11 @@ inline std::string removed_text(node_id self) {
     return node_text(self) + " was removed from the cluster: it stops, and keeps its files" + new_state_advice;
 }
 
+inline std::string keyless_text(node_id self) {
+    return "the cluster has got keys, but " + node_text(self) + " has lost its key: it stops, and keeps its files" +
+           new_state_advice;
+}
+
 /// What a node brings to its cluster.
 struct member_means {
     bool listens = false;

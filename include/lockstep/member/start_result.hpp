@@ -32,11 +32,21 @@ inline constexpr const char* lost_state_advice =
 /// Advice appended to the message of a node that cannot be a member with its present state.
 inline constexpr const char* new_state_advice = ". To use the directory again, give it a new state directory";
 
+/// Why a node has made its key. The values are stored.
+enum class key_purpose : std::uint8_t {
+    founding = 0,
+    joining = 1,   ///< such a key never founds a cluster
+    securing = 2,  ///< the node is a member of an open cluster, until a committed configuration lists the keys
+};
+
 /// What a state directory says about the members, if its identity is `configured`.
 struct member_files {
     std::optional<raft::configuration_at> members;  ///< the newest committed configuration that the node knew
-    std::optional<private_key> key;                 ///< only in a cluster with keys
-    bool key_is_for_join = false;                   ///< the key was made to join a cluster, not to found one
+    std::optional<private_key> key;
+    key_purpose purpose = key_purpose::founding;
+
+    /// Whether the node has a key, and knows that its cluster uses keys.
+    bool is_keyed() const { return key && (purpose != key_purpose::securing || (members && members->value.keyed)); }
 };
 
 /// Whether the stored state shows no other member than this node.

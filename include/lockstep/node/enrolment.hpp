@@ -69,8 +69,8 @@ private:
             if (files_->identity()) return examine_established();
             if (files_->held().key) return enrol();
             if (auto why = check_addresses(); why.code) return member_.refuse_start(std::move(why));
-            work([key = streams_.new_key(),
-                  joins = invitation_.has_value()](files_type& files) { return files.create(key, joins); },
+            const key_purpose purpose = invitation_ ? key_purpose::joining : key_purpose::founding;
+            work([key = streams_.new_key(), purpose](files_type& files) { return files.create(key, purpose); },
                  [this] { enrol(); });
         } else {
             member_.refuse_start({errc::unsupported, "a node needs an id, unless its policies have secure streams"});
@@ -101,7 +101,7 @@ private:
     void enrol() {
         key_ = streams_.set_key(*files_->held().key);
         if (const auto& members = files_->held().members) return finish_as_listed(members->value);
-        if (!invitation_ && files_->held().key_is_for_join)
+        if (!invitation_ && files_->held().purpose == key_purpose::joining)
             return refuse(errc::invalid_argument, "this node has begun to join a cluster: start it with an invitation "
                                                   "again. To found a cluster instead, remove " +
                                                       member_.options().directory);

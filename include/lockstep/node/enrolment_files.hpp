@@ -46,7 +46,7 @@ public:
     }
 
     /// Stores the key of a new node. Creates the state directory, but not its parents.
-    start_result create(const private_key& key, bool for_join) {
+    start_result create(const private_key& key, key_purpose purpose) {
         if (!directory_) {
             auto parent = fs_.open_directory(split_directory_path(path_).first);
             if (!parent) return failed(parent.error());
@@ -60,9 +60,9 @@ public:
         made_lock_ = !lock_;
         if (auto why = lock(); why.code) return why;
         if (identity_ || held_.key) return failed(errc::busy);  // another process came first
-        if (auto written = write_key(fs_, *directory_, key, for_join); !written) return failed(written.error(), "/key");
+        if (auto written = write_key(fs_, *directory_, key, purpose); !written) return failed(written.error(), "/key");
         held_.key = key;
-        held_.key_is_for_join = for_join;
+        held_.purpose = purpose;
         made_key_ = true;
         return {};
     }

@@ -298,8 +298,8 @@ private:
         callbacks.packs = [this] { return std::uint64_t{tree_.chunks().status().packs}; };
         callbacks.identity = [this]() -> const node_identity& { return member_.identity(); };
         callbacks.files = [this] {
-            member_files files = directory_->files();
-            if (!member_.core()) return files;
+            if (!member_.core()) return directory_->files();
+            member_files files = member_.files();
             const raft::configuration_at& newest = member_.members().known().committed();
             if (newest.index != log_index{}) files.members = newest;
             return files;
@@ -333,6 +333,7 @@ private:
         with.write_identity = [state = directory_](const node_identity& identity) { return state->write(identity); };
         with.files = directory_->files();
         with.write_members = [state = directory_](const raft::configuration_at& c) { return state->write(c); };
+        with.write_key = [state = directory_](const private_key& key) { return state->write(key); };
         with.copy_reported = !opened.copied.empty();
         const auto snapshot = opened.snapshot.value_or(snapshot_record{});
         with.snapshot = snapshot.at;

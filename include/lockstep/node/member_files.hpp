@@ -37,8 +37,9 @@ start_result read_member_files(FileSystem& fs, typename FileSystem::directory& s
     files = {};
     if (const auto key = storage::read_file(fs, state, key_file_name)) {
         auto& bytes = files.key.emplace().bytes;
-        files.key_is_for_join = key->size() == bytes.size() + 1 && key->back() == std::byte{1};
-        if (key->size() != bytes.size() && !files.key_is_for_join) return failed(key_file_name, errc::corrupt);
+        if (key->size() == bytes.size() + 1) files.purpose = static_cast<key_purpose>(key->back());
+        const bool has_purpose = files.purpose == key_purpose::joining || files.purpose == key_purpose::securing;
+        if (key->size() != bytes.size() && !has_purpose) return failed(key_file_name, errc::corrupt);
         std::memcpy(bytes.data(), key->data(), bytes.size());
     } else if (key.error() != errc::not_found) {
         return failed(key_file_name, key.error());
@@ -59,10 +60,10 @@ result<> write_members(FileSystem& fs, typename FileSystem::directory& state, co
 /// Like every durable file, it gets the mode 0600.
 template <file_system FileSystem>
 result<> write_key(FileSystem& fs, typename FileSystem::directory& state, const private_key& key,
-                   bool for_join = false) {
+                   key_purpose purpose) {
     byte_buffer bytes;
     append_bytes(bytes, std::as_bytes(std::span(key.bytes)));
-    if (for_join) bytes.push_back(std::byte{1});
+    if (purpose != key_purpose::founding) bytes.push_back(static_cast<std::byte>(purpose));
     return storage::replace_file_durably(fs, state, key_file_name, byte_view(bytes));
 }
 

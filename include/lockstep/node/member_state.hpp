@@ -43,6 +43,7 @@ public:
             with.write_identity = [to = state](const node_identity& identity) { return to->write(identity); };
             with.files = state->files();
             with.write_members = [to = state](const raft::configuration_at& c) { return to->write(c); };
+            with.write_key = [to = state](const private_key& key) { return to->write(key); };
             with.copy_reported = !copied.empty();
             return with;
         }
@@ -107,6 +108,7 @@ public:
     result<> write(const node_identity& identity) { return write_identity(fs_, directory_, identity); }
     const member_files& files() const noexcept { return files_; }
     result<> write(const raft::configuration_at& members) { return write_members(fs_, directory_, members); }
+    result<> write(const private_key& key) { return write_key(fs_, directory_, key, key_purpose::securing); }
     result<> write(const snapshot_record& record) {
         return storage::replace_file_durably(fs_, directory_, snapshot_file_name,
                                              encode_snapshot_record(record).view());

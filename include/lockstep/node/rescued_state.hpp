@@ -45,7 +45,7 @@ result<> copy_content(FileSystem& fs, typename FileSystem::file& from, typename 
 
 template <file_system FileSystem>
 result<> write_member_files(FileSystem& fs, typename FileSystem::directory& place, const member_files& files) {
-    if (files.key) LOCKSTEP_TRY(write_key(fs, place, *files.key));
+    if (files.key) LOCKSTEP_TRY(write_key(fs, place, *files.key, files.purpose));
     return files.members ? write_members(fs, place, *files.members) : result<>();
 }
 

@@ -120,6 +120,8 @@ public:
     const member_files& files() const noexcept { return files_; }
     /// Durably replaces the file `members`. Blocking.
     result<> write(const raft::configuration_at& members) const { return write_members(fs_, home(), members); }
+    /// Durably stores the key of a member of an open cluster. Blocking.
+    result<> write(const private_key& key) const { return write_key(fs_, home(), key, key_purpose::securing); }
 
     /// Durably replaces the file that names the snapshot to load at the next start. Blocking.
     result<> write(const snapshot_record& snapshot) const {

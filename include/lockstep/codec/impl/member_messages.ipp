@@ -21,7 +21,7 @@ void serialize(Archive& ar, members_notice& n) {
 }
 template <class Archive>
 void serialize(Archive& ar, change_request& r) {
-    ar(r.id, codec::bounded_enum<change_request::what>{r.kind, change_request::what::demote}, r.node, r.force, r.seen,
+    ar(r.id, codec::bounded_enum<change_request::what>{r.kind, change_request::what::secure}, r.node, r.force, r.seen,
        r.key, codec::text_field{r.address}, r.replaces, r.known);
 }
 template <class Archive>
@@ -31,11 +31,11 @@ void serialize(Archive& ar, change_answer& a) {
 }
 template <class Archive>
 void serialize(Archive& ar, readiness_query& q) {
-    ar(q.index, q.audit, q.flush);
+    ar(q.index, q.audit, q.flush, q.key);
 }
 template <class Archive>
 void serialize(Archive& ar, readiness_report& r) {
-    ar(r.index, r.in_sync, r.has_room, r.audited, r.flushed);
+    ar(r.index, r.in_sync, r.has_room, r.audited, r.flushed, r.encrypts, r.key, codec::text_field{r.leader_address});
 }
 template <class Archive>
 void serialize(Archive& ar, join_request& r) {

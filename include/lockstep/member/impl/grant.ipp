@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace lockstep {
 
@@ -137,6 +138,29 @@ inline granted_request grant_role(const raft::configuration& c, const change_req
     return take_vote(c, request.node, raft::member_goal::learner, progress);
 }
 
+/// Every member must answer with its key, since it could never connect again without one.
+inline granted_request grant_keys(raft::configuration c, const progress_map& progress) {
+    std::vector<node_id> silent;
+    std::vector<node_id> keyless;
+    for (auto& [node, member] : c.members) {
+        if (!answers(node, progress)) silent.push_back(node);
+        else if (progress.at(node).report.key.empty()) keyless.push_back(node);
+        else member.key = progress.at(node).report.key;
+    }
+    if (!silent.empty()) return delay_request(nodes_text(silent) + " to answer");
+    if (!keyless.empty()) return delay_request(nodes_text(keyless) + " to store a key");
+    c.keyed = true;
+    return {std::move(c), {}};
+}
+
+/// A member that is away is not waited for. It has its key, and switches when it is back.
+inline granted_request await_encryption(const progress_map& progress) {
+    std::vector<node_id> open;
+    for (const auto& [node, member] : progress)
+        if (member.answers && !member.report.encrypts) open.push_back(node);
+    return open.empty() ? granted_request{} : delay_request(nodes_text(open) + " to switch to encrypted links");
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL granted_request grant(const raft::configuration& present, const change_request& request,
@@ -147,12 +171,15 @@ LOCKSTEP_DECL granted_request grant(const raft::configuration& present, const ch
         case change_request::what::remove: return detail::grant_remove(present, request, progress);
         case change_request::what::promote:
         case change_request::what::demote: return detail::grant_role(present, request, progress);
+        case change_request::what::secure:
+            return present.keyed ? detail::await_encryption(progress) : detail::grant_keys(present, progress);
         case change_request::what::transfer: break;
     }
     return {};
 }
 
 LOCKSTEP_DECL bool is_fulfilled(const raft::configuration& committed, const change_request& request) {
+    if (request.kind == change_request::what::secure) return committed.keyed;
     if (request.kind == change_request::what::add) return owner_of(committed, request.key) != no_node;
     if (request.kind == change_request::what::remove)
         return request.node != no_node && committed.has_removed(request.node);
