@@ -199,7 +199,7 @@ private:
 
     void observe(const lockstep::report& r) {
         if (r.severity == level::fatal) fail(r.text, is_lasting(r.text));
-        else write(r.severity, with_promote_advice(r.text));
+        else write(r.severity, with_member_advice(r.text));
     }
 
     void write(level severity, const std::string& text) {

@@ -29,10 +29,12 @@ std::string with_leave_advice(std::string text, const std::string& directory) {
     return at == std::string::npos ? text : text.replace(at, advice.size(), "run " + leave_command(directory));
 }
 
-std::string with_promote_advice(std::string text) {
+std::string with_member_advice(std::string text) {
     for (const std::string_view lost : {"does not vote any more", "replicates but does not vote"})
         if (const auto at = text.find(lost); at != std::string::npos)
             return text.insert(at + lost.size(), ", until `lockstep member promote ID`");
+    if (text.ends_with("heck the peer lists of both nodes"))
+        return text + ". A node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`";
     return text;
 }
 

@@ -15,8 +15,8 @@ std::string option_prefix(lockstep::start_option about, const lockstep::node_opt
 /// Replaces the library's advice for a directory that must leave its cluster with the command for that.
 std::string with_leave_advice(std::string text, const std::string& directory);
 
-/// Adds the command to the library's report that a node with an emptied or restored state does not vote.
-std::string with_promote_advice(std::string text);
+/// Adds the `member` command to the library's reports of a node that does not vote, or that its peer does not list.
+std::string with_member_advice(std::string text);
 
 /// Whether the next start would be refused for the same reason. A missing file, a taken address or a full disk may pass.
 bool is_lasting(const lockstep::start_result& refusal);

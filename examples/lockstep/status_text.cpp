@@ -208,6 +208,9 @@ std::string node_lines(const cluster& all, wall_time now) {
     std::string text;
     for (const auto& [id, line] : progress_of_nodes(all.status, now))
         text += "node " + std::to_string(id) + role_notes(all, id) + ": " + line + "\n";
+    const bool may_be_new = all.status.contains("members") && text_of(all.status, "state") == "waiting";
+    if (all.members.empty() && may_be_new && !all.unreachable().empty())
+        return text + "\nA node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`.\n";
     if (all.members.empty()) return text;
     const std::string key = text_of(all.member(number_of(all.status, "id")), "key");
     return text + "\n" + links_text(all.status) + (key.empty() ? "" : " This node's key is " + key + ".") + "\n";

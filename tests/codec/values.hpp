@@ -134,10 +134,13 @@ public:
                                       strong<log_index>()};
             case 2: return change_answer{number(), static_cast<change_answer::what>(random_.below(3)), text(30)};
             case 3: return readiness_query{strong<log_index>(), flag(), flag(), flag()};
-            case 4: return readiness_report{strong<log_index>(), flag(), flag(), flag(), flag(), flag(), {hash().bytes}, text(30)};
+            case 4:
+                return readiness_report{strong<log_index>(), flag(),  flag(), flag(), flag(), flag(),
+                                        {hash().bytes},      text(30)};
             case 5: return join_request{uuid<invitation_secret>(), text(30), flag()};
             case 7: return log_end_query{number()};
             case 8: return log_end_answer{number(), strong<log_index>()};
+            case 9: return founding_wish{flag(), {strong<node_id>(), strong<node_id>()}};
             default:
                 if (flag()) return join_answer{join_verdict::admitted, {}, members()};
                 return join_answer{static_cast<join_verdict>(1 + random_.below(6)), text(30)};

@@ -37,6 +37,7 @@ struct member {
         from.begin = [this] { ++begun; };
         from.tell = [this](raft::input::peer_standing s) { told.push_back(s); };
         from.fail = [this](std::string why) { failed = std::move(why); };
+        from.warn = [this](std::string text) { warnings.push_back(std::move(text)); };
         from.fresh_cluster = [this] { return cluster_id::from(7, self.value); };
         return from;
     }
@@ -54,6 +55,7 @@ struct member {
     int begun = 0;
     std::vector<raft::input::peer_standing> told;
     std::string failed;
+    std::vector<std::string> warnings;
 };
 
 struct cluster {
@@ -62,10 +64,11 @@ struct cluster {
         CHECK(m.open().empty());
         return m;
     }
-    void introduce() {
+    void introduce(std::uint8_t log_format = first_log_format) {
         for (auto& [a, m] : members)
             for (auto& [b, other] : members)
-                if (a != b) m->part.connected({b, other->identity.disk, {}});
+                if (m->part.peers().contains(b) && other->part.peers().contains(a))
+                    m->part.connected({b, other->identity.disk, {}, log_format});
     }
     void run() {
         while (!mail.empty()) {
@@ -79,11 +82,12 @@ struct cluster {
 };
 
 void member::send(node_id to, const envelope_body& m) {
-    if (!all.members.contains(to)) return;
+    if (!all.members.contains(to) || !all.members.at(to)->part.peers().contains(self)) return;
     all.mail.push_back([this, to, m] {
         auto& peer = all.members.at(to)->part;
         if (const auto* query = std::get_if<founding_query>(&m)) peer.handle(self, *query);
-        else peer.handle(self, std::get<founding_state>(m));
+        else if (const auto* state = std::get_if<founding_state>(&m)) peer.handle(self, *state);
+        else peer.handle(self, std::get<founding_wish>(std::get<member_message>(m).body));
     });
 }
 
@@ -119,6 +123,37 @@ TEST_CASE("the lowest member founds the cluster once all answer, and each begins
         CHECK(m->part.cluster() == one.part.cluster());
         CHECK(m->part.voters() == std::set{node_id(1), node_id(2), node_id(3)});
     }
+}
+
+TEST_CASE("nodes whose lists of peers differ found nothing, and found a cluster once the lists are the same") {
+    using ids = std::vector<std::uint64_t>;
+    const auto [wrong, its_peers] = GENERATE(std::pair(1u, ids{2}), std::pair(2u, ids{3}), std::pair(2u, ids{1}),
+                                             std::pair(3u, ids{2}), std::pair(3u, ids{1, 2, 4}));
+    const std::map<std::uint64_t, ids> right{{1, {2, 3}}, {2, {1, 3}}, {3, {1, 2}}};
+    cluster c;
+    for (const auto& [id, peers] : right) c.add(id, id == wrong ? its_peers : peers);
+    c.introduce(newest_log_format);
+    c.run();
+    for (const auto& [id, m] : c.members) CHECK_FALSE(m->identity.founding);
+    CHECK_FALSE(c.members.at(node_id(wrong))->warnings.empty());
+
+    c.add(wrong, right.at(wrong));
+    c.introduce(newest_log_format);
+    c.run();
+    CHECK(c.members.at(node_id(1))->identity.founding);
+}
+
+TEST_CASE("a node says once how the lists of peers differ, and names them as what it waits for") {
+    cluster c;
+    auto& one = c.add(1, {2});
+    c.add(2, {1, 3});
+    c.introduce(newest_log_format);
+    one.part.turn();
+    c.run();
+    const std::string how = "this node expects nodes 1 and 2; node 2 expects nodes 1, 2 and 3";
+    CHECK(one.part.waiting_for() == "the lists of peers to agree: " + how);
+    REQUIRE(one.warnings.size() == 1);
+    CHECK(one.warnings.front().find(how) != std::string::npos);
 }
 
 TEST_CASE("a start with other members than the recorded ones is refused, and the error lists both sets") {

@@ -17,6 +17,8 @@ TEST_CASE("an open cluster adds, replaces, demotes and promotes members under a 
 
         four.start_with({&three});
         CHECK(four.has_state("waiting"));
+        CHECK(within(seconds(60), [&] { return mentions(four.node->said(), "lockstep member add"); }));
+        CHECK(within(seconds(60), [&] { return mentions(four.ask({"status"}), "lockstep member add"); }));
         CHECK(one.ask({"member", "add", four.as_peer(), "--admin", two.admin}) == "node 4 is a member\n");
         CHECK(four.shows("4   learner"));
 

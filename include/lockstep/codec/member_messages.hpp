@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace lockstep {
 
@@ -111,9 +112,17 @@ struct log_end_answer {
     friend bool operator==(const log_end_answer&, const log_end_answer&) = default;
 };
 
+/// The answer to a founding_query of a node that belongs to no cluster. Older programs get a founding_state instead.
+struct founding_wish {
+    bool empty = false;           ///< as in founding_state
+    std::vector<node_id> listed;  ///< the sender and its configured peers
+    friend bool operator==(const founding_wish&, const founding_wish&) = default;
+};
+
 /// The position of a type in this list is its number on the wire. Only append to the list.
-using member_message_body = std::variant<members_notice, change_request, change_answer, readiness_query,
-                                         readiness_report, join_request, join_answer, log_end_query, log_end_answer>;
+using member_message_body =
+    std::variant<members_notice, change_request, change_answer, readiness_query, readiness_report, join_request,
+                 join_answer, log_end_query, log_end_answer, founding_wish>;
 
 struct member_message {
     member_message_body body;

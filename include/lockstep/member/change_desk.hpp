@@ -156,7 +156,8 @@ private:
         const bool drops = awaits_drop(c.value);
         for (const auto& [node, record] : c.value.members) {
             const bool votes = c.value.is_voter(node);
-            const readiness_query query{c.index, drops && votes, !votes && record.goal == raft::member_goal::gone, for_keys};
+            const readiness_query query{c.index, drops && votes, !votes && record.goal == raft::member_goal::gone,
+                                        for_keys};
             if (node == member_.id()) reports_[node] = member_.readiness(query);
             else member_.send(node, member_message{query});
         }

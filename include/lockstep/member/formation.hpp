@@ -1,9 +1,9 @@
 // Decides how the configured nodes form a cluster, which happens once in the cluster's life.
 //
-// Each state directory has a random "disk id". When all configured nodes report an empty state, the node with the
-// lowest id writes the founding record: a random cluster id, and each member's node id and disk id. The others adopt
-// the record if it lists them. A node whose state directory is later wiped or replaced has an unlisted disk id, and
-// follows without voting.
+// Each state directory has a random "disk id". When all configured nodes report an empty state and the same list of
+// nodes, the one with the lowest id writes the founding record: a random cluster id, and each member's node id and disk
+// id. The others adopt the record if it lists them. A node whose state directory is later wiped or replaced has an
+// unlisted disk id, and follows without voting.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
@@ -57,10 +57,19 @@ public:
         return false;
     }
 
+    /// Takes the nodes with which a peer would found a cluster. An empty list is that of a peer that does not say.
+    void hear_list(node_id peer, std::set<node_id> theirs) {
+        if (theirs.empty() || theirs == listed_) other_lists_.erase(peer);
+        else other_lists_[peer] = std::move(theirs);
+    }
+    /// The lists that differ from this node's, by peer.
+    const std::map<node_id, std::set<node_id>>& other_lists() const noexcept { return other_lists_; }
+
     /// Returns a new founding record if this node must found the cluster now. The caller must store the record durably,
     /// and then call adopt().
     std::optional<founding_record> found(cluster_id fresh) const {
         if (record_ || !empty_ || *listed_.begin() != self_ || !missing().empty()) return std::nullopt;
+        if (!other_lists_.empty()) return std::nullopt;
         founding_record record{fresh, {}};
         for (node_id node : listed_) record.members.emplace_back(node, empty_disks_.at(node));
         return record;
@@ -88,6 +97,7 @@ private:
     bool empty_;
     std::optional<founding_record> record_;
     std::map<node_id, disk_id> empty_disks_;
+    std::map<node_id, std::set<node_id>> other_lists_;
 };
 
 }  // namespace lockstep

@@ -393,6 +393,7 @@ private:
         callbacks.begin = [this] { begin(); };
         callbacks.tell = [this](raft::input::peer_standing standing) { step(standing); };
         callbacks.fail = [this](std::string why) { fail(std::move(why)); };
+        callbacks.warn = [this](std::string text) { observe(report::level::warning, std::move(text)); };
         callbacks.changed = [this](bool committed) { roster_changed(committed); };
         callbacks.fresh_cluster = [this] {
             const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
@@ -587,6 +588,7 @@ private:
     void received(node_id from, const member_message_body& body) {
         if (options_.log_format < members_log_format) return;
         if (const auto* notice = std::get_if<members_notice>(&body)) membership_.handle(from, *notice);
+        else if (const auto* wish = std::get_if<founding_wish>(&body)) membership_.handle(from, *wish);
         else if (const auto* query = std::get_if<log_end_query>(&body)) receipts_.handle(from, *query);
         else if (const auto* answer = std::get_if<log_end_answer>(&body)) receipts_.handle(*answer);
         else changes_.handle(from, body);

@@ -149,9 +149,8 @@ private:
             return callbacks_.refuse({errc::address_invalid, bad_address_text(options_.id), start_option::listen});
         records_.configure();
         const peer_address self{options_.id, address, is_keyed ? key_ : public_key{}};
-        write_cluster(
-            random_id<cluster_id>(),
-            [this, sole = sole_configuration(self, identity().disk, former)] { force(sole); });
+        write_cluster(random_id<cluster_id>(),
+                      [this, sole = sole_configuration(self, identity().disk, former)] { force(sole); });
     }
 
     std::map<log_index, raft::configuration> former_configurations() const {

@@ -49,6 +49,8 @@ struct membership_callbacks {
     unique_function<cluster_id()> fresh_cluster;
     /// The roster has changed. `committed`: its committed configuration is a newer one.
     unique_function<void(bool committed)> changed;
+    /// A message for the operator.
+    unique_function<void(std::string)> warn;
 };
 
 class membership {
@@ -120,6 +122,7 @@ public:
     std::string waiting_for() const {
         if (known_.waits_to_be_added())
             return "a member to add it, since the founders do not include " + node_text(self_);
+        if (const std::string how = difference_of_lists(); !how.empty()) return "the lists of peers to agree: " + how;
         return "an answer from " + (known_.has_changed() ? nodes_text(peers()) : nodes_text(opened().missing()));
     }
 
@@ -263,14 +266,15 @@ public:
                         state_ + " belongs to another cluster. Check that path and the addresses of the peers");
     }
 
-    void handle(node_id from, const founding_query&) { callbacks_.send(from, opened().answer()); }
-    void handle(node_id from, const founding_state& said) {
-        const auto disk = disks_.find(from);
-        if (disk == disks_.end() || adopting_) return;
-        // A node that joined later is not in the founding record.
-        if (known_.has_changed() ? said.record && !founded() : opened().hear(from, disk->second, said))
-            return adopt(*said.record);
-        found_if_possible();
+    void handle(node_id from, const founding_query&) {
+        const founding_state state = opened().answer();
+        if (state.record || known_.has_changed() || !reads_configurations(from)) return callbacks_.send(from, state);
+        const std::set<node_id> nodes = listed();
+        callbacks_.send(from, member_message{founding_wish{state.empty, {nodes.begin(), nodes.end()}}});
+    }
+    void handle(node_id from, const founding_state& said) { hear(from, said, {}); }
+    void handle(node_id from, const founding_wish& said) {
+        hear(from, {said.empty, std::nullopt}, {said.listed.begin(), said.listed.end()});
     }
     void handle(node_id from, const members_notice& notice) {
         // Until the entry that adds this node is committed, it may be lost, and the id may become unusable.
@@ -308,6 +312,29 @@ private:
     const founding_record& record() const {
         LOCKSTEP_ASSERT(founded());
         return *formation_->record();
+    }
+
+    void hear(node_id from, const founding_state& said, std::set<node_id> their_list) {
+        const auto disk = disks_.find(from);
+        if (disk == disks_.end() || adopting_) return;
+        const std::string before = difference_of_lists();
+        opened().hear_list(from, std::move(their_list));
+        if (const std::string how = difference_of_lists(); !how.empty() && how != before)
+            callbacks_.warn("no cluster is founded while the lists of peers differ: " + how +
+                            ". Start the nodes that are wrong again with the right peers");
+        // A node that joined later is not in the founding record.
+        if (known_.has_changed() ? said.record && !founded() : opened().hear(from, disk->second, said))
+            return adopt(*said.record);
+        found_if_possible();
+    }
+
+    /// Empty unless this node waits to found a cluster, and a peer would found it with other members.
+    std::string difference_of_lists() const {
+        if (founded() || known_.has_changed() || opened().other_lists().empty()) return {};
+        std::string text = "this node expects " + nodes_text(listed());
+        for (const auto& [peer, theirs] : opened().other_lists())
+            text += "; " + node_text(peer) + " expects " + nodes_text(theirs);
+        return text;
     }
 
     void found_if_possible() {

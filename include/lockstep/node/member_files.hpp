@@ -59,8 +59,7 @@ result<> write_members(FileSystem& fs, typename FileSystem::directory& state, co
 
 /// Like every durable file, it gets the mode 0600.
 template <file_system FileSystem>
-result<> write_key(FileSystem& fs, typename FileSystem::directory& state, const private_key& key,
-                   key_purpose purpose) {
+result<> write_key(FileSystem& fs, typename FileSystem::directory& state, const private_key& key, key_purpose purpose) {
     byte_buffer bytes;
     append_bytes(bytes, std::as_bytes(std::span(key.bytes)));
     if (purpose != key_purpose::founding) bytes.push_back(static_cast<std::byte>(purpose));

@@ -54,5 +54,9 @@ template <class Archive>
 void serialize(Archive& ar, log_end_answer& a) {
     ar(a.number, a.end);
 }
+template <class Archive>
+void serialize(Archive& ar, founding_wish& w) {
+    ar(w.empty, codec::sequence_field<node_id>{w.listed, codec::members_max, 8});
+}
 
 }  // namespace lockstep
