@@ -78,4 +78,6 @@ void real_node::ask_peers() { parts_->node.ask_peers(); }
 
 lockstep::node_status real_node::status() const { return parts_->node.status(); }
 
+lockstep::error_code real_node::failure() const { return parts_->node.failure(); }
+
 }  // namespace program

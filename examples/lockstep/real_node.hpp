@@ -39,6 +39,7 @@ public:
     void hand_over(lockstep::unique_function<void()> done);
     void ask_peers();
     lockstep::node_status status() const;
+    lockstep::error_code failure() const;
 
 private:
     struct parts;

@@ -198,7 +198,7 @@ private:
     }
 
     void observe(const lockstep::report& r) {
-        if (r.severity == level::fatal) fail(r.text, is_lasting(r.text));
+        if (r.severity == level::fatal) fail(r.text, is_lasting(node_.failure()));
         else write(r.severity, with_member_advice(r.text));
     }
 

@@ -40,9 +40,6 @@ std::string with_member_advice(std::string text) {
 
 bool is_lasting(const lockstep::start_result& refusal) {
     using lockstep::errc;
-    // The inviter's cluster only waits for a majority.
-    if (refusal.option == lockstep::start_option::join && refusal.text.ends_with("with the same invitation"))
-        return false;
     for (const errc code : {errc::wrong_cluster, errc::wrong_node, errc::removed, errc::newer_format, errc::corrupt,
                             errc::invalid_argument, errc::unsupported, errc::permission_denied, errc::not_a_directory,
                             errc::address_invalid})
@@ -50,10 +47,9 @@ bool is_lasting(const lockstep::start_result& refusal) {
     return false;
 }
 
-bool is_lasting(const std::string& failure) {
-    const auto mentions = [&](std::string_view part) { return failure.find(part) != std::string::npos; };
-    return mentions(lockstep::new_state_advice) || mentions("belongs to another cluster") ||
-           mentions("has a newer format than this program supports");
+bool is_lasting(const lockstep::error_code& failure) {
+    using lockstep::errc;
+    return failure == errc::removed || failure == errc::wrong_cluster || failure == errc::newer_format;
 }
 
 std::string refusal_of(const lockstep::member_change& change, bool has_keys, bool insecure) {

@@ -21,8 +21,8 @@ std::string with_member_advice(std::string text);
 /// Whether the next start would be refused for the same reason. A missing file, a taken address or a full disk may pass.
 bool is_lasting(const lockstep::start_result& refusal);
 
-/// The same for the fatal report of a running node, which has no error code.
-bool is_lasting(const std::string& failure);
+/// The same for the error that has stopped a running node.
+bool is_lasting(const lockstep::error_code& failure);
 
 /// Why this node may not ask for a change. Empty if it may.
 std::string refusal_of(const lockstep::member_change& change, bool has_keys, bool insecure);

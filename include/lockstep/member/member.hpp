@@ -392,7 +392,7 @@ private:
         };
         callbacks.begin = [this] { begin(); };
         callbacks.tell = [this](raft::input::peer_standing standing) { step(standing); };
-        callbacks.fail = [this](std::string why) { fail(std::move(why)); };
+        callbacks.fail = [this](std::string why) { fail(std::move(why), errc::wrong_cluster); };
         callbacks.warn = [this](std::string text) { observe(report::level::warning, std::move(text)); };
         callbacks.changed = [this](bool committed) { roster_changed(committed); };
         callbacks.fresh_cluster = [this] {
@@ -575,7 +575,7 @@ private:
             return fail(node_text(from) +
                         " was restored from a backup, and lacks edits that this node has: this node "
                         "stops, and keeps its files. Joining again merges them" +
-                        new_state_advice);
+                        new_state_advice, errc::wrong_cluster);
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(from, m.term, *answer);
         if (callbacks_.intercept) callbacks_.intercept(std::move(m));
         else step(std::move(m));

@@ -115,7 +115,8 @@ private:
                 answer ? answer->verdict == join_verdict::waiting
                        : answer.error() == errc::timed_out || answer.error() == errc::connection_lost ||
                              answer.error() == errc::end_of_stream || answer.error() == errc::corrupt;
-            auto fail = [this, answer] { refuse(answer ? errc::permission_denied : answer.error(), explain(answer)); };
+            const error_code verdict = may_be_listed ? errc::timed_out : errc::permission_denied;
+            auto fail = [this, answer, verdict] { refuse(answer ? verdict : answer.error(), explain(answer)); };
             if (may_be_listed) return fail();
             work([](files_type& files) { return files.undo(); }, std::move(fail));
         });

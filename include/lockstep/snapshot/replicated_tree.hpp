@@ -109,7 +109,7 @@ public:
     /// Passes a message to the consensus core once the chunks that it references are in the local store.
     void pass(raft::message m) {
         if (const auto newer = newer_entry_in(m, options_.log_format))
-            return member_.fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)));
+            return member_.fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)), errc::newer_format);
         drop_newer_commands(m, options_.log_format);
         gate_.pass(std::move(m));
     }
