@@ -573,9 +573,10 @@ private:
             return;  // it is sent again
         if (contradicts_committed(replica_->core(), m))
             return fail(node_text(from) +
-                        " was restored from a backup, and lacks edits that this node has: this node "
-                        "stops, and keeps its files. Joining again merges them" +
-                        new_state_advice, errc::wrong_cluster);
+                            " was restored from a backup, and lacks edits that this node has: this node "
+                            "stops, and keeps its files. Joining again merges them" +
+                            new_state_advice,
+                        errc::wrong_cluster);
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(from, m.term, *answer);
         if (callbacks_.intercept) callbacks_.intercept(std::move(m));
         else step(std::move(m));
