@@ -39,4 +39,8 @@ if(PROJECT_IS_TOP_LEVEL)
     add_test(NAME package COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${PROJECT_BINARY_DIR})
     set_tests_properties(package PROPERTIES TIMEOUT 600 LABELS program)
     add_to_suites(thorough package NEEDS lockstep_main lockstep-sim)
+
+    add_test(NAME bare_hosts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bare_hosts.sh ${PROJECT_BINARY_DIR})
+    set_tests_properties(bare_hosts PROPERTIES TIMEOUT 1800 LABELS program)
+    add_to_suites(thorough bare_hosts NEEDS lockstep_main lockstep-sim)
 endif()

@@ -2,7 +2,8 @@
 # package.sh BUILD_DIRECTORY: makes the Debian package, installs it, and uses it as docs/service.md describes.
 # The test has its own mounts, network and processes. It installs into overlays, so the machine stays as it is.
 set -euo pipefail
-source "$(dirname "$(readlink -f "$0")")/../skip.sh"
+here=$(dirname "$(readlink -f "$0")")
+source "$here/../skip.sh"
 
 if [ "${1:-}" != --inside ]; then
     for tool in cpack dpkg dpkg-shlibdeps file groff ip setpriv systemd-analyze; do
@@ -56,14 +57,7 @@ completed() { COMP_WORDS=(lockstep "$@") COMP_CWORD=$# && _lockstep && echo "${C
 unit=/usr/lib/systemd/system/lockstep@.service
 setting() { sed -n "s/^$1=//p" $unit; }
 
-# service NAME: runs the unit's command as systemd would.
-service() {
-    local capabilities
-    capabilities=$(setting AmbientCapabilities | sed 's/CAP_/+/g; s/ /,/g' | tr A-Z a-z)
-    install -d -m "$(setting StateDirectoryMode)" -o lockstep -g lockstep "/var/lib/lockstep/$1"
-    setpriv --reuid "$(setting User)" --regid "$(setting Group)" --init-groups --no-new-privs \
-        --inh-caps "$capabilities" --ambient-caps "$capabilities" $(setting ExecStart | sed "s/%i/$1/g")
-}
+service() { "$here/run_unit.sh" "$1"; }
 
 # configure N [LINE]: the directory belongs to another user, and only the capabilities let the node use it.
 configure() {
@@ -74,6 +68,7 @@ configure() {
 
 start() {
     service "node$1" >"$work/node$1.log" 2>&1 &
+    running[$1]=$!
     timeout 60 sh -c "until grep -q serving $work/node$1.log; do sleep 0.1; done"
 }
 
@@ -106,27 +101,13 @@ echo edited >/srv/node2/owned
 ask 2 barrier --all --timeout 90s
 [ "$(stat -c %U /srv/node1/owned) $(cat /srv/node1/owned)" = "daemon edited" ]
 
-echo "two machines join and the first three leave, under a writer"
-join 4
-join 5
-mkdir "$work/written"
-while [ ! -e "$work/enough" ]; do
-    count=$((${count:-0} + 1))
-    echo $count | tee "$work/written/$count" >"/srv/node4/$count"
-    sleep 0.1
-done &
-writer=$!
-for node in 1 2 3; do ask 5 member remove $node --timeout 2m; done
-touch "$work/enough"
-wait $writer
-ask 4 barrier --all --timeout 90s
-for node in 4 5; do diff -r --exclude=.lockstep --exclude=owned "$work/written" /srv/node$node; done
-
 echo "a removed node is not restarted for ever"
+ask 2 member remove 1 --timeout 2m
+wait "${running[1]}" || true
 status=0 && service node1 || status=$?
 [[ " $(setting RestartPreventExitStatus) " == *" $status "* ]]
 
 echo "a purge keeps the states"
 dpkg --purge lockstep
 [ ! -e /usr/bin/lockstep ]
-[ -e /var/lib/lockstep/node4/key ]
+[ -e /var/lib/lockstep/node2/key ]
