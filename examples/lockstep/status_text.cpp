@@ -212,8 +212,10 @@ std::string node_lines(const cluster& all, wall_time now) {
     if (all.members.empty() && may_be_new && !all.unreachable().empty())
         return text + "\nA node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`.\n";
     if (all.members.empty()) return text;
-    const std::string key = text_of(all.member(number_of(all.status, "id")), "key");
-    return text + "\n" + links_text(all.status) + (key.empty() ? "" : " This node's key is " + key + ".") + "\n";
+    const object& self = all.member(number_of(all.status, "id"));
+    const bool has_key = is_true(all.status, "encrypted") && self.contains("key");
+    return text + "\n" + links_text(all.status) + (has_key ? " This node's key is " + text_of(self, "key") + "." : "") +
+           "\n";
 }
 
 void add_transfers(std::string& text, const object& status) {
