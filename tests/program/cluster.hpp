@@ -58,8 +58,17 @@ struct cluster {
         for (std::size_t id : {1u, 2u, 3u}) REQUIRE(within(seconds(20), [&] { return is(id, "state", "ready"); }));
     }
 
+    /// A barrier leaves out a node that is starting, or that a busy machine has held up for a second. While all nodes
+    /// run, such a barrier is repeated.
     outcome barrier(std::size_t id, const std::string& time = barrier_timeout) const {
-        return run_barrier(host, admin[id], time);
+        const auto runs = [](const std::unique_ptr<process>& p) { return p && !p->has_ended(); };
+        outcome last;
+        within(seconds(10), [&] {
+            last = run_barrier(host, admin[id], time);
+            return last.err.find("did not wait") == std::string::npos ||
+                   !std::all_of(node.begin() + 1, node.end(), runs);
+        });
+        return last;
     }
     std::string status(std::size_t id) const { return run(host, {"status", "--admin", admin[id], "--json"}).out; }
     bool is(std::size_t id, const std::string& key, const std::string& value) const {
