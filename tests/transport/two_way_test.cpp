@@ -41,7 +41,7 @@ struct nodes {
     explicit nodes(const std::string& second_address = "node2:1", std::uint8_t second_format = newest_log_format)
         : a(rt, net, {one, disk_id::from(1, 1), {}, newest_log_format}, "node1:1"),
           b(rt, net, {two, disk_id::from(2, 1), {}, second_format}, second_address) {
-        rt.advance(100ms);
+        rt.advance(1100ms);
     }
     /// Lets the network move only once in each `step`.
     void crawl(duration step, duration total) {
@@ -67,6 +67,13 @@ TEST_CASE("an urgent frame overtakes a long one, whichever node dialled") {
     REQUIRE(n.a.link->send(two, channel::urgent, of_size(5)));
     REQUIRE(n.rt.run_until([&] { return n.b.frames.size() == 2; }));
     CHECK(n.b.frames[0].second.size() == 5);
+}
+
+TEST_CASE("two nodes share their connections for bulk and urgent frames") {
+    nodes n;
+    n.rt.advance(20s);
+    CHECK(n.net.connections() == 4);
+    for (const channel on : {channel::bulk, channel::urgent}) CHECK((n.a.reaches(2, on) && n.b.reaches(1, on)));
 }
 
 TEST_CASE("an urgent frame for an older node travels as control") {

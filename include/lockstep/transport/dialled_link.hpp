@@ -37,7 +37,15 @@ public:
     void start() {
         if (!std::exchange(wanted_, true)) dial_now();
     }
-    /// Ends what start() began.
+    /// Like start() and dial_now(), for a channel on which one connection serves both nodes. The lower id dials it. The
+    /// higher one dials only while none has come, since the peer may be unable to.
+    void share() {
+        wanted_ = true;
+        if (hub_->self.node < peer_.node) return dial_now();
+        is_spare_ = true;
+        if (state_ == state::waiting) dial_later();
+    }
+    /// Ends what start() or share() began.
     void suspend() {
         stop();
         state_ = state::waiting;
@@ -93,6 +101,7 @@ private:
         // reachable. Until then they wait, without a timer, for a call to dial_now().
         if (control_ && !control_->is_up()) return;
         if (peer_.address.empty()) return;
+        if (is_spare_ && hub_->is_served(peer_.node, channel_)) return dial_later();
         state_ = state::connecting;
         ++attempt_;
         limit_time();  // if connect() succeeds later, guarded() drops the stream, which closes it
@@ -104,6 +113,12 @@ private:
         else if constexpr (secure_streams<ByteStreams>) streams_.connect_secure(peer_.address, std::move(done));
         else give_up("this cluster has keys, and this program was built without encryption");
     }
+
+    void dial_later() {
+        set_timer(hub_->runtime.now() + hub_->options.back_off_max + 4 * control_->round_trip(),
+                  [](dialled_link& l) { l.dial(); });
+    }
+    duration round_trip() const { return talk_ ? talk_->round_trip() : duration::zero(); }
 
     void limit_time() {
         set_timer(hub_->runtime.now() + hub_->options.handshake_timeout,
@@ -266,6 +281,7 @@ private:
     duration back_off_;
     state state_ = state::waiting;
     bool wanted_ = false;
+    bool is_spare_ = false;  ///< see share()
     std::size_t handshakes_failed_ = 0;
     std::uint64_t attempt_ = 0;  ///< callbacks of earlier attempts are ignored
     std::shared_ptr<framed_stream<stream>> connection_;

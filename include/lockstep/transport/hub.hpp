@@ -34,6 +34,8 @@ struct hub {
     transport_counters counters;
     /// Called when a connection has passed its handshake, and when such a connection has broken.
     unique_function<void(const link_ends&)> opened, broke;
+    /// Whether a connection to the peer carries frames on this channel.
+    unique_function<bool(node_id, channel)> is_served;
     /// The disk of each peer, as `connected` last reported it.
     std::map<node_id, disk_id> disks;
     /// The peers for which a bulk frame was refused, and `drained` is owed.

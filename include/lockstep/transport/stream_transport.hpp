@@ -59,6 +59,7 @@ public:
         // Capturing `this` is safe: these callbacks never run after stop(), which the destructor calls.
         hub_->opened = [this](const framing::link_ends& ends) { opened(ends); };
         hub_->broke = [this](const framing::link_ends& ends) { broke(ends); };
+        hub_->is_served = [this](node_id peer, channel on) { return is_connected(peer, on); };
         acceptor_ = std::move(accepts);
         add_links();
         return {};
@@ -193,11 +194,12 @@ private:
     void dial_after(const framing::link_ends& control) {
         const auto link_for = [&](channel on) -> link& { return *links_.at({control.peer.node, on}); };
         if (!control.is_dialled) return link_for(channel::control).dial_now();
-        if (!control.is_two_way) link_for(channel::urgent).suspend();
-        for (const channel on : {channel::urgent, channel::bulk}) {
+        if (control.is_two_way) {
             // Bulk does not wait for its first frame, since the peer may be unable to dial when it has one.
-            if (control.is_two_way) link_for(on).start();
-            link_for(on).dial_now();
+            for (const channel on : {channel::urgent, channel::bulk}) link_for(on).share();
+        } else {
+            link_for(channel::urgent).suspend();
+            link_for(channel::bulk).dial_now();
         }
     }
 
