@@ -54,12 +54,12 @@ public:
 
     /// Decrypts as much as fits. Returns 0 if it needs more input.
     result<std::size_t> decrypt(std::span<std::byte> into) {
-        ERR_clear_error();
         std::size_t total = 0;
         while (total < into.size() && has_input()) {
             std::size_t count = 0;
             if (SSL_read_ex(ssl_.get(), into.data() + total, into.size() - total, &count) != 1) {
-                if (SSL_get_error(ssl_.get(), 0) != SSL_ERROR_WANT_READ) return failure();
+                // SSL_get_error() would need an empty error queue, and clearing that for each record is slow.
+                if (!SSL_want_read(ssl_.get()) || !input_.empty()) return failure();
                 break;
             }
             total += count;
