@@ -182,12 +182,12 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/tls.cpp @ONLY CONTENT "#in
 add_library(lockstep_tls_compiled STATIC ${PROJECT_BINARY_DIR}/generated/tls.cpp)
 target_link_libraries(lockstep_tls_compiled PUBLIC lockstep_compiled lockstep::tls PRIVATE lockstep_warnings)
 
-# What lockstep::compiled is for a user, with the settings of this project.
+# What lockstep::compiled is for a user, for tests and examples. The benchmarks compile an optimised copy.
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp @ONLY
     CONTENT "#include <lockstep/embed/impl/standard_cluster.ipp>\n")
 add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)
 target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED)
-target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_folder.cpp @ONLY
     CONTENT "#include <lockstep/embed/impl/standard_folder.ipp>\n")

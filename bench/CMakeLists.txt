@@ -12,13 +12,17 @@ foreach(source IN LISTS sources)
     add_dependencies(benchmarks bench_${name})
 endforeach()
 
+add_library(bench_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)
+target_compile_definitions(bench_standard_cluster INTERFACE LOCKSTEP_COMPILED)
+target_link_libraries(bench_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
+
 # Measures latency with three node processes: build/<preset>/bench/replication_latency.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/replication_latency/*.cpp)
 add_executable(bench_replication_latency ${sources})
 set_target_properties(bench_replication_latency PROPERTIES OUTPUT_NAME replication_latency UNITY_BUILD ON)
 set_source_files_properties(replication_latency/commit_node.cpp replication_latency/cluster_node.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_link_libraries(bench_replication_latency PRIVATE lockstep_program lockstep_standard_cluster CLI11::CLI11 lockstep_warnings)
+target_link_libraries(bench_replication_latency PRIVATE lockstep_program bench_standard_cluster CLI11::CLI11 lockstep_warnings)
 
 # Measures the cost of many small files, with the same node processes: build/<preset>/bench/many_files.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/many_files/*.cpp)

@@ -22,9 +22,10 @@ set(libraries_of_policies lockstep_disk_jobs)
 set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 
-# Areas and entries that take long to build or to run. All others are everyday tests.
-set(long_tests embed explore manual sim traps content_chunker codec_tree_snapshot mirror_displaced_edits raft_cluster
-    raft_changing_cluster
+# Areas and entries that take long to build or to run. All others are everyday tests. Among those, the simulator and the
+# real nodes run the code of member, mirror, snapshot and transfer.
+set(long_tests embed explore manual member mirror sim snapshot transfer traps
+    content_chunker codec_tree_snapshot raft_cluster raft_changing_cluster
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests policies program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
