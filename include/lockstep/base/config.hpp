@@ -10,6 +10,9 @@
 
 #ifdef LOCKSTEP_SEPARATE_COMPILATION
 #define LOCKSTEP_DECL
+#define LOCKSTEP_LAZY_DECL
 #else
 #define LOCKSTEP_DECL inline
+// For member functions that instantiate much of Asio or cereal: a template does so only in sources that call it.
+#define LOCKSTEP_LAZY_DECL template <class...>
 #endif

@@ -13,7 +13,6 @@
 #include <boost/asio/post.hpp>
 
 #include <memory>
-#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -58,25 +57,34 @@ private:
         // promise of use_future frees an exception that the caller has read. So there, a failed promise is never freed.
         if constexpr (has_thread_sanitizer && requires { handler_.get_future(); })
             if (error) static_cast<void>(new executor_type(executor));
-        // The work lasts until post() has returned, since the context may be destroyed once it has none.
-        std::optional<boost::asio::executor_work_guard<executor_type>> posting;
-        if constexpr (can_post) posting.emplace(work_);
         auto run = [work = std::move(work_), handler = std::move(handler_), finish = std::move(finish_), error,
                     ... results = std::move(values)]() mutable {
             boost::asio::get_associated_cancellation_slot(handler).clear();
             finish(std::move(handler), error, std::move(results)...);
         };
-        if constexpr (can_post) boost::asio::post(executor, std::move(run));
-        else  // the executor of an any_completion_handler may run the handler at once
+        if constexpr (can_post) {
+            // The work lasts until post() has returned, since the context may be destroyed once it has none.
+            const boost::asio::executor_work_guard<executor_type> posting(executor);
+            boost::asio::post(executor, std::move(run));
+        } else {  // the executor of an any_completion_handler may run the handler at once
             boost::asio::post(fallback_, [to = std::move(executor), inner = std::move(run)]() mutable {
                 boost::asio::dispatch(to, std::move(inner));
             });
+        }
     }
 
     boost::asio::executor_work_guard<executor_type> work_;
     Handler handler_;
     Finish finish_;
     boost::asio::any_io_executor fallback_;
+};
+
+struct canceller {
+    void operator()(boost::asio::cancellation_type type) const {
+        if (type != boost::asio::cancellation_type::none) host->cancel(which);
+    }
+    std::shared_ptr<node_host> host;
+    std::weak_ptr<call> which;
 };
 
 /// The initiation of every call, for boost::asio::async_initiate(). `begin(host, call)` runs on the node's thread.
@@ -90,10 +98,7 @@ struct initiation {
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         call_ptr<Values...> pending = std::make_shared<handler_call<std::decay_t<Handler>, Finish, Values...>>(
             std::forward<Handler>(handler), std::move(finish), executor);
-        if (slot.is_connected())
-            slot.assign([to = host, which = std::weak_ptr<call>(pending)](boost::asio::cancellation_type type) {
-                if (type != boost::asio::cancellation_type::none) to->cancel(which);
-            });
+        if (slot.is_connected()) slot.assign(canceller{host, pending});
         host->post([&on = *host, run = std::move(begin), c = std::move(pending)]() mutable { run(on, std::move(c)); });
     }
 

@@ -58,13 +58,13 @@ public:
     /// Makes the user's machine in its initial state. Call this or load() first.
     LOCKSTEP_DECL storage_error create();
     /// Errors: newer_format, machine_failed, and those of `from`.
-    LOCKSTEP_DECL storage_error load(log_position at, byte_source& from);
+    LOCKSTEP_LAZY_DECL storage_error load(log_position at, byte_source& from);
     /// Call before the first log entry, unless a snapshot was loaded.
     LOCKSTEP_DECL void found(const std::set<node_id>& founders);
 
     /// Applies consecutive entries. After a failure, the state must not be used any more.
     LOCKSTEP_DECL applied_batch apply(std::vector<raft::entry> entries, node_id self, const stop_flag& stop);
-    LOCKSTEP_DECL frozen_state freeze() const;
+    LOCKSTEP_LAZY_DECL frozen_state freeze() const;
 
     log_position position() const noexcept { return at_; }
     const session_table& nodes() const noexcept { return tables_.nodes; }

@@ -4,7 +4,7 @@
 #pragma once
 
 #include <lockstep/codec/state.hpp>
-#include <lockstep/mirror/local/volumes.hpp>
+#include <lockstep/mirror/local/subdirectory.hpp>
 #include <lockstep/node/copied_state.hpp>
 #include <lockstep/node/member_files.hpp>
 #include <lockstep/node/state_files.hpp>

@@ -47,8 +47,8 @@ public:
     asio_stream& operator=(const asio_stream&) = delete;
 
     /// Precondition: `into` is not empty, and stays valid until `done` or close().
-    LOCKSTEP_DECL void read(std::span<std::byte> into, unique_function<void(result<std::size_t>)> done);
-    LOCKSTEP_DECL void write(std::vector<shared_bytes> buffers, unique_function<void(error_code)> done);
+    LOCKSTEP_LAZY_DECL void read(std::span<std::byte> into, unique_function<void(result<std::size_t>)> done);
+    LOCKSTEP_LAZY_DECL void write(std::vector<shared_bytes> buffers, unique_function<void(error_code)> done);
     LOCKSTEP_DECL void close();
 
 private:
@@ -81,7 +81,8 @@ public:
 
     /// Resolves host names before it returns. Port 0 selects a free port. Errors: address_invalid, address_unavailable,
     /// host_not_found, address_in_use, permission_denied, too_many_open_files, other.
-    LOCKSTEP_DECL result<> listen(const std::string& address, unique_function<void(std::shared_ptr<stream>)> accepted);
+    LOCKSTEP_LAZY_DECL result<> listen(const std::string& address,
+                                       unique_function<void(std::shared_ptr<stream>)> accepted);
     LOCKSTEP_DECL void stop_listening();
     /// The port that is listened on; 0 if none.
     LOCKSTEP_DECL std::uint16_t listening_port() const;
@@ -92,13 +93,13 @@ public:
     }
     /// Resolves host names at each call, and tries all addresses. Errors: address_invalid, address_unavailable,
     /// host_not_found, connection_refused, connection_lost, timed_out, too_many_open_files, would_block, other.
-    LOCKSTEP_DECL void connect(const std::string& address,
-                               unique_function<void(result<std::shared_ptr<stream>>)> connected);
+    LOCKSTEP_LAZY_DECL void connect(const std::string& address,
+                                    unique_function<void(result<std::shared_ptr<stream>>)> connected);
 
 private:
     struct listener;
     struct attempt;
-    LOCKSTEP_DECL static void accept_next(std::shared_ptr<listener> l);
+    LOCKSTEP_LAZY_DECL static void accept_next(std::shared_ptr<listener> l);
     LOCKSTEP_DECL static void finish(const std::shared_ptr<attempt>& a, result<boost::asio::ip::tcp::socket> socket);
 
     asio_runtime& runtime_;

@@ -26,9 +26,9 @@ public:
 
     /// Calls `done` once, never inside start(), with a connection or an error. There is no timeout: use cancel().
     /// Precondition: `endpoints` is not empty.
-    LOCKSTEP_DECL static std::shared_ptr<connect_to_any> start(boost::asio::io_context& context,
-                                                               std::vector<boost::asio::ip::tcp::endpoint> endpoints,
-                                                               unique_function<void(result<socket>)> done);
+    LOCKSTEP_LAZY_DECL static std::shared_ptr<connect_to_any>
+    start(boost::asio::io_context& context, std::vector<boost::asio::ip::tcp::endpoint> endpoints,
+          unique_function<void(result<socket>)> done);
     /// Stops all attempts. `done` is not called.
     LOCKSTEP_DECL void cancel();
 
@@ -36,8 +36,8 @@ private:
     connect_to_any(boost::asio::io_context& context, std::vector<boost::asio::ip::tcp::endpoint> endpoints,
                    unique_function<void(result<socket>)> done)
         : next_(context), endpoints_(std::move(endpoints)), done_(std::move(done)) {}
-    LOCKSTEP_DECL void try_next();
-    LOCKSTEP_DECL void tried(socket& tried, error_code error);
+    LOCKSTEP_LAZY_DECL void try_next();
+    LOCKSTEP_LAZY_DECL void tried(socket& tried, error_code error);
 
     boost::asio::steady_timer next_;
     std::vector<boost::asio::ip::tcp::endpoint> endpoints_;

@@ -26,13 +26,13 @@ public:
     ~linux_kernel_events() { stop(); }
 
     /// Errors: instance_limit, too_many_open_files.
-    LOCKSTEP_DECL result<> start(unique_function<void()> ready);
+    LOCKSTEP_LAZY_DECL result<> start(unique_function<void()> ready);
     /// Fails with halted after stop() or a `broken` event.
     LOCKSTEP_DECL result<watch_id> add(const os::posix_file_system::directory& dir);
     LOCKSTEP_DECL result<watch_id> add_file(const os::posix_file_system::directory& dir, std::string_view name);
     LOCKSTEP_DECL void remove(watch_id id);
     /// If the inotify descriptor fails, it is closed, and one `broken` event is returned.
-    LOCKSTEP_DECL std::vector<kernel_event> read();
+    LOCKSTEP_LAZY_DECL std::vector<kernel_event> read();
     LOCKSTEP_DECL void stop();
 
 private:
@@ -49,8 +49,8 @@ private:
             if (!std::exchange(notified, true)) ready();
         }
     };
-    LOCKSTEP_DECL void wait();
-    LOCKSTEP_DECL void wait_for_mounts();
+    LOCKSTEP_LAZY_DECL void wait();
+    LOCKSTEP_LAZY_DECL void wait_for_mounts();
 
     boost::asio::io_context& context_;
     std::optional<boost::asio::posix::stream_descriptor> descriptor_;

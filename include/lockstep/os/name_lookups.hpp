@@ -40,14 +40,14 @@ public:
     /// Calls `done` once, never inside this call. Calls for the same name share a running look-up. Addresses that came
     /// after all callers had given up go to the next one. Fails with would_block if there is no thread for the name.
     /// Returns a ticket for cancel(), which is not 0.
-    LOCKSTEP_DECL std::uint64_t look_up(const std::string& host, handler done);
+    LOCKSTEP_LAZY_DECL std::uint64_t look_up(const std::string& host, handler done);
     /// Drops the callback. The look-up goes on.
     LOCKSTEP_DECL void cancel(std::uint64_t ticket);
 
 private:
     struct state;
     struct mailbox;
-    LOCKSTEP_DECL bool start_thread(const std::string& host);
+    LOCKSTEP_LAZY_DECL bool start_thread(const std::string& host);
     LOCKSTEP_DECL static void deliver(const std::weak_ptr<state>& to, const std::string& host,
                                       const result<host_addresses>& found);
 

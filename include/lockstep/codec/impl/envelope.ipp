@@ -85,15 +85,24 @@ inline std::uint8_t version_of(const envelope_body& body) {
     return m != nullptr ? version_of(*m) : 1;
 }
 
+/// Like `ar(message)`. cereal's search for the right function is slow to compile, and there are many kinds of message.
+template <class Archive, class Message>
+void pass_fields(Archive& ar, Message& message) {
+    if constexpr (requires { serialize(ar, message); }) serialize(ar, message);
+    else if constexpr (Archive::is_saving::value) save(ar, std::as_const(message));
+    else load(ar, message);
+}
+
 template <class Variant>
 void save_variant(output_archive& ar, const Variant& v) {
     ar.number(static_cast<std::uint8_t>(v.index()));
-    std::visit([&](const auto& x) { ar(x); }, v);
+    // One serialize() both writes and reads, so it takes a mutable message. It changes none that it writes.
+    std::visit([&]<class Message>(const Message& m) { pass_fields(ar, const_cast<Message&>(m)); }, v);
 }
 
 template <class Variant, std::size_t... I>
 void load_alternative(input_archive& ar, Variant& v, std::size_t index, std::index_sequence<I...>) {
-    const bool known = ((I == index ? (ar(v.template emplace<I>()), true) : false) || ...);
+    const bool known = ((I == index ? (pass_fields(ar, v.template emplace<I>()), true) : false) || ...);
     if (!known) throw malformed{};
 }
 template <class Variant>

@@ -39,7 +39,7 @@ LOCKSTEP_DECL void machine_state::found(const std::set<node_id>& founders) {
 
 // --- snapshots -------------------------------------------------------------------------------------------------------
 
-LOCKSTEP_DECL frozen_state machine_state::freeze() const {
+LOCKSTEP_LAZY_DECL frozen_state machine_state::freeze() const {
     // During an upgrade, members that still have the old version must be able to install the snapshot.
     const std::uint32_t version = std::min(kind_.version, tables_.versions.oldest_in_use());
     frozen_state frozen{at_, {}};
@@ -52,7 +52,7 @@ LOCKSTEP_DECL frozen_state machine_state::freeze() const {
     return frozen;
 }
 
-LOCKSTEP_DECL storage_error machine_state::load(log_position at, byte_source& from) {
+LOCKSTEP_LAZY_DECL storage_error machine_state::load(log_position at, byte_source& from) {
     at_ = at;
     if (at.index.value % digest_interval_ != 0) answers_.reset();
     return run_guarded([&] {

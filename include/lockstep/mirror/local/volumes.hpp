@@ -5,6 +5,7 @@
 
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/local/subdirectory.hpp>
 #include <lockstep/mirror/local/volume_identity.hpp>
 
 #include <string>
@@ -33,21 +34,6 @@ inline std::string present_volume(const local_tree& tree, const std::string& vol
     });
     return found.empty() ? volume : found;
 }
-
-namespace detail {
-
-template <file_system FileSystem>
-result<typename FileSystem::directory> subdirectory(FileSystem& fs, typename FileSystem::directory& parent,
-                                                    std::string_view name, bool make) {
-    auto there = fs.open_directory_at(parent, name);
-    if (there || !make || there.error() != errc::not_found) return there;
-    if (auto made = fs.make_directory(parent, name, 0700); !made && made.error() != errc::already_exists)
-        return made.error();
-    LOCKSTEP_TRY(fs.sync_directory(parent));
-    return fs.open_directory_at(parent, name);
-}
-
-}  // namespace detail
 
 /// The staging directory of a volume. With `make`, it is created if missing. Returns not_found if the volume is not
 /// mounted. The root's is always created again, since users may tidy away empty directories.

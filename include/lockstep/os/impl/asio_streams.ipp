@@ -74,7 +74,7 @@ LOCKSTEP_DECL void asio_stream::close() {
     state_->socket.close(ignored);
 }
 
-LOCKSTEP_DECL void asio_stream::read(std::span<std::byte> into, unique_function<void(result<std::size_t>)> done) {
+LOCKSTEP_LAZY_DECL void asio_stream::read(std::span<std::byte> into, unique_function<void(result<std::size_t>)> done) {
     LOCKSTEP_ASSERT(!into.empty());
     state_->socket.async_read_some(
         boost::asio::buffer(into.data(), into.size()),
@@ -87,7 +87,7 @@ LOCKSTEP_DECL void asio_stream::read(std::span<std::byte> into, unique_function<
         });
 }
 
-LOCKSTEP_DECL void asio_stream::write(std::vector<shared_bytes> buffers, unique_function<void(error_code)> done) {
+LOCKSTEP_LAZY_DECL void asio_stream::write(std::vector<shared_bytes> buffers, unique_function<void(error_code)> done) {
     std::vector<boost::asio::const_buffer> parts;
     parts.reserve(buffers.size());
     for (const auto& b : buffers) parts.emplace_back(b.data(), b.size());
@@ -143,8 +143,8 @@ LOCKSTEP_DECL result<> listen_at(boost::asio::ip::tcp::acceptor& acceptor,
     return {};
 }
 
-LOCKSTEP_DECL result<> asio_streams::listen(const std::string& address,
-                                            unique_function<void(std::shared_ptr<stream>)> accepted) {
+LOCKSTEP_LAZY_DECL result<> asio_streams::listen(const std::string& address,
+                                                 unique_function<void(std::shared_ptr<stream>)> accepted) {
     using boost::asio::ip::tcp;
     LOCKSTEP_ASSERT(listener_ == nullptr);
     const auto where = split_address(address);
@@ -166,7 +166,7 @@ LOCKSTEP_DECL result<> asio_streams::listen(const std::string& address,
     return {};
 }
 
-LOCKSTEP_DECL void asio_streams::accept_next(std::shared_ptr<listener> l) {
+LOCKSTEP_LAZY_DECL void asio_streams::accept_next(std::shared_ptr<listener> l) {
     auto& acceptor = l->acceptor;
     acceptor.async_accept([l = std::move(l)](const error_code& error, boost::asio::ip::tcp::socket socket) mutable {
         if (l->stopped) return;
@@ -215,8 +215,8 @@ struct asio_streams::attempt {
     unique_function<void(result<std::shared_ptr<stream>>)> connected;  ///< empty once it was called
 };
 
-LOCKSTEP_DECL void asio_streams::connect(const std::string& address,
-                                         unique_function<void(result<std::shared_ptr<stream>>)> connected) {
+LOCKSTEP_LAZY_DECL void asio_streams::connect(const std::string& address,
+                                              unique_function<void(result<std::shared_ptr<stream>>)> connected) {
     using boost::asio::ip::tcp;
     auto a = std::make_shared<attempt>(runtime_.context(), alive_);
     a->unacknowledged_max = options_.unacknowledged_max;

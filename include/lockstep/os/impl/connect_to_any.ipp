@@ -8,7 +8,7 @@
 
 namespace lockstep {
 
-LOCKSTEP_DECL std::shared_ptr<connect_to_any>
+LOCKSTEP_LAZY_DECL std::shared_ptr<connect_to_any>
 connect_to_any::start(boost::asio::io_context& context, std::vector<boost::asio::ip::tcp::endpoint> endpoints,
                       unique_function<void(result<socket>)> done) {
     LOCKSTEP_ASSERT(!endpoints.empty());
@@ -23,7 +23,7 @@ LOCKSTEP_DECL void connect_to_any::cancel() {
     sockets_.clear();
 }
 
-LOCKSTEP_DECL void connect_to_any::try_next() {
+LOCKSTEP_LAZY_DECL void connect_to_any::try_next() {
     if (!done_ || sockets_.size() == endpoints_.size()) return;
     const auto& endpoint = endpoints_[sockets_.size()];
     socket& next = sockets_.emplace_back(next_.get_executor());
@@ -36,7 +36,7 @@ LOCKSTEP_DECL void connect_to_any::try_next() {
     });
 }
 
-LOCKSTEP_DECL void connect_to_any::tried(socket& tried, error_code error) {
+LOCKSTEP_LAZY_DECL void connect_to_any::tried(socket& tried, error_code error) {
     if (error) {
         // Report "address unavailable" only if nothing else failed: without IPv6, all IPv6 addresses fail like this.
         if (!error_ || error_ == errc::address_unavailable) error_ = error;

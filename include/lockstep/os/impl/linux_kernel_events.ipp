@@ -71,7 +71,7 @@ inline bool translate(const inotify_event& from, const char* name, kernel_event&
 
 }  // namespace detail
 
-LOCKSTEP_DECL result<> linux_kernel_events::start(unique_function<void()> ready) {
+LOCKSTEP_LAZY_DECL result<> linux_kernel_events::start(unique_function<void()> ready) {
     const int fd = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
     if (fd < 0) return detail::instance_error(errno);
     boost::asio::posix::stream_descriptor descriptor(context_);
@@ -98,7 +98,7 @@ LOCKSTEP_DECL result<> linux_kernel_events::start(unique_function<void()> ready)
 }
 
 /// Waits for changes of the mount table. poll() reports each change once, without reading the file.
-LOCKSTEP_DECL void linux_kernel_events::wait_for_mounts() {
+LOCKSTEP_LAZY_DECL void linux_kernel_events::wait_for_mounts() {
     if (!mounts_ || std::exchange(owner_->waits_for_mounts, true)) return;
     mounts_->async_wait(boost::asio::posix::stream_descriptor::wait_error,
                         [weak = std::weak_ptr(owner_)](boost::system::error_code error) {
@@ -110,7 +110,7 @@ LOCKSTEP_DECL void linux_kernel_events::wait_for_mounts() {
                         });
 }
 
-LOCKSTEP_DECL void linux_kernel_events::wait() {
+LOCKSTEP_LAZY_DECL void linux_kernel_events::wait() {
     if (std::exchange(owner_->waits, true)) return;
     descriptor_->async_wait(boost::asio::posix::stream_descriptor::wait_read,
                             [weak = std::weak_ptr(owner_)](boost::system::error_code error) {
@@ -155,7 +155,7 @@ LOCKSTEP_DECL void linux_kernel_events::remove(watch_id id) {
     if (descriptor_) ::inotify_rm_watch(descriptor_->native_handle(), static_cast<int>(id));
 }
 
-LOCKSTEP_DECL std::vector<kernel_event> linux_kernel_events::read() {
+LOCKSTEP_LAZY_DECL std::vector<kernel_event> linux_kernel_events::read() {
     std::vector<kernel_event> events;
     if (!descriptor_) return events;
     owner_->notified = false;

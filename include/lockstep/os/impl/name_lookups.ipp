@@ -54,7 +54,7 @@ LOCKSTEP_DECL name_lookups::~name_lookups() {
     mailbox_->loop = nullptr;
 }
 
-LOCKSTEP_DECL std::uint64_t name_lookups::look_up(const std::string& host, handler done) {
+LOCKSTEP_LAZY_DECL std::uint64_t name_lookups::look_up(const std::string& host, handler done) {
     const std::uint64_t ticket = ++state_->last_ticket;
     state_->callers.emplace(ticket, state::caller{host, std::move(done)});
     if (!state_->pending.insert(host).second) return ticket;
@@ -67,7 +67,7 @@ LOCKSTEP_DECL std::uint64_t name_lookups::look_up(const std::string& host, handl
 
 LOCKSTEP_DECL void name_lookups::cancel(std::uint64_t ticket) { state_->callers.erase(ticket); }
 
-LOCKSTEP_DECL bool name_lookups::start_thread(const std::string& host) {
+LOCKSTEP_LAZY_DECL bool name_lookups::start_thread(const std::string& host) {
     auto work = [resolve = resolve_, box = mailbox_, to = std::weak_ptr(state_), host] {
         const result<host_addresses> found = resolve(host);
         const std::lock_guard<std::mutex> hold(box->mutex);

@@ -26,7 +26,7 @@ inline std::vector<std::string> attribute_names(const attribute_access& file) {
     std::vector<std::string> names;
     for (ssize_t at = 0; at < length; at += static_cast<ssize_t>(names.back().size()) + 1)
         names.emplace_back(list.data() + at);
-    std::ranges::sort(names);
+    std::sort(names.begin(), names.end());
     return names;
 }
 
@@ -81,7 +81,7 @@ inline result<bool> remove_other_attributes(const owned_thing& of, const std::ve
     bool changed = false;
     for (const std::string& name : attribute_names(of.attributes)) {
         if (!is_required(name) && name != default_acl) continue;
-        if (std::ranges::binary_search(wanted, name)) continue;
+        if (std::binary_search(wanted.begin(), wanted.end(), name)) continue;
         if (of.attributes.remove(name.c_str()) != 0 && errno != ENODATA)
             return {boost::system::in_place_error, file_error(errno)};
         changed = true;
@@ -140,7 +140,7 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
     const bool same_type = (old->status.st_mode & S_IFMT) == (fresh->status.st_mode & S_IFMT);
     std::vector<std::string> names = same_type ? detail::attribute_names(old->attributes) : std::vector<std::string>{};
     attributes_given given;
-    given.rights_dropped = std::ranges::binary_search(names, detail::capabilities);
+    given.rights_dropped = std::binary_search(names.begin(), names.end(), detail::capabilities);
     const auto removed = detail::remove_other_attributes(*fresh, names);
     if (!removed) return removed.error();
     given.changed = *removed;
@@ -150,7 +150,7 @@ LOCKSTEP_DECL result<attributes_given> posix_file_system::copy_attributes(const 
         LOCKSTEP_TRY(detail::restore_mode(*fresh, S_IWUSR));
         given.changed = true;
     }
-    std::ranges::partition(names, [](const std::string& each) { return each != detail::access_acl; });
+    std::partition(names.begin(), names.end(), [](const std::string& each) { return each != detail::access_acl; });
     for (const std::string& each : names) {
         if (!detail::is_copied(each)) continue;
         const auto copied = detail::copy_attribute(old->attributes, each.c_str(), fresh->attributes, each.c_str());
@@ -178,7 +178,7 @@ posix_file_system::inherit_attributes(const directory& parent, const directory& 
     const bool is_directory = S_ISDIR(fresh->status.st_mode), is_link = S_ISLNK(fresh->status.st_mode);
     const std::vector<std::string> names =
         is_link ? std::vector<std::string>{} : detail::attribute_names(above->attributes);
-    const bool hands_on_acl = std::ranges::binary_search(names, detail::default_acl);
+    const bool hands_on_acl = std::binary_search(names.begin(), names.end(), detail::default_acl);
     std::vector<std::string> wanted;
     if (hands_on_acl) wanted.push_back(detail::access_acl);
     if (hands_on_acl && is_directory) wanted.push_back(detail::default_acl);
