@@ -128,6 +128,7 @@ std::string check_election_timeout(const run_arguments& given, run_settings& out
         return "--election-timeout " + given.election_timeout + ": expected a time from 300ms to 60s";
     out.node.raft.election_timeout_min = timeout;
     out.node.raft.election_timeout_max = 2 * timeout;
+    out.node.raft.quorum_grace = 1s;
     return {};
 }
 

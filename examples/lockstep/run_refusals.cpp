@@ -49,7 +49,8 @@ bool is_lasting(const lockstep::start_result& refusal) {
 
 bool is_lasting(const lockstep::error_code& failure) {
     using lockstep::errc;
-    return failure == errc::removed || failure == errc::wrong_cluster || failure == errc::newer_format;
+    return failure == errc::removed || failure == errc::wrong_cluster || failure == errc::newer_format ||
+           failure == errc::wrong_node;
 }
 
 std::string refusal_of(const lockstep::member_change& change, bool has_keys, bool insecure) {

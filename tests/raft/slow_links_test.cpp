@@ -19,6 +19,18 @@ TEST_CASE("a leader waits four more round trips for its quorum") {
     CHECK(b.raft.state_role() == role::follower);
 }
 
+TEST_CASE("a leader with a grace outlasts a sudden delay") {
+    options o;
+    o.quorum_grace = 1s;
+    bench b(3, o);
+    b.lead();
+    b.finish_writes();
+    b.pass(1900ms);
+    CHECK(b.raft.state_role() == role::leader);
+    b.pass(100ms);
+    CHECK(b.raft.state_role() == role::follower);
+}
+
 TEST_CASE("an election that runs when the round trip becomes known waits for its answers") {
     bench b;
     b.time_out();

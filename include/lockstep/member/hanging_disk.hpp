@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
+#include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/runtime.hpp>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace lockstep {
@@ -40,6 +42,14 @@ public:
     }
 
     bool hangs() const { return std::ranges::any_of(lanes_, &watched::hangs); }
+    /// Whether a message to or from this node must be dropped, because it would make the node stand for election.
+    bool bars_sending(const envelope_body& message) const {
+        const auto* const m = std::get_if<raft::message>(&message);
+        return m && std::holds_alternative<raft::vote_request>(m->body) && hangs();
+    }
+    bool bars_receiving(const raft::message& m) const {
+        return std::holds_alternative<raft::timeout_now>(m.body) && hangs();
+    }
     bool hangs(lane which) const {
         return std::ranges::any_of(lanes_, [which](const watched& w) { return w.which == which && w.hangs(); });
     }

@@ -8,7 +8,7 @@
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
-#include <lockstep/member/digest_watch.hpp>
+#include <lockstep/member/divergence_checks.hpp>
 #include <lockstep/member/hanging_disk.hpp>
 #include <lockstep/member/member_changes.hpp>
 #include <lockstep/member/member_links.hpp>
@@ -20,7 +20,6 @@
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/member/proposal_receipts.hpp>
 #include <lockstep/member/replica.hpp>
-#include <lockstep/member/rollback_watch.hpp>
 #include <lockstep/member/start_checks.hpp>
 #include <lockstep/member/start_result.hpp>
 
@@ -68,17 +67,9 @@ public:
     member& operator=(const member&) = delete;
     ~member() { stop(); }
 
-    /// Returns an error if the node belongs to a cluster but its Raft log is gone. The log stored the node's votes and
-    /// acknowledged entries. Without the log, the node could vote twice in a term, and committed entries could be lost.
-    /// A node that has given up its vote needs no log.
-    /// Needs the storage's optional exists(); without it, start() finds a blank log and gives up the vote. Blocking.
     static start_result find_lost_log(typename P::file_system& fs, const std::string& directory,
                                       const node_identity& identity) {
-        if constexpr (requires { P::log_storage::exists(fs, directory); })
-            if (identity.founding && identity.copied_from.empty() && !P::log_storage::exists(fs, directory))
-                return {make_error_code(errc::corrupt),
-                        "the Raft log in " + directory + " is missing" + lost_state_advice};
-        return {};
+        return check_log<typename P::log_storage>(fs, directory, identity);
     }
 
     /// The checks to make before the state directory is written, so that a start with wrong options changes nothing:
@@ -104,11 +95,7 @@ public:
     const member_options& options() const noexcept { return options_; }
     void ask_to_join(const invitation& to, const join_request& request,
                      unique_function<void(result<join_answer>)> done) {
-        if constexpr (can_have_keys)
-            links_.transport().ask_to_join(to.address, to.inviter, encode_member_message(options_.group, request),
-                                           [done = std::move(done)](result<shared_bytes> bytes) {
-                                               done(bytes ? decode_member_message<join_answer>(*bytes) : bytes.error());
-                                           });
+        if constexpr (can_have_keys) links_.ask_to_join(to, request, std::move(done));
     }
     void set_id(node_id id) {
         options_.id = id;
@@ -172,6 +159,7 @@ public:
         else fail("writing " + path + " failed, this node stops (" + why.message() + ")", why);
     }
 
+    void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
     bool stopped() const noexcept { return stopped_; }
     /// Whether the member stopped because of an error. The observer has received the reason.
     bool failed() const noexcept { return failure_.failed(); }
@@ -203,11 +191,7 @@ public:
 
     void confirm_applied(log_index index) { step(raft::input::applied{index}); }
     /// Compares the digest of this node's state with those of the other members.
-    void share_digest(const digest_report& mine) {
-        digests_.say(options_.id, mine);
-        for (const peer_address& peer : membership_.known().peers()) send(peer.node, mine);
-        compare_digests();
-    }
+    void share_digest(const digest_report& mine) { divergence_.share(mine); }
 
     // --- the log ----------------------------------------------------------------------------------------------------
 
@@ -225,7 +209,7 @@ public:
 
     /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
-        return !stopped_ && !(disk_.hangs() && asks_for_votes(message)) && links_.send(to, message, on);
+        return !stopped_ && !disk_.bars_sending(message) && links_.send(to, message, on);
     }
     node_id id() const noexcept { return options_.id; }
     const membership& members() const noexcept { return membership_; }
@@ -259,7 +243,7 @@ public:
         const raft::progress* known = progress_of(peer);
         return known && known->state == raft::progress_state::snapshot;
     }
-    bool lost_entries(node_id peer) const { return is_leader() && rollbacks_.lost_entries(peer); }
+    bool lost_entries(node_id peer) const { return is_leader() && divergence_.lost_entries(peer); }
     std::uint64_t malformed_frames() const noexcept { return links_.malformed_frames(); }
     const typename P::transport& transport() const noexcept { return links_.transport(); }
 
@@ -334,8 +318,6 @@ public:
 
 private:
     static constexpr std::uint64_t terms_skipped = 100'000;
-
-    void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
     // --- starting ----------------------------------------------------------------------------------------------------
 
@@ -542,12 +524,6 @@ private:
     }
     void on(const raft::proposal_dropped&) { callbacks_.proposals_lost(); }
 
-    void compare_digests() {
-        if (auto index = digests_.outvoted(options_.id, membership_.voter_count()))
-            fail("this node's state differs from that of the majority of nodes at log index " +
-                 std::to_string(index->value) + ": this node stops");
-    }
-
     // --- messages from other members ---------------------------------------------------------------------------------
 
     void received(node_id from, const shared_bytes& frame) {
@@ -562,29 +538,18 @@ private:
         if (auto* m = std::get_if<raft::message>(&*body)) received(from, std::move(*m));
         else if (auto* query = std::get_if<founding_query>(&*body)) membership_.handle(from, *query);
         else if (auto* state = std::get_if<founding_state>(&*body)) membership_.handle(from, *state);
-        else if (auto* digest = std::get_if<digest_report>(&*body)) received(from, *digest);
+        else if (auto* digest = std::get_if<digest_report>(&*body)) divergence_.handle(from, *digest);
         else if (change) received(from, change->body);
         else if (callbacks_.message) callbacks_.message(from, *body);
     }
 
     void received(node_id from, raft::message m) {
-        if (!replica_ || m.from != from) return;
+        if (!replica_ || m.from != from || disk_.bars_receiving(m)) return;
         if (!records_.is_configured() && raft::carries_configuration(m) && !may_store_configurations())
             return;  // it is sent again
-        if (contradicts_committed(replica_->core(), m))
-            return fail(node_text(from) +
-                            " was restored from a backup, and lacks edits that this node has: this node "
-                            "stops, and keeps its files. Joining again merges them" +
-                            new_state_advice,
-                        errc::wrong_cluster);
-        if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(from, m.term, *answer);
+        if (!divergence_.admits(m)) return;
         if (callbacks_.intercept) callbacks_.intercept(std::move(m));
         else step(std::move(m));
-    }
-    void received(node_id from, const digest_report& digest) {
-        if (!membership_.known().newest().voters.contains(from)) return;
-        digests_.say(from, digest);
-        compare_digests();
     }
     void received(node_id from, const member_message_body& body) {
         if (options_.log_format < members_log_format) return;
@@ -593,14 +558,6 @@ private:
         else if (const auto* query = std::get_if<log_end_query>(&body)) receipts_.handle(from, *query);
         else if (const auto* answer = std::get_if<log_end_answer>(&body)) receipts_.handle(*answer);
         else changes_.handle(from, body);
-    }
-
-    void watch_for_rollback(node_id from, term at, const raft::append_reply& answer) {
-        const raft::progress* known = progress_of(from);
-        if (!known || at != replica_->core().current_term() || !rollbacks_.lost_entries(from, answer, *known)) return;
-        observe(report::level::error, "node " + std::to_string(from.value) +
-                                          " lacks entries that it had acknowledged: its disk was rolled back or is "
-                                          "damaged. Stop it, empty its state directory and start it again");
     }
 
     // --- time -------------------------------------------------------------------------------------------------------
@@ -622,10 +579,6 @@ private:
         if (disk_.hangs() == hung) return;
         if (hung) observe(report::level::info, "the disk of this node answers again");
         else observe(report::level::error, "a disk of this node hangs: other nodes lead until it answers");
-    }
-    static bool asks_for_votes(const envelope_body& message) {
-        const auto* const m = std::get_if<raft::message>(&message);
-        return m && std::holds_alternative<raft::vote_request>(m->body);
     }
 
     void turn() {
@@ -650,8 +603,7 @@ private:
 
     started_handler started_;
     std::unique_ptr<replica_type> replica_;
-    digest_watch digests_;
-    rollback_watch rollbacks_;
+    divergence_checks<member> divergence_{*this};
     proposal_receipts<member> receipts_{*this};
     hanging_disk disk_{options_.disk_lanes};
 

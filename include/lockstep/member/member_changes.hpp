@@ -35,7 +35,7 @@ result<Body> decode_member_message(const shared_bytes& bytes) {
 template <class Member, runtime Runtime>
 class member_changes {
 public:
-    /// A leader gives up a transfer after `transfer_timeout`.
+    /// A leader gives up a transfer after `transfer_timeout` and three round trips.
     member_changes(Member& member, Runtime& rt, group_id group, duration transfer_timeout)
         : member_(member), rt_(rt), group_(group), transfer_timeout_(transfer_timeout), desk_(member),
           requests_(member), inviter_(member) {}
@@ -55,7 +55,10 @@ public:
     /// Lets another voter lead, if this member leads and one can. Calls `done` within about an election timeout.
     void hand_over(unique_function<void()> done) {
         if (!member_.is_leader()) return rt_.post(alive_.guard(std::move(done)));
-        request({.kind = change_request::what::transfer}, transfer_timeout_,
+        // The last acknowledgement, the order to stand and the election take a round trip each.
+        duration longest{};
+        for (const node_id peer : member_.peers()) longest = std::max(longest, member_.round_trip(peer));
+        request({.kind = change_request::what::transfer}, transfer_timeout_ + 3 * longest,
                 [done = std::move(done)](const change_result&) { done(); });
     }
 
@@ -70,7 +73,7 @@ public:
     }
     /// Sends a message to a member, which may be this one.
     void tell(node_id to, member_message_body body) {
-        if (to != member_.id()) member_.send(to, member_message{std::move(body)});
+        if (to != member_.id()) member_.send(to, member_message{std::move(body)}, channel::urgent);
         else rt_.post(alive_.guard([this, to, body = std::move(body)] { handle(to, body); }));
     }
 

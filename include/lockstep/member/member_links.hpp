@@ -3,6 +3,8 @@
 
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
+#include <lockstep/member/invitations.hpp>
+#include <lockstep/member/member_changes.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/roster.hpp>
 
@@ -62,6 +64,14 @@ public:
     bool send(node_id to, const envelope_body& message, channel on) {
         if (!is_measured && on == channel::urgent) on = channel::control;
         return transport_.send(to, on, encode_envelope(options_.group, message));
+    }
+
+    void ask_to_join(const invitation& to, const join_request& request,
+                     unique_function<void(result<join_answer>)> done) {
+        transport_.ask_to_join(to.address, to.inviter, encode_member_message(options_.group, request),
+                               [done = std::move(done)](result<shared_bytes> bytes) {
+                                   done(bytes ? decode_member_message<join_answer>(*bytes) : bytes.error());
+                               });
     }
 
     /// Returns nothing for a frame that is no message of this group.

@@ -110,4 +110,16 @@ inline start_result check_roster(const roster& known, const member_means& means,
     return {};
 }
 
+/// Returns an error if the node belongs to a cluster but its Raft log is gone. The log stored the node's votes and
+/// acknowledged entries. Without the log, the node could vote twice in a term, and committed entries could be lost.
+/// A node that has given up its vote needs no log.
+/// Needs the storage's optional exists(); without it, the start finds a blank log and gives up the vote. Blocking.
+template <class LogStorage, class FileSystem>
+start_result check_log(FileSystem& fs, const std::string& directory, const node_identity& identity) {
+    if constexpr (requires { LogStorage::exists(fs, directory); })
+        if (identity.founding && identity.copied_from.empty() && !LogStorage::exists(fs, directory))
+            return {make_error_code(errc::corrupt), "the Raft log in " + directory + " is missing" + lost_state_advice};
+    return {};
+}
+
 }  // namespace lockstep

@@ -420,7 +420,8 @@ private:
         }
         switch (session_.applied(command, outcome.kind)) {
             case command_standing::superseded:
-                return member_.fail("another process has started with this node's id: this node stops");
+                return member_.fail("another process has started with this node's id: this node stops",
+                                    errc::wrong_node);
             case command_standing::opened: return session_opened();
             case command_standing::decided:
                 if (mirror_) mirror_->decided(index, command, outcome);
@@ -440,7 +441,7 @@ private:
         const auto newest = committed().session(options_.id).value_or(folder::session_state{});
         const command_standing standing = session_.installed(newest);
         if (standing == command_standing::superseded)
-            return member_.fail("another process has started with this node's id: this node stops");
+            return member_.fail("another process has started with this node's id: this node stops", errc::wrong_node);
         const bool is_ours = standing == command_standing::decided;
         if (is_ours && !mirror_) session_opened();
         else if (mirror_running_) {

@@ -31,6 +31,9 @@ struct options {
     /// For how long after the leader's last whole message input::arriving keeps a follower from an election. Without a
     /// limit, the files that a former leader sends would keep the cluster from electing another.
     duration arriving_max = std::chrono::seconds(10);
+    /// How much longer than an election time-out a leader waits for answers before it steps down. That outlasts a sudden
+    /// rise of the round trip, and delays no election: the other nodes keep their own time.
+    duration quorum_grace{};
 };
 
 /// Longer round trips stretch no time-out any further.

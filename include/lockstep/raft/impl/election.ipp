@@ -143,7 +143,8 @@ LOCKSTEP_DECL bool core::heard_by_quorum() const {
     return joint_vote(voters_, [&](node_id id) -> std::optional<bool> {
                if (id == self_) return true;
                for (const auto& p : peers_)
-                   if (p.id == id) return p.counts && now_ - p.heard < timeout_max(options_, round_trip_);
+                   if (p.id == id)
+                       return p.counts && now_ - p.heard < timeout_max(options_, round_trip_) + options_.quorum_grace;
                return false;
            }) == vote_result::won;
 }
