@@ -87,6 +87,19 @@ TEST_CASE("a key that its cluster does not use yet neither encrypts links nor al
     two.barrier();
 }
 
+TEST_CASE("a member that can only dial out follows its cluster to keys") {
+    scratch s;
+    open_machine one(s, 1), two(s, 2);
+    const taken_port silent;
+    one.start({"--id", "1", "--listen", one.listen, "--peer", "2=" + silent.address()});
+    two.start_with({&one});
+    two.barrier();
+    one.ask({"secure"});
+    two.write("file", "text");
+    two.barrier();
+    CHECK(text_of(one.dir / "file") == "text");
+}
+
 TEST_CASE("a node that listens on all addresses gets into the list of members at the address that the others dial") {
     scratch s;
     open_machine one(s, 1), two(s, 2);

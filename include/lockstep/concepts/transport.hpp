@@ -41,6 +41,8 @@ struct peer_list {
     /// This node has no cluster, and waits to hear from the one that adds it. So it also admits unlisted nodes that
     /// have a cluster. It sends them nothing, and the next list closes their connections unless it lists them.
     bool admits_guests = false;
+    /// The streams have a key. Without `keyed`, a peer that asks for encryption is then dialled with it.
+    bool has_key = false;
 };
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.

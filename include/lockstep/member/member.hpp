@@ -487,7 +487,10 @@ private:
         if constexpr (can_have_keys) {
             if (!records_.needs_key() || !may_store_configurations()) return;
             const private_key key = streams_.new_key();
-            records_.write(key, [this, key] { membership_.set_key(streams_.set_key(key)); });
+            records_.write(key, [this, key] {
+                membership_.set_key(streams_.set_key(key));
+                links_.follow(membership_.known());
+            });
         }
     }
 

@@ -157,7 +157,7 @@ public:
     }
 
     peer_list links() const {
-        peer_list list{peers(), is_keyed(), no_node, first_log_format, admits_guests()};
+        peer_list list{peers(), is_keyed(), no_node, first_log_format, admits_guests(), !own_.key.empty()};
         if (has_changed()) {
             list.highest = committed_.value.highest;
             list.log_format_min = members_log_format;

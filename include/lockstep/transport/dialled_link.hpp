@@ -109,7 +109,8 @@ private:
             if (connected) l.check_key(std::move(*connected));
             else l.connect_failed(connected.error());
         });
-        if (!keyed_) streams_.connect(peer_.address, std::move(done));
+        const bool was_asked = std::exchange(asked_for_keys_, false);
+        if (!keyed_ && !was_asked) streams_.connect(peer_.address, std::move(done));
         else if constexpr (secure_streams<ByteStreams>) streams_.connect_secure(peer_.address, std::move(done));
         else give_up("this cluster has keys, and this program was built without encryption");
     }
@@ -213,6 +214,9 @@ private:
             retry("it says that this node was removed");
             return hub_->callbacks.removed(peer_.node);
         }
+        // The cluster has got keys. If no member can dial this node, only an encrypted connection of its own tells it.
+        asked_for_keys_ = why.reason == refusal_reason::keys_required && hub_->peers.has_key;
+        if (asked_for_keys_) return retry("it asks for encryption");
         give_up(describe(why, hub_->self, peer_));
         if (why.reason == refusal_reason::wrong_cluster) hub_->another_cluster(peer_.node);
     }
@@ -275,6 +279,7 @@ private:
     ByteStreams& streams_;
     peer_address peer_;
     bool keyed_;
+    bool asked_for_keys_ = false;            ///< the next attempt is encrypted
     std::shared_ptr<dialled_link> control_;  ///< nullptr if this is the control link
     const channel channel_;
     timer<Runtime> timer_;
