@@ -99,7 +99,7 @@ TEST_CASE("a node that can only dial out gets frames on all channels, and its lo
     n.b.link->stop();
     n.rt.advance(2s);
     CHECK(n.a.lost == std::vector{two});
-    CHECK(n.a.interruptions == 1);
+    CHECK(n.a.interruptions == 2);
     CHECK_FALSE(n.a.reaches(2));
     CHECK(n.a.link->why_unconnected(two) == make_error_code(errc::connection_refused).message());
 }

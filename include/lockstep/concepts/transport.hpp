@@ -93,7 +93,7 @@ struct transport_callbacks {
     /// A node has proven `key`, which need not be listed, and asks to join. Calling `answer` sends the bytes and ends
     /// the connection. It may be called later, or never.
     unique_function<void(const public_key& key, shared_bytes request, unique_function<void(shared_bytes)> answer)> join;
-    /// A bulk connection to or from the peer ended, and frames on it may be lost. A transport need not report this.
+    /// A bulk or urgent connection to or from the peer ended, and frames may be lost. A transport need not report this.
     unique_function<void(node_id)> interrupted;
 };
 

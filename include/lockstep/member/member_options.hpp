@@ -96,7 +96,7 @@ struct member_callbacks {
     /// Whether `apply` only queues the entry. The node then calls confirm_applied() and share_digest() itself, and
     /// `digest` may be empty.
     bool applies_later = false;
-    unique_function<void(node_id)> peer_interrupted;  ///< bulk messages to or from the peer may be lost
+    unique_function<void(node_id)> peer_interrupted;  ///< bulk or urgent messages to or from the peer may be lost
 };
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.

@@ -206,14 +206,13 @@ private:
     void broke(const framing::link_ends& ends) {
         const bool was_route = ends.is_dialled || (ends.is_two_way && links_.contains({ends.peer.node, ends.on}) &&
                                                    !find(ends.peer.node, ends.on, /*is_dialled=*/true));
-        if (was_route || ends.on == channel::bulk) tell_lost(ends.peer.node, ends.on);
+        if (was_route || ends.on != channel::control) tell_lost(ends.peer.node, ends.on);
     }
 
     /// Reports that frames may be lost, and then that another connection takes over, if one does.
     void tell_lost(node_id peer, channel on) {
-        if (on == channel::urgent) return;
         const auto h = hub_;  // a callback may destroy the transport
-        (on == channel::bulk ? h->callbacks.interrupted : h->callbacks.disconnected)(peer);
+        (on == channel::control ? h->callbacks.disconnected : h->callbacks.interrupted)(peer);
         const conversation* const other = h->stopped ? nullptr : route(peer, on);
         if (other) opened(framing::link_ends(other->ends()));
     }
