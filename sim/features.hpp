@@ -19,6 +19,7 @@ void for_each_feature(const tunables& t, F f) {
     f("lost-packets", t.links.lost_one_in);
     f("bursts", t.links.burst_one_in);
     f("narrow-links", t.links.bytes_per_second);
+    f("long-links", on(t.links.round_trip != duration::zero()));
     f("corrupted-bytes", t.network.corrupted_one_in);
     f("heavy-delays", t.delay_shape);
     f("frames", on(t.messages));

@@ -228,11 +228,13 @@ void for_each_tunable(T& t, F f) {
     flag("state-apart", t.state_apart);
     time("invitation-lifetime", t.node.invitation_lifetime, seconds(2), std::chrono::hours(1));
     number("sessions-max", t.sessions_max, 1, 4096);
+    time("round-trip", t.links.round_trip, duration::zero(), seconds(2));
 }
 
 /// Disables random faults.
 inline void make_quiet(tunables& t) {
     t.runtime.stall_one_in = t.links.slow_one_in = t.links.lost_one_in = t.links.burst_one_in = 0;
+    t.links.round_trip = duration::zero();
     t.links.bytes_per_second = t.network.corrupted_one_in = t.delay_shape = 0;
     t.frames.lost_one_in = t.frames.repeated_one_in = t.frames.broken_one_in = 0;
     auto& k = t.kernel_events;

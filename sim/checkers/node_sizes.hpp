@@ -32,6 +32,7 @@ void add_sizes_of(const raft::core& core, const Transport& transport, const tuna
                      o.window_bytes_max});
     for (const raft::progress& p : core.peers()) {
         sizes.push_back({id, "queue_bytes_max", transport.queued_bytes(p.id, channel::control), control_max});
+        sizes.push_back({id, "queue_bytes_max", transport.queued_bytes(p.id, channel::urgent), control_max});
         sizes.push_back({id, "bulk_queue_bytes_max", transport.queued_bytes(p.id, channel::bulk), bulk_max});
     }
 }

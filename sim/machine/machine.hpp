@@ -101,7 +101,7 @@ public:
         damage_.set_state(std::move(directory));
     }
     void set_program(start_function start) { start_ = std::move(start); }
-    /// All three callbacks in `taps` must be set.
+    /// The three callbacks for frames in `taps` must be set.
     void set_taps(sim_streams::frame_taps taps) { taps_ = std::move(taps); }
     void set_ledger(log_ledger* ledger) noexcept { ledger_ = ledger; }
     /// Sets a callback that runs after each machine_event.

@@ -54,9 +54,10 @@ public:
     }
     bool send(node_id to, channel on, shared_bytes frame) {
         const shared_bytes copy = frame;
+        const channel carrier = on == channel::urgent && !is_connected(to, on) ? channel::control : on;
         const bool accepted = visit([&](auto& t) { return t.send(to, on, std::move(frame)); });
         if (!streams_.who()->alive) return accepted;
-        if (accepted && !streams_.messages()) trace_frame_sent(streams_.in_world(), self_, to, on, copy);
+        if (accepted && !streams_.messages()) trace_frame_sent(streams_.in_world(), self_, to, carrier, copy);
         if (const auto* taps = streams_.taps()) (accepted ? taps->said : taps->refused)(self_, to, copy);
         return accepted;
     }
@@ -66,6 +67,20 @@ public:
     bool is_connected(node_id to, channel on) const {
         return visit([&](const auto& t) { return t.is_connected(to, on); });
     }
+    duration round_trip(node_id peer) const {
+        const duration told = visit([&](const auto& t) { return t.round_trip(peer); });
+        if (const auto* taps = live_taps(); taps && taps->round_trip)
+            taps->round_trip(streams_.who()->node, peer, told);
+        return told;
+    }
+    time_point arriving_at(node_id peer, channel on) const {
+        const time_point told = visit([&](const auto& t) { return t.arriving_at(peer, on); });
+        if (const auto* taps = live_taps(); taps && taps->arriving) taps->arriving(streams_.who()->node, peer, told);
+        return told;
+    }
+    std::string why_unconnected(node_id peer) const {
+        return visit([&](const auto& t) { return t.why_unconnected(peer); });
+    }
     transport_counters counters() const {
         return visit([](const auto& t) { return t.counters(); });
     }
@@ -74,10 +89,14 @@ public:
     }
 
 private:
+    const sim_streams::frame_taps* live_taps() const { return streams_.who()->alive ? streams_.taps() : nullptr; }
+
     sim_streams& streams_;
     node_id self_;
     std::variant<std::monostate, sim_transport, stream_transport<sim_runtime, sim_streams>> which_;
 };
+
+static_assert(measures_links<chosen_transport>);
 
 /// The shipped log, with the options of its machine.
 class sim_wal : public storage::wal<sim_runtime, sim_file_system> {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <sim/network/links.hpp>
+#include <sim/network/packets_in_flight.hpp>
 
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/options.hpp>
@@ -32,10 +33,13 @@ struct pipe {
     std::size_t received_bytes = 0;
     bool end_written = false;
     bool end_received = false;
-    bool moving = false;           ///< a delivery event is scheduled
-    std::size_t moving_bytes = 0;  ///< maximum size of that delivery
+    bool moving = false;          ///< a delivery event is scheduled
+    packets_in_flight packets;    ///< on a slow link: the oldest bytes of `sending`
+    bool waits_for_room = false;  ///< an event is scheduled that sends the next packet
     time_point stalled_until{};
     bool cut_in_frame = false;  ///< some of the next bytes arrive, and then the connection breaks
+
+    std::size_t unsent_bytes() const noexcept { return sending_bytes - packets.bytes(); }
 };
 
 /// One end of a connection, of one incarnation.
@@ -59,10 +63,12 @@ struct connection {
 }  // namespace detail
 
 struct network_options {
-    std::size_t buffer_max = 256 * 1024;  ///< limit on bytes in flight or unread per direction; beyond it, writes wait
-    std::uint64_t split_one_in = 4;       ///< odds that a delivery carries only part of the bytes
+    /// Limit on bytes in flight or unread per direction; beyond it, writes wait. Packets on a slow link do not count.
+    std::size_t buffer_max = 256 * 1024;
+    std::uint64_t split_one_in = 4;                    ///< odds that a delivery carries only part of the bytes
     duration refused_after = std::chrono::seconds(3);  ///< timeout of an unanswered connect
-    std::uint64_t corrupted_one_in = 0;  ///< odds that a delivery has a bit flip undetected by TCP; 0: never
+    std::uint64_t corrupted_one_in = 0;             ///< odds that a delivery has a bit flip undetected by TCP; 0: never
+    std::size_t window_max = std::size_t{4} << 20;  ///< bytes of one connection on a slow link
 };
 
 struct network_counts {
@@ -123,6 +129,7 @@ private:
     LOCKSTEP_DECL void secure(const connection_ptr& c, const public_key& listening_key, duration back,
                               std::function<void(error_code)> answer);
     LOCKSTEP_DECL void move(const connection_ptr& c, std::size_t from);
+    LOCKSTEP_DECL void send_packets(const connection_ptr& c, std::size_t from);
     LOCKSTEP_DECL void deliver(const connection_ptr& c, std::size_t from);
     LOCKSTEP_DECL void deliver_later(const connection_ptr& c, std::size_t from, duration delay);
     LOCKSTEP_DECL std::uint64_t transfer(detail::pipe& out, std::size_t bytes);
@@ -215,6 +222,9 @@ public:
         frame_tap said;     ///< the transport accepted a frame for sending
         frame_tap refused;  ///< the transport refused to send a frame
         frame_tap heard;    ///< the transport is about to deliver a frame to its node
+        /// The transport has answered its node's round_trip(), or its arriving_at(). These two may be empty.
+        std::function<void(node_id node, node_id peer, duration)> round_trip = {};
+        std::function<void(node_id node, node_id peer, time_point)> arriving = {};
     };
     void set_taps(const frame_taps* taps) noexcept { taps_ = taps; }
     const frame_taps* taps() const noexcept { return taps_; }

@@ -164,7 +164,7 @@ TEST_CASE("a burst slows packet after packet of one link, and ends") {
     CHECK(after_slow * 10 > slow * 9);
 }
 
-TEST_CASE("a link with limited bandwidth queues packets, drops them when full, and affects no other link") {
+TEST_CASE("a link with limited bandwidth queues packets, holds senders back when full, and affects no other link") {
     world w(1);
     link_options o;
     o.slow_one_in = 0;
@@ -174,11 +174,11 @@ TEST_CASE("a link with limited bandwidth queues packets, drops them when full, a
     CHECK(*l.travel(first, second, 5000) >= 5ms);
     CHECK(*l.travel(first, second, 5000) >= 10ms);
     CHECK(l.counts().queued == 1);
-    CHECK_FALSE(l.travel(first, second, 5000));
+    CHECK(l.room_at(first, second) == w.now());
+    CHECK(*l.travel(first, second, 5000) >= 15ms);
+    CHECK(l.room_at(first, second) == w.now() + 5ms);
     CHECK(l.counts().queue_full == 1);
     CHECK(*l.travel(second, first, 5000) <= 2ms);
-    w.run_until(w.now() + 6ms);
-    CHECK(l.travel(first, second, 5000));
 }
 
 TEST_CASE("a lost packet drops a message, but only delays a stream") {

@@ -166,12 +166,31 @@ LOCKSTEP_DECL void sim_network::close_end(const connection_ptr& c, std::size_t e
 
 LOCKSTEP_DECL void sim_network::move(const connection_ptr& c, std::size_t from) {
     detail::pipe& out = c->ends[from].out;
-    if (out.moving || (out.sending.empty() && (!out.end_written || out.end_received))) return;
     const node_id here = c->ends[from].who->node, there = c->ends[1 - from].who->node;
-    // On a link with limited bandwidth, bytes written later must wait for the next delivery.
-    const bool bounded = links_.has_width(here, there);
-    out.moving_bytes = bounded ? out.sending_bytes : options_.buffer_max;
-    deliver_later(c, from, links_.travel_surely(here, there, bounded ? out.sending_bytes : 0));
+    if (links_.is_slow(here, there)) send_packets(c, from);
+    if (out.moving || (out.sending.empty() && (!out.end_written || out.end_received))) return;
+    if (!out.packets.empty()) deliver_later(c, from, out.packets.next_arrival() - world_.now());
+    else if (!out.waits_for_room) deliver_later(c, from, links_.travel_surely(here, there, 0));
+}
+
+/// Sends until the link's queue or the window is full. Like TCP, it also pauses while a packet is overdue.
+LOCKSTEP_DECL void sim_network::send_packets(const connection_ptr& c, std::size_t from) {
+    detail::pipe& out = c->ends[from].out;
+    const node_id here = c->ends[from].who->node, there = c->ends[1 - from].who->node;
+    if (!out.packets.empty() && out.packets.next_arrival() < world_.now()) return;
+    while (!out.waits_for_room && out.unsent_bytes() != 0 && out.packets.bytes() < options_.window_max) {
+        const std::size_t bytes = std::min(out.unsent_bytes(), links_.packet_bytes(here, there));
+        out.packets.add(bytes, world_.now() + links_.travel_surely(here, there, bytes));
+        const time_point room = links_.room_at(here, there);
+        if (room <= world_.now()) continue;
+        out.waits_for_room = true;
+        world_.schedule(room, trace_kind::network, nullptr, c->number * 2 + from, [this, c, from] {
+            c->ends[from].out.waits_for_room = false;
+            if (c->ends[from].broken) return;
+            move(c, from);
+            finish_write(c, from);
+        });
+    }
 }
 
 LOCKSTEP_DECL void sim_network::deliver_later(const connection_ptr& c, std::size_t from, duration delay) {
@@ -196,7 +215,8 @@ LOCKSTEP_DECL void sim_network::deliver(const connection_ptr& c, std::size_t fro
         if (links_.is_down(receiver.who->node)) return deliver_later(c, from, links::retry);
         return break_end(c, from, make_error_code(errc::connection_lost));
     }
-    std::size_t bytes = std::min({out.sending_bytes, out.moving_bytes, options_.buffer_max});
+    const std::size_t arrived = out.packets.empty() ? out.sending_bytes : out.packets.bytes_arrived(world_.now());
+    std::size_t bytes = std::min(arrived, options_.buffer_max);
     if (bytes > 1 && random_.one_in(options_.split_one_in)) bytes = random_.between(1, bytes);
     const bool cut = out.cut_in_frame && bytes > 1;
     if (cut) bytes = faults_.between(1, bytes - 1);
@@ -209,6 +229,8 @@ LOCKSTEP_DECL void sim_network::deliver(const connection_ptr& c, std::size_t fro
     }
     if (out.sending.empty() && out.end_written) out.end_received = true;
     finish_read(c, 1 - from);
+    // Packets that leave make room for the next write.
+    if (links_.is_slow(sender.who->node, receiver.who->node)) send_packets(c, from);
     finish_write(c, from);
     move(c, from);
 }
@@ -227,6 +249,7 @@ LOCKSTEP_DECL std::uint64_t sim_network::transfer(detail::pipe& out, std::size_t
         else first = first.slice(part, first.size() - part);
         left -= part;
     }
+    if (!out.packets.empty()) out.packets.take(bytes);
     out.sending_bytes -= bytes;
     out.received_bytes += bytes;
     return digest;
@@ -248,7 +271,7 @@ LOCKSTEP_DECL bool sim_network::can_read(const detail::connection& c, std::size_
 }
 
 LOCKSTEP_DECL bool sim_network::can_end_write(const detail::connection& c, std::size_t end) const {
-    return c.ends[end].written && (c.ends[end].broken || c.ends[end].out.sending_bytes <= options_.buffer_max);
+    return c.ends[end].written && (c.ends[end].broken || c.ends[end].out.unsent_bytes() <= options_.buffer_max);
 }
 
 LOCKSTEP_DECL void sim_network::finish_read(const connection_ptr& c, std::size_t end) {
@@ -291,6 +314,7 @@ LOCKSTEP_DECL void sim_network::break_end(const connection_ptr& c, std::size_t e
     self.broken = why;
     self.out.sending.clear();
     self.out.sending_bytes = 0;
+    self.out.packets = {};
     detail::pipe& in = c->ends[1 - end].out;
     in.received.clear();
     in.received_bytes = 0;

@@ -57,7 +57,7 @@ LOCKSTEP_DECL void sim_transport::set_peers(peer_list list) {
         const auto must_close = [&, node = to](const way& w) {
             return w.there && (moved || !framing::still_admitted(list_, {node, {}, {}, w.log_format}, w.key));
         };
-        if (must_close(p.bulk)) p.bulk.there.reset();
+        if (must_close(p.bulk)) end_bulk(to, p);
         if (must_close(p.control)) disconnect(to, p);
         if (moved && is_open(to)) connect(to, p);
     }
@@ -93,7 +93,7 @@ LOCKSTEP_DECL void sim_transport::dial() {
 /// The bulk channel breaks independently. It reconnects only while the control channel is connected.
 LOCKSTEP_DECL void sim_transport::dial_bulk(node_id to, peer& p, bool open) {
     if (p.bulk.there) {
-        if (p.bulk.is_gone() || (!open && network_.random_.one_in(16))) p.bulk.there.reset();
+        if (p.bulk.is_gone() || (!open && network_.random_.one_in(16))) end_bulk(to, p);
     } else if (open && p.control.there && !p.control.is_gone() && !network_.random_.one_in(4)) {
         p.bulk.there = p.control.there;
         p.bulk.session = p.control.session;
@@ -101,7 +101,7 @@ LOCKSTEP_DECL void sim_transport::dial_bulk(node_id to, peer& p, bool open) {
         p.bulk.log_format = p.control.log_format;
         p.bulk.introduced = p.control.introduced;
         ++counters_.connects;
-        tell_drained(to, p.bulk);
+        tell_drained(to, p);
     }
 }
 
@@ -110,7 +110,7 @@ LOCKSTEP_DECL bool message_network::break_bulk(node_id from, node_id to) {
         if (transport->self_.node != from) continue;
         const auto p = transport->peers_.find(to);
         if (p != transport->peers_.end() && p->second.bulk.there) {
-            p->second.bulk.there.reset();
+            transport->end_bulk(to, p->second);
             return true;
         }
     }
@@ -188,6 +188,23 @@ LOCKSTEP_DECL void sim_transport::disconnect(node_id to, peer& p) {
     });
 }
 
+/// Both ends notice, unless the link is cut.
+LOCKSTEP_DECL void sim_transport::end_bulk(node_id to, peer& p) {
+    const life there = std::exchange(p.bulk.there, nullptr);
+    tell_interrupted(to);
+    const auto other = network_.listening_.find(p.address);
+    if (other != network_.listening_.end() && other->second->who_ == there && is_open(to))
+        other->second->tell_interrupted(who_->node);
+}
+
+/// Unlike call(), it draws no delay: many scenarios depend on the exact sequence of delays.
+LOCKSTEP_DECL void sim_transport::tell_interrupted(node_id peer_id) {
+    network_.world_.schedule(told_at_, trace_kind::message, who_, 0,
+                             [session = std::weak_ptr(session_), callbacks = callbacks_, peer_id] {
+                                 if (session.lock() && callbacks->interrupted) callbacks->interrupted(peer_id);
+                             });
+}
+
 LOCKSTEP_DECL sim_transport::odds sim_transport::odds_of(channel on) const {
     const message_options& o = network_.options_;
     if (on == channel::bulk)
@@ -203,7 +220,8 @@ LOCKSTEP_DECL bool sim_transport::send(node_id to, channel on, shared_bytes fram
     }
     way& w = found->second.way_of(on);
     const odds o = odds_of(on);
-    const bool fits = w.under_way == 0 || w.under_way + frame.size() <= o.queue_bytes_max;
+    const std::size_t queued = found->second.lane_of(on).under_way;
+    const bool fits = queued == 0 || queued + frame.size() <= o.queue_bytes_max;
     w.wanted = true;
     if (!w.there || !fits) {
         w.refused = true;
@@ -220,7 +238,7 @@ LOCKSTEP_DECL bool sim_transport::send(node_id to, channel on, shared_bytes fram
     if (random.one_in(o.broken_one_in)) {
         ++counts.broken;
         trace_lost(network_.world_, sent, to, "its way broke");
-        if (on == channel::bulk) w.there.reset();
+        if (on == channel::bulk) end_bulk(to, found->second);
         else disconnect(to, found->second);
         return true;
     }
@@ -241,7 +259,7 @@ LOCKSTEP_DECL bool sim_transport::send(node_id to, channel on, shared_bytes fram
 /// bandwidth; that queue does not delay control frames.
 LOCKSTEP_DECL std::optional<duration> sim_transport::travel_time(node_id to, channel on, std::size_t bytes) {
     const std::optional<duration> delay = network_.links_.travel(who_->node, to, bytes);
-    if (!delay || on == channel::control) return delay;
+    if (!delay || on != channel::bulk) return delay;
     way& w = peers_[to].bulk;
     const auto takes = bytes * std::uint64_t{1'000'000'000} / network_.options_.bulk_bytes_per_second;
     w.busy_until = std::max(w.busy_until, network_.world_.now()) + std::chrono::nanoseconds(takes);
@@ -250,33 +268,91 @@ LOCKSTEP_DECL std::optional<duration> sim_transport::travel_time(node_id to, cha
 
 /// Returns a frame's final delay. A frame that would overtake another is held back if `in_order`, and otherwise
 /// counted.
-LOCKSTEP_DECL duration sim_transport::arrange(way& w, duration delay) {
+LOCKSTEP_DECL duration sim_transport::arrange(lane& l, duration delay) {
     const time_point now = network_.world_.now();
-    if (now + delay < w.last_arrival) {
-        if (network_.options_.in_order) return w.last_arrival - now;
+    if (now + delay < l.last_arrival) {
+        if (network_.options_.in_order) return l.last_arrival - now;
         ++network_.counts_.reordered;
     }
-    w.last_arrival = std::max(w.last_arrival, now + delay);
+    l.last_arrival = std::max(l.last_arrival, now + delay);
     return delay;
 }
 
 LOCKSTEP_DECL void sim_transport::carry(node_id to, channel on, shared_bytes frame, std::uint64_t sent) {
     peer& p = peers_[to];
-    way& w = p.way_of(on);
-    const std::optional<duration> travel = travel_time(to, on, frame.size());
+    const way& w = p.way_of(on);
+    lane& l = p.lane_of(on);
+    const std::size_t bytes = frame.size();
+    parcel what{std::move(frame), sent, w.there, w.session, p.address};
+    if (network_.links_.is_slow(who_->node, to) || !l.waiting.empty()) {
+        l.under_way += bytes;
+        l.waiting.push_back(std::move(what));
+        return send_packets(to, on);
+    }
+    const std::optional<duration> travel = travel_time(to, on, bytes);
     if (!travel) return trace_lost(network_.world_, sent, to, "lost by the link");
-    w.under_way += frame.size();
+    l.under_way += bytes;
     // Never deliver a frame before the sender's hello.
-    const duration delay = arrange(w, std::max(*travel, w.introduced - network_.world_.now()));
-    const std::uint64_t digest = checksum(frame.view(), to.value);
+    deliver_after(arrange(l, std::max(*travel, w.introduced - network_.world_.now())), to, on, std::move(what));
+}
+
+/// Sends until the link's queue is full.
+LOCKSTEP_DECL void sim_transport::send_packets(node_id to, channel on) {
+    lane& l = peers_[to].lane_of(on);
+    while (!l.waits_for_room && !l.waiting.empty()) {
+        send_packet(to, on);
+        const time_point room = network_.links_.room_at(who_->node, to);
+        if (room <= network_.world_.now()) continue;
+        l.waits_for_room = true;
+        network_.world_.schedule(room, trace_kind::message, who_, 0, [this, to, on, session = std::weak_ptr(session_)] {
+            if (!session.lock()) return;
+            peers_[to].lane_of(on).waits_for_room = false;
+            send_packets(to, on);
+        });
+    }
+}
+
+/// Delivers the frames that end in the next packet. The receiver also notices each part of a longer frame.
+LOCKSTEP_DECL void sim_transport::send_packet(node_id to, channel on) {
+    peer& p = peers_[to];
+    lane& l = p.lane_of(on);
+    const std::size_t packet_max = network_.links_.packet_bytes(who_->node, to);
+    std::size_t ahead = 0;
+    for (auto f = l.waiting.begin(); f != l.waiting.end() && ahead < l.first_sent + packet_max; ++f)
+        ahead += f->frame.size();
+    const std::size_t bytes = std::min(ahead - l.first_sent, packet_max);
+    const time_point now = network_.world_.now();
+    l.last_arrival =
+        std::max({l.last_arrival, p.way_of(on).introduced, now + network_.links_.travel_surely(who_->node, to, bytes)});
+    if (l.first_sent != 0 || ahead > bytes) deliver_part(l.last_arrival, to, on, l.waiting.front());
+    l.first_sent += bytes;
+    for (; !l.waiting.empty() && l.waiting.front().frame.size() <= l.first_sent; l.waiting.pop_front()) {
+        l.first_sent -= l.waiting.front().frame.size();
+        deliver_after(l.last_arrival - now, to, on, std::move(l.waiting.front()));
+    }
+}
+
+LOCKSTEP_DECL void sim_transport::deliver_part(time_point at, node_id to, channel on, const parcel& begun) {
+    network_.world_.schedule(
+        at, trace_kind::message, begun.there, to.value,
+        [&network = network_, from = who_->node, to, on, session = begun.session, address = begun.address] {
+            const auto found = network.listening_.find(address);
+            if (found == network.listening_.end() || session.expired() || !network.links_.open(from, to)) return;
+            sim_transport& receiver = *found->second;
+            receiver.arriving_[{from, on}] = receiver.runtime_ ? receiver.runtime_->now() : network.world_.now();
+        });
+}
+
+LOCKSTEP_DECL void sim_transport::deliver_after(duration delay, node_id to, channel on, parcel what) {
+    const std::uint64_t digest = checksum(what.frame.view(), to.value);
     network_.world_.after(delay, trace_kind::message, who_, digest,
-                          [this, to, on, size = frame.size(), session = std::weak_ptr(session_)] {
+                          [this, to, on, size = what.frame.size(), session = std::weak_ptr(session_)] {
                               if (session.lock()) left(to, on, size);
                           });
     // A frame in flight is delivered even if its sender crashes.
-    network_.world_.after(delay, trace_kind::message, w.there, digest,
-                          [&network = network_, from = who_->node, disk = self_.disk, to, on, session = w.session,
-                           address = p.address, sent, frame = std::move(frame)] {
+    network_.world_.after(delay, trace_kind::message, what.there, digest,
+                          [&network = network_, from = who_->node, disk = self_.disk, to, on, session = what.session,
+                           address = std::move(what.address), sent = what.sent, frame = std::move(what.frame)] {
                               const auto found = network.listening_.find(address);
                               if (found == network.listening_.end() || session.expired())
                                   return trace_lost(network.world_, sent, to, "the receiver is gone");
@@ -289,14 +365,15 @@ LOCKSTEP_DECL void sim_transport::carry(node_id to, channel on, shared_bytes fra
 }
 
 LOCKSTEP_DECL void sim_transport::left(node_id to, channel on, std::size_t bytes) {
-    way& w = peers_[to].way_of(on);
-    w.under_way -= bytes;
-    if (on == channel::bulk) tell_drained(to, w);
+    peer& p = peers_[to];
+    p.lane_of(on).under_way -= bytes;
+    if (on == channel::bulk) tell_drained(to, p);
 }
 
-LOCKSTEP_DECL void sim_transport::tell_drained(node_id to, way& bulk) {
-    if (!bulk.there || !bulk.refused || bulk.under_way > network_.options_.bulk_queue_bytes_max / 2) return;
-    bulk.refused = false;
+LOCKSTEP_DECL void sim_transport::tell_drained(node_id to, peer& p) {
+    const std::size_t queued = p.lane_of(channel::bulk).under_way;
+    if (!p.bulk.there || !p.bulk.refused || queued > network_.options_.bulk_queue_bytes_max / 2) return;
+    p.bulk.refused = false;
     call([callbacks = callbacks_, to] {
         if (callbacks->drained) callbacks->drained(to);
     });
