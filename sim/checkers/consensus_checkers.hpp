@@ -32,6 +32,8 @@
 #include <sim/checkers/wal_image.hpp>
 #include <sim/machine/machine.hpp>
 
+#include <lockstep/member/member_options.hpp>
+
 #include <functional>
 #include <map>
 #include <memory>
@@ -45,14 +47,16 @@ namespace lockstep::sim {
 class consensus_checkers {
 public:
     /// `members` found the cluster and vote; `spares` may join it. `options` are those that the nodes run with.
+    /// `turn` is their `turn_interval`.
     consensus_checkers(world& w, const std::vector<node_id>& members, const raft::options& options,
-                       const std::vector<node_id>& spares = {})
+                       const std::vector<node_id>& spares = {}, duration turn = member_options{}.turn_interval)
         : seen_(w, members, spares), election_safety_(w, seen_.record()), vote_durability_(w, seen_.record()),
           term_order_(w, seen_.record()), pre_vote_(w, seen_.record()),
-          election_timer_(w, seen_.record(), options, clock()), quorum_contact_(w, seen_.record(), options, clock()),
-          leader_completeness_(w, seen_.record()), log_matching_(w), entry_provenance_(w, seen_.record()),
-          append_shape_(w, seen_.record()), append_window_(w, options), match_progress_(w, seen_.record()),
-          probe_economy_(w, seen_.record()), ack_durability_(w, seen_.record()), committed_stays_(w, seen_.record()),
+          election_timer_(w, seen_.record(), options, clock(), turn),
+          quorum_contact_(w, seen_.record(), options, clock(), turn), leader_completeness_(w, seen_.record()),
+          log_matching_(w), entry_provenance_(w, seen_.record()), append_shape_(w, seen_.record()),
+          append_window_(w, options), match_progress_(w, seen_.record()), probe_economy_(w, seen_.record()),
+          ack_durability_(w, seen_.record()), committed_stays_(w, seen_.record()),
           commit_on_majority_(w, seen_.record()), follower_commit_(w, seen_.record()), commit_order_(w, seen_.record()),
           apply_order_(w, seen_.record()), state_machine_safety_(w), read_freshness_(w), one_change_(w, seen_.record()),
           snapshot_members_(w, seen_.record()) {
@@ -84,7 +88,9 @@ public:
         m.set_ledger(w.ledger.get());
         m.set_taps({[this](node_id from, node_id to, const shared_bytes& frame) { seen_.said(from, to, frame); },
                     [this](node_id from, node_id to, const shared_bytes& frame) { seen_.refused(from, to, frame); },
-                    [this](node_id from, node_id to, const shared_bytes& frame) { seen_.heard(from, to, frame); }});
+                    [this](node_id from, node_id to, const shared_bytes& frame) { seen_.heard(from, to, frame); },
+                    [this](node_id node, node_id peer, duration told) { seen_.told_round_trip(node, peer, told); },
+                    [this](node_id node, node_id peer, time_point told) { seen_.told_arrival(node, peer, told); }});
         m.set_watch([this, id](machine_event e) { befell(id, e); });
     }
 

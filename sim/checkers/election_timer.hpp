@@ -1,6 +1,6 @@
 // Checks that a message from the current leader resets the election timer, however slow the disk is.
 // After a heartbeat, append or snapshot offer that it answered, a node must not campaign for the minimum
-// election timeout on its own clock.
+// election timeout on its own clock. That timeout includes twice the round trip to the leader.
 //
 // Replies show which messages the node has processed. A rejection proves this for the rejected append. An
 // acknowledgement above both the snapshot and the term's earlier acknowledgements proves it for the first message that
@@ -9,6 +9,7 @@
 #pragma once
 
 #include <sim/checkers/raft_record.hpp>
+#include <sim/checkers/told_round_trips.hpp>
 #include <sim/checkers/witness.hpp>
 
 #include <lockstep/raft/options.hpp>
@@ -24,12 +25,18 @@ namespace lockstep::sim {
 
 class election_timer final : public witness {
 public:
-    /// `clock` reads a node's monotonic clock.
+    /// `clock` reads a node's monotonic clock. A node tells its core the round trip once a `turn`.
     election_timer(world& w, const raft_record& record, const raft::options& options,
-                   std::function<time_point(node_id)> clock)
-        : witness(w), record_(record), options_(options), clock_(std::move(clock)) {}
+                   std::function<time_point(node_id)> clock, duration turn = {})
+        : witness(w), record_(record), options_(options), clock_(std::move(clock)), turn_(turn) {}
 
-    void started(node_id node, log_position) override { nodes_[node] = {}; }
+    void started(node_id node, log_position) override {
+        nodes_[node] = {};
+        round_trips_.forget(node);
+    }
+    void told_round_trip(node_id node, node_id peer, duration told) override {
+        round_trips_.add(node, peer, told, clock_(node));
+    }
 
     void heard(const seen_message& m) override {
         seen& node = nodes_[m.what.to];
@@ -40,7 +47,7 @@ public:
         if (m.get<raft::timeout_now>()) node.term = std::max(node.term, m.what.term + 1);
         const lockstep::term own = std::max(node.term, record_.log(m.what.to).term());
         if (m.what.term != own || !record_.won(m.what.from, own)) return;
-        if (node.led != own) node.follows_in(own);
+        if (node.led != own) node.follows_in(own, m.what.from);
         const time_point now = clock_(m.what.to);
         if (const auto* beat = m.get<raft::heartbeat>()) {
             node.heard = now;
@@ -66,7 +73,7 @@ public:
         const auto* request = m.get<raft::vote_request>();
         if (!request || !request->pre || !node.answered) return;
         const duration since = clock_(m.what.from) - *node.answered;
-        if (since < options_.election_timeout_min)
+        if (since < raft::timeout_min(options_, least_round_trip(m.what.from, node)))
             wrong(m.what.from, "campaigns for term " + std::to_string(m.what.term.value) + " only " +
                                    std::to_string(since.count() / 1'000'000) + " ms after hearing from its leader");
     }
@@ -83,11 +90,13 @@ private:
         std::optional<time_point> heard;     ///< arrival of the last heartbeat
         std::optional<time_point> answered;  ///< arrival of the last message that was answered
         lockstep::term led;                  ///< the term to which the fields below apply
-        std::vector<reach> reaching;         ///< messages not yet acknowledged or rejected, in arrival order
+        node_id leader;
+        std::vector<reach> reaching;  ///< messages not yet acknowledged or rejected, in arrival order
         log_index acknowledged;
 
-        void follows_in(lockstep::term t) {
+        void follows_in(lockstep::term t, node_id whom) {
             led = t;
+            leader = whom;
             reaching.clear();
             acknowledged = {};
         }
@@ -111,6 +120,12 @@ private:
         }
     };
 
+    /// The core uses the longest round trip to a voter, which is at least this one.
+    duration least_round_trip(node_id id, const seen& node) {
+        if (!record_.configuration_of(id).value.is_voter(node.leader)) return duration::zero();
+        return round_trips_.since(id, node.leader, *node.answered - turn_).shortest;
+    }
+
     /// The index that the node's snapshot or log base covers. An append that ends below it is answered with this index.
     log_index kept(node_id node) const {
         return std::max(record_.log(node).base().index, record_.snapshot(node).index);
@@ -119,6 +134,8 @@ private:
     const raft_record& record_;
     raft::options options_;
     std::function<time_point(node_id)> clock_;
+    duration turn_;
+    told_round_trips round_trips_;
     std::map<node_id, seen> nodes_;
 };
 

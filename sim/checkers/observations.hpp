@@ -50,6 +50,13 @@ public:
     void heard(node_id from, node_id to, const shared_bytes& frame) {
         tell(from, to, frame, &witness::heard, on_other_heard);
     }
+    void told_round_trip(node_id node, node_id peer, duration round_trip) {
+        for (witness* w : witnesses_) w->told_round_trip(node, peer, round_trip);
+    }
+    void told_arrival(node_id node, node_id peer, time_point at) {
+        if (at == time_point{}) return;
+        for (witness* w : witnesses_) w->told_arrival(node, peer, at);
+    }
 
     /// Called for frames that hold something other than a Raft message.
     using other_function = std::function<void(node_id from, node_id to, const envelope_body&)>;

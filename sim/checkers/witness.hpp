@@ -56,6 +56,10 @@ public:
     virtual void refused(const seen_message&) {}
     /// The transport delivered a message to the node.
     virtual void heard(const seen_message&) {}
+    /// The transport told the node the round trip to a peer.
+    virtual void told_round_trip(node_id, node_id /*peer*/, duration) {}
+    /// The transport told the node when a part of a frame last arrived from a peer, by the node's clock.
+    virtual void told_arrival(node_id, node_id /*peer*/, time_point) {}
     /// A log write has just become durable.
     virtual void persisted(const seen_write&) {}
     /// The node has permanently lost all its stored state.
