@@ -7,9 +7,11 @@
 #include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/consensus_checkers.hpp>
 #include <sim/checkers/idle_cluster.hpp>
+#include <sim/checkers/steady_leader.hpp>
 #include <sim/expectation.hpp>
 #include <sim/faults/attendant.hpp>
 #include <sim/faults/next_leader.hpp>
+#include <sim/faults/slow_links.hpp>
 #include <sim/machine/machine.hpp>
 #include <sim/members/unfinished_change.hpp>
 #include <sim/run_result.hpp>
@@ -17,6 +19,7 @@
 #include <sim/trace/state_trace.hpp>
 
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/member/member_options.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/raft/core.hpp>
 
@@ -44,7 +47,7 @@ public:
     cluster(scenario what, run_hooks hooks)
         : what_(std::move(what)), hooks_(std::move(hooks)), w_(what_.seed), links_(w_, links_of(what_.tuned)),
           network_(w_, links_, what_.tuned.network), messages_(w_, links_, what_.tuned.frames),
-          consensus_(w_, founders_of(what_), what_.tuned.node.raft, spares_of(what_)),
+          consensus_(w_, founders_of(what_), what_.tuned.node.raft, spares_of(what_), turn_of(what_)),
           census_(consensus_.record(), founders_of(what_)), in_force_(consensus_.record(),
                                                                       [this](node_id id) {
                                                                           const Program* p = program_of(id);
@@ -61,6 +64,7 @@ public:
         faults_->set_next_leader([this] { return would_lead(); });
         leave_some_out();
         consensus_.seen().add(idle_);
+        if (is_only_slow(what_)) consensus_.seen().add(steady_);
         faults_->disks().set_founded([this] { return consensus_.record().committed().index != log_index{}; });
         faults_->disks().set_voters([this] { return census_.voters(); });
         w_.add_checker(in_force_);
@@ -281,6 +285,11 @@ private:
         if (!w_.failed()) idle_.end();
     }
 
+    /// How often a node tells its core the state of its links.
+    static duration turn_of(const scenario& s) {
+        return s.workload == workload_kind::machine ? member_options{}.turn_interval : s.tuned.node.formation_interval;
+    }
+
     static link_options links_of(const tunables& t) {
         link_options o = t.links;
         o.shape = static_cast<delay_shape>(t.delay_shape);
@@ -424,6 +433,7 @@ private:
                                 return members_on(m.disk(), m.options().state);
                             }};
     idle_cluster idle_;
+    steady_leader steady_{w_, consensus_.record(), founders_of(what_).size()};
     std::set<node_id> left_out_;
     probe_counter probes_;
     std::unique_ptr<attendant> attendant_;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <sim/faults/draw_changes.hpp>
+#include <sim/faults/slow_links.hpp>
 #include <sim/scenario.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
 
@@ -87,7 +88,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "capitals",
                                           "state-apart",
                                           "invitation-lifetime",
-                                          "sessions-max"};
+                                          "sessions-max",
+                                          "round-trip"};
     return std::ranges::find(apart, name) != std::end(apart);
 }
 
@@ -349,7 +351,8 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     const auto changes = detail::draw_members(w, how, s);
     fault_rates rates;
     detail::draw_sizes(random, s.tuned);
-    if (how.swarm && !random.one_in(4)) {
+    const bool varies_options = how.swarm && !random.one_in(4);
+    if (varies_options) {
         detail::draw_tunables(w, random, s.tuned);
         detail::draw_rates(w, random, rates);
     }
@@ -387,6 +390,8 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     detail::draw_workload(w, s);
     if (changes) detail::add_changes(w, *changes, s);
     detail::draw_end(w, s);
+    // Slow links must work without tuning. With windows of a few bytes, a run on them would not settle in time.
+    if (how.swarm && how.faults && !varies_options) detail::draw_slow_links(w, s);
     return s;
 }
 

@@ -1,6 +1,7 @@
 // Tests writing, parsing and shrinking scenarios.
 #include <tests/catch.hpp>
 
+#include <sim/faults/slow_links.hpp>
 #include <sim/shrink.hpp>
 #include <sim/simulation.hpp>
 
@@ -177,6 +178,19 @@ TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
     for (const char* name : {"frame-queue-bytes", "frame-bulk-queue-bytes", "dial-interval", "frames-in-order",
                              "event-read", "refused-after"})
         CHECK(usual.contains(name));
+}
+
+TEST_CASE("some swarm seeds have slow links with faults, and some without") {
+    drawing how;
+    how.swarm = true;
+    std::set<bool> only_slow;
+    for (std::uint64_t seed = 0; seed < 100; ++seed) {
+        const scenario s = draw_scenario(seed, how);
+        if (s.tuned.links.round_trip == duration::zero()) continue;
+        only_slow.insert(is_only_slow(s));
+        CHECK(to_text(parse_scenario(to_text(s)).what) == to_text(s));
+    }
+    CHECK(only_slow.size() == 2);
 }
 
 TEST_CASE("faults, edits and operations after the fault period are refused") {

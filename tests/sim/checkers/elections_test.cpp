@@ -6,6 +6,7 @@
 #include <sim/checkers/leader_completeness.hpp>
 #include <sim/checkers/pre_vote.hpp>
 #include <sim/checkers/quorum_contact.hpp>
+#include <sim/checkers/steady_leader.hpp>
 #include <sim/checkers/term_order.hpp>
 #include <sim/checkers/vote_durability.hpp>
 
@@ -301,4 +302,63 @@ TEST_CASE("a leader that hears from no majority must step down") {
     }
     CHECK(b.verdict() ==
           "node 1 remains leader in term 1, but heard from only 0 of 2 peers within an election timeout");
+}
+
+TEST_CASE("a leader may wait four round trips longer for its majority") {
+    time_point now{};
+    const raft::options o;
+    consensus_bench<quorum_contact> b(o, [&](node_id) { return now; });
+    b.elect(n1, 1);
+    b.seen.told_round_trip(n1, n2, 500ms);
+    b.seen.told_round_trip(n1, n4, 2s);  // not a voter
+    for (std::uint64_t round = 1; round <= 40; ++round, now += 100ms) {
+        b.say(n1, n2, 1, raft::heartbeat{{}, round});
+        CHECK(b.verdict().empty() == (round < 37));
+    }
+}
+
+TEST_CASE("a part of a frame is contact with its sender, once") {
+    time_point now{};
+    const raft::options o;
+    consensus_bench<quorum_contact> b(o, [&](node_id) { return now; });
+    b.elect(n1, 1);
+    for (std::uint64_t round = 1; round <= 40; ++round, now += 100ms) {
+        b.seen.told_arrival(n1, n3, std::min(now, time_point(2s)));
+        b.say(n1, n2, 1, raft::heartbeat{{}, round});
+        CHECK(b.verdict().empty() == (round < 37));
+    }
+}
+
+TEST_CASE("a follower must wait two round trips longer before it campaigns") {
+    for (const duration after : {1099ms, 1100ms}) {
+        time_point now{};
+        const raft::options o;
+        consensus_bench<election_timer> b(o, [&](node_id) { return now; });
+        b.elect(n1, 1);
+        b.seen.told_round_trip(n2, n1, 300ms);
+        now += 1s;
+        b.hear(n1, n2, 1, raft::heartbeat{{}, 1});
+        b.say(n2, n1, 1, raft::heartbeat_reply{1});
+        now += after;
+        b.say(n2, n3, 2, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
+        CHECK(b.verdict().empty() == (after == 1100ms));
+    }
+}
+
+TEST_CASE("on slow links a new term is detected once all have followed one leader") {
+    consensus_bench<steady_leader> b(std::size_t{3});
+    b.elect(n1, 1);
+    b.say(n2, n1, 1, raft::heartbeat_reply{1});
+    std::string expected;
+    SECTION("one node has not followed yet") {}
+    SECTION("the leader has ended") {
+        b.seen.ended(n1);
+        for (const node_id late : {n2, n3}) b.say(late, n1, 1, raft::heartbeat_reply{1});
+    }
+    SECTION("nothing excuses it") {
+        b.say(n3, n1, 1, raft::heartbeat_reply{1});
+        expected = "node 3 enters term 2 on links that are only slow, although all followed node 1 in term 1";
+    }
+    b.elect(n3, 2);
+    CHECK(b.verdict() == expected);
 }
