@@ -31,13 +31,20 @@ add_executable(bench_many_files ${sources} replication_latency/arrivals.cpp
 set_target_properties(bench_many_files PROPERTIES OUTPUT_NAME many_files UNITY_BUILD ON)
 target_link_libraries(bench_many_files PRIVATE lockstep_program CLI11::CLI11 lockstep_warnings)
 
+# Measures the use of slow and long links, with the same node processes: build/<preset>/bench/slow_links.
+file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/slow_links/*.cpp)
+add_executable(bench_slow_links ${sources} many_files/file_set.cpp many_files/node_set.cpp
+    replication_latency/arrivals.cpp replication_latency/child.cpp replication_latency/file_node.cpp)
+set_target_properties(bench_slow_links PROPERTIES OUTPUT_NAME slow_links UNITY_BUILD ON)
+target_link_libraries(bench_slow_links PRIVATE lockstep_program CLI11::CLI11 lockstep_warnings)
+
 # Measures the speed of the simulator: build/<preset>/bench/simulator.
 add_executable(bench_simulator ${CMAKE_CURRENT_SOURCE_DIR}/simulator/main.cpp
     ${PROJECT_SOURCE_DIR}/sim/commands/operator_new.cpp)
 set_target_properties(bench_simulator PROPERTIES OUTPUT_NAME simulator)
 target_link_libraries(bench_simulator PRIVATE lockstep_sim_program CLI11::CLI11 range-v3::range-v3 lockstep_warnings)
 
-add_dependencies(benchmarks bench_replication_latency bench_many_files bench_simulator)
+add_dependencies(benchmarks bench_replication_latency bench_many_files bench_slow_links bench_simulator)
 
 # Smoke tests: each benchmark must run and print all its fields. They do not check speed.
 add_test(NAME bench
@@ -46,7 +53,10 @@ add_test(NAME bench
 add_test(NAME bench_many_files
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_many_files>
         -DDIRECTORY=${CMAKE_CURRENT_BINARY_DIR} -P ${CMAKE_CURRENT_SOURCE_DIR}/many_files/smoke_test.cmake)
+add_test(NAME bench_slow_links
+    COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_slow_links>
+        -DDIRECTORY=${CMAKE_CURRENT_BINARY_DIR} -P ${CMAKE_CURRENT_SOURCE_DIR}/slow_links/smoke_test.cmake)
 add_test(NAME bench_simulator
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_simulator> -P ${CMAKE_CURRENT_SOURCE_DIR}/simulator/smoke_test.cmake)
-set_tests_properties(bench bench_many_files bench_simulator PROPERTIES TIMEOUT 300 LABELS bench)
-add_to_suites(thorough bench bench_many_files bench_simulator NEEDS benchmarks)
+set_tests_properties(bench bench_many_files bench_slow_links bench_simulator PROPERTIES TIMEOUT 300 LABELS bench)
+add_to_suites(thorough bench bench_many_files bench_slow_links bench_simulator NEEDS benchmarks)

@@ -4,6 +4,7 @@
 
 #include <bench/replication_latency/child.hpp>
 #include <bench/replication_latency/files.hpp>
+#include <bench/replication_latency/work_directory.hpp>
 #include <lockstep/version.hpp>
 
 #include <CLI/CLI.hpp>
@@ -33,25 +34,6 @@ struct arguments {
     int edits = 20;
     bool json = false;
     std::string directory = std::filesystem::temp_directory_path().string();
-};
-
-/// A temporary directory. The destructor removes it with its contents.
-class work_directory {
-public:
-    explicit work_directory(const std::string& where) : path_(where + "/lockstep-bench-XXXXXX") {
-        if (::mkdtemp(path_.data()) == nullptr)
-            throw failure("--directory " + where + ": cannot make a directory there");
-    }
-    ~work_directory() {
-        std::error_code ignored;
-        std::filesystem::remove_all(path_, ignored);
-    }
-    work_directory(const work_directory&) = delete;
-    work_directory& operator=(const work_directory&) = delete;
-    std::filesystem::path path() const { return path_; }
-
-private:
-    std::string path_;
 };
 
 double mib(std::uint64_t bytes) { return static_cast<double>(bytes) / (1 << 20); }

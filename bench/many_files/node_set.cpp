@@ -21,19 +21,20 @@ std::uint64_t kib_field(const std::string& line) {
 
 }  // namespace
 
-node_set::node_set(const std::filesystem::path& directory) {
-    for (const int port : free_ports(count)) addresses_.push_back("127.0.0.1:" + std::to_string(port));
+node_set::node_set(const std::filesystem::path& directory) : ports_(free_ports(count)) {
     for (std::size_t node = 0; node < count; ++node) {
         roots_.push_back(directory / std::to_string(node + 1));
         std::filesystem::create_directories(roots_.back());
     }
 }
 
-void node_set::start() {
+void node_set::start(const std::function<std::string(std::size_t from, std::size_t to)>& route) {
+    const auto address = [this](std::size_t node) { return "127.0.0.1:" + std::to_string(ports_[node]); };
     for (std::size_t node = 0; node < count; ++node) {
-        std::vector<std::string> arguments{"file", std::to_string(node + 1), roots_[node].string(), addresses_[node]};
+        std::vector<std::string> arguments{"file", std::to_string(node + 1), roots_[node].string(), address(node)};
         for (std::size_t peer = 0; peer < count; ++peer)
-            if (peer != node) arguments.push_back(std::to_string(peer + 1) + "=" + addresses_[peer]);
+            if (peer != node)
+                arguments.push_back(std::to_string(peer + 1) + "=" + (route ? route(node, peer) : address(peer)));
         nodes_.push_back(std::make_unique<child>(arguments));
     }
     for (auto& node : nodes_)

@@ -8,7 +8,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace bench {
@@ -21,7 +23,10 @@ public:
     explicit node_set(const std::filesystem::path& directory);
 
     const std::filesystem::path& root(std::size_t node) const { return roots_[node]; }
-    void start();
+    /// The loopback ports on which the nodes listen.
+    const std::vector<int>& ports() const { return ports_; }
+    /// `route` returns the address at which one node reaches another. Without it, they connect directly.
+    void start(const std::function<std::string(std::size_t from, std::size_t to)>& route = {});
     void stop() { nodes_.clear(); }
 
     boost::json::object status(std::size_t node);
@@ -43,7 +48,7 @@ private:
     bool settled(std::size_t node, std::uint64_t files);
 
     std::vector<std::filesystem::path> roots_;
-    std::vector<std::string> addresses_;
+    std::vector<int> ports_;
     std::vector<std::unique_ptr<child>> nodes_;
 };
 

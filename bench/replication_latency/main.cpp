@@ -4,6 +4,7 @@
 #include "files.hpp"
 #include "large_state.hpp"
 #include "output.hpp"
+#include "work_directory.hpp"
 
 #include <CLI/CLI.hpp>
 #include <range/v3/view/concat.hpp>
@@ -35,25 +36,6 @@ int complain(const std::string& text, int code) {
     std::fprintf(stderr, "replication_latency: %s\n", text.c_str());
     return code;
 }
-
-/// A temporary directory. The destructor removes it with its contents.
-class work_directory {
-public:
-    explicit work_directory(const std::string& where) : path_(where + "/lockstep-bench-XXXXXX") {
-        if (::mkdtemp(path_.data()) == nullptr)
-            throw failure("--directory " + where + ": cannot make a directory there");
-    }
-    ~work_directory() {
-        std::error_code ignored;
-        std::filesystem::remove_all(path_, ignored);
-    }
-    work_directory(const work_directory&) = delete;
-    work_directory& operator=(const work_directory&) = delete;
-    std::filesystem::path path() const { return path_; }
-
-private:
-    std::string path_;
-};
 
 std::string file_system_name(const std::string& directory) {
     struct statfs about {};
