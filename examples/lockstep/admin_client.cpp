@@ -165,7 +165,7 @@ std::string unexpected_answer_text(const node_target& node, const answer& got) {
     const std::string start = node.admin ? "--admin " + node.admin->text() + ": " : "";
     if (got.status == 200) return start + "the server at this address is not a lockstep node";
     const bool has_reason = has(got.body, "error", boost::json::kind::string);
-    if (has_reason && !node.admin) return text_of(got.body, "error");
+    if (has_reason && (!node.admin || got.status == 409)) return text_of(got.body, "error");
     return start + "unexpected answer with HTTP status " + std::to_string(got.status) +
            (has_reason ? ": " + text_of(got.body, "error") : "");
 }
