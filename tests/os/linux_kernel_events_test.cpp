@@ -182,8 +182,8 @@ TEST_CASE("if events cannot be read any more, the watcher reports it and polls")
     CHECK(w.problems[0].find("cannot read file events") != std::string::npos);
     w.problems_wanted = w.problems;
 
-    // There must be no busy loop: the next event is a poll, in a few seconds.
-    CHECK(w.rt.context().poll() == 0);
+    // There must be no busy loop: the next event is a poll, in a few seconds. The job that made the marker may still end.
+    CHECK(w.rt.context().poll() <= 1);
     w.write("tree/later");
     w.add("");
     w.flush();
