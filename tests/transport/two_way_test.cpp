@@ -133,6 +133,14 @@ TEST_CASE("a frame that takes a minute shows its progress, and ends no connectio
     CHECK(n.a.interruptions + n.b.interruptions == 0);
 }
 
+TEST_CASE("pings that arrive in parts are no progress of a message") {
+    nodes n;
+    n.net.read_max = 3;
+    n.rt.advance(20s);
+    for (const channel on : {channel::control, channel::bulk}) CHECK(n.b.link->arriving_at(one, on) == time_point{});
+    CHECK(n.b.lost.empty());
+}
+
 TEST_CASE("the round trip follows a lasting delay, and not one pause") {
     nodes n;
     const auto delay_pings = [&](int count) {

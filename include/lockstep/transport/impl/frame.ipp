@@ -119,7 +119,15 @@ LOCKSTEP_DECL result<std::optional<frame>> frame_reader::next() {
         body_filled_ = 0;
         return finish(std::exchange(body_, {}));
     }
-    if (waiting() < length_) return std::optional<frame>();
+    if (waiting() < length_) {
+        // A ping or pong waits as a whole. Its parts must not look like the progress of a message.
+        const auto type = static_cast<frame_type>(std::to_integer<std::uint8_t>(header_[5]));
+        if (type == frame_type::ping || type == frame_type::pong) {
+            begin_ -= header_bytes;
+            in_frame_ = false;
+        }
+        return std::optional<frame>();
+    }
     const auto from = buffer_.begin() + static_cast<std::ptrdiff_t>(begin_);
     begin_ += length_;
     return finish(byte_buffer(from, from + static_cast<std::ptrdiff_t>(length_)));
