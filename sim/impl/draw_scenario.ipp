@@ -13,6 +13,9 @@
 namespace lockstep::sim {
 namespace detail {
 
+// A source that includes slow_links.hpp first reaches this file before the definition.
+inline void draw_slow_links(const world& w, scenario& s);
+
 /// Draws the few sizes that vary in every run. Small limits are reached often, so they expose more bugs.
 inline void draw_sizes(random_generator& random, tunables& t) {
     t.messages = random.one_in(3);
