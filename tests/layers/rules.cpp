@@ -111,8 +111,8 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
     static const names barrier = with(edits, {"mirror/barrier"});
     static const names mirror =
         with(barrier, {"mirror/scan", "mirror/write", "mirror/displaced", "mirror/large", "mirror/recovery"});
-    static const names below_node =
-        with(mirror, {"raft", "storage", "transport", "watch", "member", "transfer", "snapshot", "machine", "mirror"});
+    static const names below_node = with(mirror, {"raft", "storage", "transport", "watch", "member", "transfer",
+                                                  "history", "snapshot", "machine", "mirror"});
     static const names simulated = with(below_node, {"node", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
         {"base", {{}, {"boost/smart_ptr", "boost/system", "xxhash.h"}}},
@@ -126,7 +126,8 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"watch", {{"base", "concepts"}, {}}},
         {"member", {{"base", "concepts", "raft", "codec"}, {}}},
         {"transfer", {with(below_mirror, {"raft", "storage", "member"}), {}}},
-        {"snapshot", {with(local, {"raft", "storage", "member", "transfer"}), {}}},
+        {"history", {with(below_mirror, {"raft", "storage", "member", "transfer"}), {}}},
+        {"snapshot", {with(local, {"raft", "storage", "member", "transfer", "history"}), {}}},
         {"machine",
          {{"base", "concepts", "raft", "content", "codec", "storage", "member", "transfer", "snapshot"}, {"cereal/"}}},
         {"mirror/local", {below_mirror, {}}},
@@ -141,7 +142,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"node", {below_node, {}}},
         {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},
         {"embed", {with(below_node, {"node", "os"}), {"boost/asio"}, false}},
-        {"http", {{"base", "concepts", "node", "os"}, {"boost/"}, false}},
+        {"http", {{"base", "concepts", "folder", "history", "node", "os"}, {"boost/"}, false}},
         {"testing", {{"base", "concepts"}, {}, false}},
         {"sim", {simulated, {"cereal/"}}},
         {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
