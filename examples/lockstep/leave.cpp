@@ -23,7 +23,8 @@ namespace {
 constexpr std::string_view node_files[] = {
     "rescued", "identity", "key",   "members", "synced",   "proposed",   "snapshot",
     "boot",    "root",     "wal",   "chunks",  "reserve",  "admin.sock", directory_record_name,
-    "staging", "marks",    "place", "former",  "unmarked", "state-path", "marker"};
+    "staging", "marks",    "place", "former",  "unmarked", "token",      "state-path",
+    "marker"};
 
 std::string aside_name() {
     const std::time_t now = std::time(nullptr);

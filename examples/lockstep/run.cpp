@@ -9,6 +9,7 @@
 #include "run_refusals.hpp"
 #include "socket_group.hpp"
 #include "state_place.hpp"
+#include "token.hpp"
 
 #include <lockstep/http/admin_server.hpp>
 #include <lockstep/node/status_changes.hpp>
@@ -41,8 +42,9 @@ void stop_on_hangup(boost::asio::signal_set& signals) {
     if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN) signals.add(SIGHUP);
 }
 
-lockstep::admin_hooks hooks_of(real_node& node, bool insecure) {
+lockstep::admin_hooks hooks_of(real_node& node, const std::string& directory, bool insecure) {
     lockstep::admin_hooks hooks;
+    hooks.directory = directory;
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status
         return node.status();
@@ -78,8 +80,8 @@ public:
         : settings_(settings), directory_(std::move(directory)), is_apart_(!options.state_directory.empty()),
           state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log),
           node_(rt_, options, [this](const lockstep::report& r) { observe(r); }),
-          admin_(rt_.context(), hooks_of(node_, settings.insecure)), signals_(rt_.context(), SIGTERM, SIGINT),
-          timer_(rt_.context()), end_(rt_.context()), first_copy_(state_) {}
+          admin_(rt_.context(), hooks_of(node_, directory_, settings.insecure)),
+          signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()), end_(rt_.context()), first_copy_(state_) {}
 
     /// Returns the exit status.
     int run() {
@@ -128,6 +130,10 @@ private:
         if (auto recorded = is_apart_ ? record_directory(state_, directory_) : lockstep::result<>(); !recorded)
             write(level::warning, "cannot write " + state_ + "/" + std::string(directory_record_name) + ": " +
                                       recorded.error().message());
+        if (auto token = provide_token(state_)) admin_.set_token(std::move(*token));
+        else
+            write(level::warning, "cannot write " + state_ + "/token: " + token.error().message() +
+                                      ". Only the Unix socket answers requests for history");
         if (auto listening = admin_.listen_in(state_); !listening) {
             const std::string why = "cannot create a socket in " + state_ + ": " + listening.error().message();
             if (!settings_.admin)

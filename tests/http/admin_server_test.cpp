@@ -2,6 +2,7 @@
 #include <lockstep/http/admin_server.hpp>
 
 #include <tests/catch.hpp>
+#include <tests/http/served.hpp>
 #include <tests/os/temporary_directory.hpp>
 
 #include <boost/asio/write.hpp>
@@ -15,142 +16,9 @@
 #include <vector>
 
 using namespace lockstep;
+using namespace http_test;
 namespace asio = boost::asio;
 namespace http = boost::beast::http;
-
-namespace {
-
-using response = http::response<http::string_body>;
-
-/// A server whose answers the test defines. Everything runs in the test's thread.
-struct served {
-    served() {
-        status.id = node_id(1);
-        status.state = "ready";
-        status.role = "follower";
-        status.leader = node_id(2);
-        admin_hooks hooks;
-        hooks.status = [this] { return status; };
-        hooks.barrier = [this](duration timeout, unique_function<void(barrier_result)> done) {
-            timeouts.push_back(std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count());
-            if (verdict) done(*verdict);
-            else waiting.push_back(std::move(done));
-        };
-        hooks.removals = [this](const std::string& path, removal_choice) { return held.erase(path); };
-        hooks.invite = [](node_id replaces) {
-            if (replaces == node_id(7)) return invite_result{"", "node 7 is no member"};
-            return invite_result{"for-" + std::to_string(replaces.value), ""};
-        };
-        hooks.change_members = [this](member_change asked, duration, unique_function<void(change_result)> done) {
-            changes.push_back(asked);
-            done(changed);
-        };
-        server.emplace(context, std::move(hooks));
-        REQUIRE(server->listen("127.0.0.1", "0"));
-    }
-
-    /// Runs the server until `done` returns true. Returns false after a few seconds.
-    template <class Done>
-    bool run_until(Done done) {
-        const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
-        while (!done()) {
-            if (std::chrono::steady_clock::now() > deadline) return false;
-            context.restart();
-            context.run_one_for(std::chrono::milliseconds(5));
-        }
-        return true;
-    }
-
-    asio::io_context context;
-    node_status status;
-    std::set<std::string> held{""};  ///< the empty path stands for all paths
-    std::vector<std::int64_t> timeouts;
-    std::optional<barrier_result> verdict = barrier_result{true, {}};
-    std::list<unique_function<void(barrier_result)>> waiting;
-    std::vector<member_change> changes;
-    change_result changed{change_result::what::done, {}};
-    std::optional<admin_server> server;
-};
-
-/// A connection that sends the given bytes unchanged.
-struct client {
-    explicit client(served& s) : host(s), socket(io) {
-        socket.connect(asio::ip::tcp::endpoint(asio::ip::make_address("127.0.0.1"), host.server->port()));
-        socket.non_blocking(true);
-    }
-    /// Connects to the Unix socket in `directory`.
-    client(served& s, const std::string& directory) : host(s), socket(io) {
-        const auto place = admin_socket::in(directory);
-        socket.connect(place.value().endpoint());
-        socket.non_blocking(true);
-    }
-
-    void send(const std::string& bytes) {
-        std::size_t sent = 0;
-        REQUIRE(host.run_until([&] {
-            boost::system::error_code error;
-            sent += socket.write_some(asio::buffer(bytes.data() + sent, bytes.size() - sent), error);
-            return sent == bytes.size() || (error && error != asio::error::would_block);
-        }));
-    }
-
-    /// Returns the next complete answer. The status is 0 if the connection was closed without one.
-    response receive(bool to_head = false) {
-        response out;
-        out.result(0);
-        REQUIRE(host.run_until([&] {
-            pump();
-            http::response_parser<http::string_body> parser;
-            parser.eager(true);
-            parser.skip(to_head);
-            boost::system::error_code error;
-            const auto used = parser.put(asio::buffer(received), error);
-            if (!error && parser.is_done()) {
-                received.erase(0, used);
-                out = parser.release();
-                return true;
-            }
-            return ended;
-        }));
-        return out;
-    }
-
-    response ask(const std::string& method, const std::string& target, const std::string& body = {}) {
-        std::string text = method + " " + target + " HTTP/1.1\r\nHost: x\r\n";
-        if (!body.empty()) text += "Content-Length: " + std::to_string(body.size()) + "\r\n";
-        send(text + "\r\n" + body);
-        return receive(method == "HEAD");
-    }
-
-    /// The status of the answer to a request, such as "GET /status", with these header lines.
-    unsigned status_for(const std::string& request, const std::string& headers) {
-        send(request + " HTTP/1.1\r\n" + headers + "\r\n\r\n");
-        return receive().result_int();
-    }
-
-    bool is_closed() {
-        return host.run_until([&] { return pump(), ended; });
-    }
-
-    void pump() {
-        char bytes[4096];
-        boost::system::error_code error;
-        while (!error) received.append(bytes, socket.read_some(asio::buffer(bytes), error));
-        if (error != asio::error::would_block) ended = true;
-    }
-
-    served& host;
-    asio::io_context io;
-    asio::generic::stream_protocol::socket socket;
-    std::string received;
-    bool ended = false;
-};
-
-std::string error_of(const response& r) {
-    return std::string(boost::json::parse(r.body()).as_object().at("error").as_string());
-}
-
-}  // namespace
 
 TEST_CASE("GET /status returns the status as JSON") {
     served s;
@@ -469,7 +337,7 @@ TEST_CASE("requests that are too large are rejected") {
     CHECK(body.receive().result_int() == 413);
     CHECK(body.is_closed());
     client header(s);
-    header.send("GET /status HTTP/1.1\r\nHost: x\r\nLong: " + std::string(9000, 'a') + "\r\n\r\n");
+    header.send("GET /status HTTP/1.1\r\nHost: x\r\nLong: " + std::string(17000, 'a') + "\r\n\r\n");
     CHECK(header.receive().result_int() == 431);
     CHECK(header.is_closed());
     CHECK(client(s).ask("POST", "/barrier", "{" + std::string(60000, ' ') + "}").result_int() == 200);

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/http/admin_routes.hpp>
+#include <lockstep/http/answer_text.hpp>
 
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/write.hpp>
@@ -13,7 +14,6 @@
 #include <list>
 #include <memory>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <utility>
 
@@ -29,7 +29,7 @@ struct admin_connections {
 
     admin_routes routes;
     std::list<admin_connection*> open;  ///< in the order of their last answers
-    std::size_t waits = 0;              ///< requests that wait for the node
+    std::size_t waits = 0;              ///< requests that wait for the node, and streamed answers
     bool stopped = false;
 };
 
@@ -50,6 +50,7 @@ public:
 
     void read() {
         parser_.emplace();
+        parser_->header_limit(header_bytes_max);
         parser_->body_limit(64 * 1024);
         stream_.expires_after(std::chrono::seconds(30));
         auto done = [self = shared_from_this()](error_code error, std::size_t) { self->request_read(error); };
@@ -64,8 +65,16 @@ public:
         stream_.close();
     }
 
+    /// Closes the connection if an answer is being streamed.
+    void break_stream() {
+        if (!pieces_) return;
+        pieces_ = nullptr;
+        stream_.close();
+    }
+
 private:
-    using response = boost::beast::http::response<boost::beast::http::string_body>;
+    /// Has room for the longest path, with every byte percent-encoded.
+    static constexpr std::uint32_t header_bytes_max = 16 * 1024;
 
     void request_read(error_code error) {
         using wrong = boost::beast::http::error;
@@ -84,6 +93,7 @@ private:
 
     void handle(const http_request& asked) {
         keep_alive_ = asked.keep_alive();
+        knows_chunks_ = asked.version() >= 11;
         header_only_ = asked.method() == boost::beast::http::verb::head;
         if (all_->stopped) return fail(http_status::service_unavailable, "the node is stopping");
         auto reaction = all_->routes.react(asked, caller_);
@@ -91,12 +101,26 @@ private:
         wait(std::get<admin_wait>(reaction));
     }
 
-    void wait(admin_wait& begin) {
-        if (all_->waits >= admin_connections::waits_max)
-            return fail(http_status::service_unavailable, "too many barriers are open: wait for one to end");
+    /// Answers with an error if too many requests wait already.
+    bool begin_waiting() {
+        if (all_->waits >= admin_connections::waits_max) {
+            fail(http_status::service_unavailable, "too many barriers are open: wait for one to end");
+            return false;
+        }
         stream_.expires_never();
         ++all_->waits;
         waiting_ = true;
+        return true;
+    }
+
+    void end_waiting() {
+        waiting_ = false;
+        --all_->waits;
+        give_up_ = nullptr;
+    }
+
+    void wait(admin_wait& begin) {
+        if (!begin_waiting()) return;
         watch_client();
         // The node holds only a weak pointer; the pending read keeps the connection alive. So it is freed as soon as the
         // client disconnects.
@@ -138,35 +162,72 @@ private:
     }
 
     void send_awaited() {
-        waiting_ = false;
-        --all_->waits;
+        end_waiting();
         respond(*std::exchange(awaited_, std::nullopt));
     }
 
     void fail(http_status status, const std::string& why) { respond(admin_answer::failure(status, why)); }
 
     void respond(admin_answer answer) {
-        namespace http = boost::beast::http;
         all_->open.splice(all_->open.end(), all_->open, place_);
-        response_ = response(answer.status, 11);
-        response_.set(http::field::server, "lockstep");
-        response_.set(http::field::content_type, "application/json");
-        if (answer.allow) response_.set(http::field::allow, answer.allow);
-        response_.keep_alive(keep_alive_);
-        response_.body() = std::move(answer.body);
-        response_.prepare_payload();
-        if (header_only_) response_.body().clear();
+        const bool is_streamed = answer.pieces && !header_only_;
+        if (is_streamed && !begin_waiting()) return;
+        if (answer.pieces && !answer.length && !knows_chunks_) keep_alive_ = false;  // closing ends the body
+        is_chunked_ = answer.pieces && !answer.length && knows_chunks_;
+        out_ = header_text(answer, keep_alive_, is_chunked_).substr(first_byte_sent_ ? 1 : 0);
+        if (is_streamed) return begin_stream(std::move(answer));
+        if (!header_only_) out_ += answer.body;
         stream_.expires_after(std::chrono::seconds(30));
-        auto written = [self = shared_from_this()](error_code error, std::size_t) {
-            if (!error && self->keep_alive_) return self->read();
-            error_code ignored;
-            self->stream_.socket().shutdown(protocol::socket::shutdown_send, ignored);
+        boost::asio::async_write(stream_, boost::asio::buffer(out_),
+                                 [self = shared_from_this()](error_code error, std::size_t) { self->written(error); });
+    }
+
+    void written(error_code error) {
+        out_ = std::string();
+        if (!error && keep_alive_) return read();
+        error_code ignored;
+        stream_.socket().shutdown(protocol::socket::shutdown_send, ignored);
+    }
+
+    /// A stream has no time limit, since its reader may be a person at a pager. Between two pieces, only the wait for
+    /// the client's departure keeps the connection alive.
+    void begin_stream(admin_answer answer) {
+        pieces_ = std::move(answer.pieces);
+        auto left = [self = shared_from_this()](error_code error, auto...) {
+            if (error != boost::asio::error::operation_aborted) self->break_stream();
         };
-        if (!first_byte_sent_) return http::async_write(stream_, response_, std::move(written));
-        std::ostringstream text;
-        text << response_;
-        rest_ = text.str().substr(1);
-        boost::asio::async_write(stream_, boost::asio::buffer(rest_), std::move(written));
+        if (answer.is_endless) stream_.socket().async_read_some(boost::asio::buffer(&unexpected_, 1), std::move(left));
+        else stream_.socket().async_wait(protocol::socket::wait_error, std::move(left));
+        write_piece();
+    }
+
+    void write_piece() {
+        auto pull = [self = shared_from_this()](error_code error, std::size_t) {
+            if (error || self->all_->stopped) return self->break_stream();
+            if (!self->pieces_) return;
+            self->out_ = std::string();
+            self->pieces_([connection = self->weak_from_this()](body_piece piece) {
+                if (const auto alive = connection.lock()) alive->send(std::move(piece));
+            });
+        };
+        boost::asio::async_write(stream_, boost::asio::buffer(out_), std::move(pull));
+    }
+
+    /// May run inside `pieces_`, and so does not destroy it.
+    void send(body_piece piece) {
+        if (!pieces_) return;
+        if (piece.next == body_piece::then::broken) return stream_.close();
+        const bool is_last = piece.next == body_piece::then::end;
+        out_ = is_chunked_ ? chunk_text(piece.bytes, is_last) : std::move(piece.bytes);
+        if (!is_last) return write_piece();
+        error_code ignored;
+        stream_.socket().cancel(ignored);  // ends the wait of begin_stream()
+        boost::asio::async_write(stream_, boost::asio::buffer(out_),
+                                 [self = shared_from_this()](error_code error, std::size_t) {
+                                     self->pieces_ = nullptr;
+                                     self->end_waiting();
+                                     self->written(error);
+                                 });
     }
 
     boost::beast::basic_stream<protocol> stream_;
@@ -175,15 +236,18 @@ private:
     std::list<admin_connection*>::iterator place_;  ///< in all_->open, until close()
     boost::beast::flat_buffer buffer_{128 * 1024};
     std::optional<boost::beast::http::request_parser<boost::beast::http::string_body>> parser_;
-    response response_;
-    std::string rest_;                     ///< the rest of the answer, after its first byte
-    std::optional<admin_answer> awaited_;  ///< the answer to the waiting request, until it is sent
-    unique_function<void()> give_up_;      ///< ends the wait; empty if the node does not support that
+    std::string out_;                            ///< what is being written
+    unique_function<void(piece_taker)> pieces_;  ///< of the answer that is being streamed
+    std::optional<admin_answer> awaited_;        ///< the answer to the waiting request, until it is sent
+    unique_function<void()> give_up_;            ///< ends the wait; empty if the node does not support that
+    char unexpected_ = 0;                        ///< what a client sends during an endless stream
     bool closed_ = false;
     bool waiting_ = false;
     bool first_byte_sent_ = false;
     bool keep_alive_ = false;
     bool header_only_ = false;
+    bool knows_chunks_ = true;
+    bool is_chunked_ = false;
 };
 
 }  // namespace lockstep::detail

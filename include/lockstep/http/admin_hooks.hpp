@@ -3,6 +3,7 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/history/reader.hpp>
 #include <lockstep/node/status.hpp>
 
 #include <cstddef>
@@ -25,6 +26,10 @@ struct admin_hooks {
     // one is empty, its requests are refused.
     unique_function<invite_result(node_id replaces)> invite{};
     unique_function<void(member_change, duration timeout, unique_function<void(change_result)>)> change_members{};
+
+    /// Without it, requests for history, contents and events are refused. It must outlive the server.
+    history::reader* history = nullptr;
+    std::string directory{};  ///< the absolute path of the replicated directory, for GET /history
 };
 
 }  // namespace lockstep

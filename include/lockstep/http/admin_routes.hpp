@@ -1,24 +1,24 @@
 // Decides what the admin server answers to each request. Does no I/O. API: docs/formats/admin.md.
 #pragma once
 
+#include <lockstep/http/admin_answer.hpp>
 #include <lockstep/http/admin_hooks.hpp>
+#include <lockstep/http/bearer_token.hpp>
+#include <lockstep/http/event_routes.hpp>
 #include <lockstep/http/foreign_requests.hpp>
+#include <lockstep/http/history_routes.hpp>
 #include <lockstep/http/request_parameters.hpp>
 #include <lockstep/http/status_json.hpp>
+#include <lockstep/http/tree_routes.hpp>
 
-#include <boost/beast/http/message.hpp>
-#include <boost/beast/http/string_body.hpp>
-
+#include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 namespace lockstep::detail {
-
-using http_status = boost::beast::http::status;
-using http_request = boost::beast::http::request<boost::beast::http::string_body>;
 
 /// How a connection has reached the server.
 enum class admin_caller : std::uint8_t {
@@ -28,38 +28,41 @@ enum class admin_caller : std::uint8_t {
     other_user,  ///< the Unix socket, as anybody else
 };
 
-struct admin_answer {
-    http_status status = http_status::ok;
-    std::string body;
-    const char* allow = nullptr;  ///< the header Allow, if any
-
-    static admin_answer failure(http_status code, const std::string& why) { return {code, error_json(why)}; }
-};
-
-/// Begins a request that waits for the node; its argument receives the answer. Returns a function that ends the wait
-/// early, which may be empty.
-using admin_wait = unique_function<unique_function<void()>(unique_function<void(admin_answer)>)>;
-
 class admin_routes {
 public:
-    using reaction = std::variant<admin_answer, admin_wait>;
+    using reaction = admin_reaction;
     static constexpr std::uint64_t timeout_ms_max = 24 * 3600 * 1000ull;
 
-    explicit admin_routes(admin_hooks hooks) : hooks_(std::move(hooks)) {}
+    explicit admin_routes(admin_hooks hooks) : hooks_(std::move(hooks)) {
+        *history_ = {hooks_.history, hooks_.directory};
+        add(history_routes(history_));
+        add(tree_routes(history_));
+        add(event_routes(history_));
+    }
+
+    /// Answers that are under way no longer use the node.
+    void stop() { history_->reader = nullptr; }
 
     void allow_host(std::string name) { host_names_.push_back(std::move(name)); }
+    void set_token(std::string token) { token_ = std::move(token); }
 
     /// An `admin_wait` refers to this object.
     reaction react(const http_request& asked, admin_caller caller) {
         using verb = boost::beast::http::verb;
         const std::string target(asked.target());
         const std::string path = target.substr(0, target.find('?'));
-        const std::string query = target == path ? std::string() : target.substr(path.size() + 1);
-        if (const std::string why = refusal(asked, path, caller); !why.empty())
+        const std::string parameters = target == path ? std::string() : target.substr(path.size() + 1);
+        const auto route = std::ranges::find(routes_, path, &admin_route::path);
+        const bool needs_token = route != routes_.end() && route->needs == admin_route::access::token;
+        if (const std::string why = refusal(asked, path, caller, needs_token); !why.empty())
             return admin_answer::failure(http_status::forbidden, why);
+        if (needs_token && caller != admin_caller::owner && !has_token(asked["Authorization"], token_))
+            return with_header(admin_answer::failure(http_status::unauthorized,
+                                                     "send the token of this node as Authorization: Bearer TOKEN"),
+                               "WWW-Authenticate", "Bearer");
+        if (route != routes_.end()) return follow(*route, asked, parameters);
         if (path == "/status" || path == "/healthz") {
-            if (asked.method() != verb::get && asked.method() != verb::head)
-                return admin_answer{http_status::method_not_allowed, error_json("use GET"), "GET, HEAD"};
+            if (!is_method(asked, verb::get)) return wrong_method(verb::get);
             return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
         }
         const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
@@ -67,19 +70,44 @@ public:
             return admin_answer::failure(
                 http_status::not_found,
                 "no such page; use /status, /healthz, /barrier, /accept-removals or /restore-removals");
-        if (asked.method() != verb::post)
-            return admin_answer{http_status::method_not_allowed, error_json("use POST"), "POST"};
-        if (path == "/barrier") return barrier(query, asked.body());
-        if (path == "/invite") return invite(query, asked.body());
-        if (const auto kind = change_at(path)) return change(*kind, query, asked.body());
+        if (!is_method(asked, verb::post)) return wrong_method(verb::post);
+        if (path == "/barrier") return barrier(parameters, asked.body());
+        if (path == "/invite") return invite(parameters, asked.body());
+        if (const auto kind = change_at(path)) return change(*kind, parameters, asked.body());
         // Ignoring "?path=x" would decide all paths.
         if (target != path) return bad_request(path + " takes no query: send the path as the body");
         return decide_removals(asked.body(), accepts ? removal_choice::accept : removal_choice::restore);
     }
 
 private:
+    void add(std::vector<admin_route> routes) {
+        for (admin_route& route : routes) routes_.push_back(std::move(route));
+    }
+
     static admin_answer bad_request(const std::string& why) {
         return admin_answer::failure(http_status::bad_request, why);
+    }
+
+    static admin_answer with_header(admin_answer answer, const char* name, const char* value) {
+        answer.headers.emplace_back(name, value);
+        return answer;
+    }
+
+    static bool is_method(const http_request& asked, http_verb wanted) {
+        return asked.method() == wanted || (wanted == http_verb::get && asked.method() == http_verb::head);
+    }
+
+    static admin_answer wrong_method(http_verb wanted) {
+        const bool is_get = wanted == http_verb::get;
+        return with_header(admin_answer::failure(http_status::method_not_allowed, is_get ? "use GET" : "use POST"),
+                           "Allow", is_get ? "GET, HEAD" : "POST");
+    }
+
+    static reaction follow(const admin_route& route, const http_request& asked, const std::string& text) {
+        if (!is_method(asked, route.method)) return wrong_method(route.method);
+        query given;
+        if (const std::string wrong = given.read(text, route.parameters); !wrong.empty()) return bad_request(wrong);
+        return route.react(given, asked);
     }
 
     static std::optional<member_change::what> change_at(const std::string& path) {
@@ -99,7 +127,7 @@ private:
     }
 
     /// Why this caller may not send this request. Empty if it may.
-    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller) {
+    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller, bool needs_token) {
         namespace http = boost::beast::http;
         if (caller == admin_caller::owner) return {};
         if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
@@ -108,11 +136,12 @@ private:
         if (change_at(path) && (caller != admin_caller::loopback || (path != "/secure" && !is_open_cluster())))
             return path + " is answered only on the node's Unix socket, and on a loopback port in an open cluster";
         const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
-        if (caller == admin_caller::loopback && path != "/healthz" && is_foreign_host(host, host_names_))
+        const bool checks_host = needs_token || (caller == admin_caller::loopback && path != "/healthz");
+        if (checks_host && is_foreign_host(host, host_names_))
             return "the Host " + host +
                    " is not a name of this node: use its IP address, or allow the name (--admin-host)";
         const bool has_origin = asked.count(http::field::origin) != 0;
-        if (asked.method() == http::verb::post && has_origin && is_foreign_origin(origin, host))
+        if ((needs_token || asked.method() == http::verb::post) && has_origin && is_foreign_origin(origin, host))
             return "a page of another site may not send this request";
         return {};
     }
@@ -132,17 +161,19 @@ private:
         return {http_status::ok, "{\"paths\":" + std::to_string(paths) + "}"};
     }
 
-    reaction barrier(const std::string& query, const std::string& body) {
+    reaction barrier(const std::string& parameters, const std::string& body) {
         request_parameters given;
         const auto read = [&](const std::string& text) { return given.read(text, {"timeout_ms", "all"}); };
         // Beside a query the body is ignored, unless that would lose `all`.
-        const bool reads_body = query.empty() || body.find("all") != std::string::npos;
-        if ((reads_body && !read(body)) || !read(query) || given.timeout_ms > timeout_ms_max)
+        const bool reads_body = parameters.empty() || body.find("all") != std::string::npos;
+        if ((reads_body && !read(body)) || !read(parameters) || given.timeout_ms > timeout_ms_max)
             return bad_request("timeout_ms must be a number of milliseconds, and all must be true or false");
         if (given.all && !hooks_.open_scoped_barrier) return bad_request("this node has no barrier for all members");
         return admin_wait([this, given](unique_function<void(admin_answer)> answer) -> unique_function<void()> {
-            auto done = [send = std::move(answer)](const barrier_result& ended) mutable {
-                send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended)});
+            auto done = [past = history_, send = std::move(answer)](const barrier_result& ended) {
+                std::optional<log_index> index;
+                if (past->reader) index = past->reader->range().newest;
+                send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended, index)});
             };
             const duration timeout = std::chrono::milliseconds(given.timeout_ms);
             const auto scope = given.all ? barrier_scope::all_members : barrier_scope::reachable_nodes;
@@ -153,9 +184,9 @@ private:
         });
     }
 
-    admin_answer invite(const std::string& query, const std::string& body) {
+    admin_answer invite(const std::string& parameters, const std::string& body) {
         request_parameters given;
-        if (!given.read(body, {"replace"}) || !given.read(query, {"replace"}))
+        if (!given.read(body, {"replace"}) || !given.read(parameters, {"replace"}))
             return bad_request("replace must be the id of a member");
         if (!hooks_.invite) return bad_request("this node cannot invite");
         const invite_result made = hooks_.invite(node_id(given.replace));
@@ -163,7 +194,7 @@ private:
         return {http_status::ok, to_json(made)};
     }
 
-    reaction change(member_change::what kind, const std::string& query, const std::string& body) {
+    reaction change(member_change::what kind, const std::string& parameters, const std::string& body) {
         request_parameters given;
         const bool adds = kind == member_change::what::add;
         const bool secures = kind == member_change::what::secure;
@@ -172,7 +203,7 @@ private:
             return adds ? given.read(text, {"node", "address", "replace", "timeout_ms"})
                         : given.read(text, {"node", "force", "timeout_ms"});
         };
-        const bool is_read = read(body) && read(query) && given.timeout_ms <= timeout_ms_max;
+        const bool is_read = read(body) && read(parameters) && given.timeout_ms <= timeout_ms_max;
         if (secures && !is_read) return bad_request("timeout_ms must be a number of milliseconds");
         const bool needs_node = !secures && kind != member_change::what::transfer;
         if (!is_read || (needs_node && given.node == 0) || (adds && given.address.empty()))
@@ -199,6 +230,9 @@ private:
 
     admin_hooks hooks_;
     std::vector<std::string> host_names_;
+    std::string token_;
+    shared_history history_ = std::make_shared<history_source>();
+    std::vector<admin_route> routes_;
 };
 
 }  // namespace lockstep::detail

@@ -8,6 +8,14 @@
 //   POST /accept-removals     200 with the number of held paths that were removed. Body: a path, or empty for all
 //   POST /restore-removals    200 with the number of held paths that were restored. Body: as above
 //
+// With the token of set_token(), or on the Unix socket:
+//
+//   GET /history, /log        the extent of the history, and its records
+//   GET /tree, /file          the directory, and the bytes of a file, at an index or a time
+//   GET /conflicts            the conflict copies
+//   GET /events               the records as a stream, when they have reached the directory
+//   POST /history/trim, /history/purge
+//
 // Only on the Unix socket:
 //
 //   POST /invite              200 with an invitation for one new node
@@ -23,7 +31,7 @@
 //
 // A held path is missing on this node although no user is known to have removed it. Its removal awaits a decision.
 //
-// Errors are 400, 403, 404, 405, 409, 413, 431 or 503, with a JSON body {"error": …}.
+// Errors are 400, 401, 403, 404, 405, 409, 410, 413, 431, 501 or 503, with a JSON body {"error": …}.
 #pragma once
 
 #include <lockstep/base/result.hpp>
@@ -94,6 +102,9 @@ public:
     /// example that of a proxy. The name given to listen() is always allowed.
     void allow_host(std::string name) { all_->routes.allow_host(std::move(name)); }
 
+    /// On a port, requests for contents and history must have this token. Without one, only the socket answers them.
+    void set_token(std::string token) { all_->routes.set_token(std::move(token)); }
+
     /// The port in use. After listening on port 0, the port that the system chose. Precondition:
     /// listen() has succeeded.
     std::uint16_t port() const {
@@ -103,6 +114,8 @@ public:
 
     void stop() {
         all_->stopped = true;
+        for (detail::admin_connection* connection : all_->open) connection->break_stream();
+        all_->routes.stop();
         port_->close();
         local_->close();
         if (socket_) socket_->remove();

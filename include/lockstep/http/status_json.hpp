@@ -177,15 +177,18 @@ inline std::string to_json(const node_status& s) {
     return boost::json::serialize(out);
 }
 
-inline std::string to_json(const barrier_result& result) {
+/// `index` covers the edits that the barrier has waited for.
+inline std::string to_json(const barrier_result& result, std::optional<log_index> index = std::nullopt) {
     static constexpr std::string_view reasons[] = {"late", "unwritable", "unreadable", "disk_absent", "removal_held"};
     const std::string_view reason = result.ok ? std::string_view{} : reasons[static_cast<std::size_t>(result.why)];
     boost::json::array not_waited_for;
     for (const node_id node : result.not_waited_for) not_waited_for.emplace_back(node.value);
-    return boost::json::serialize(boost::json::object{{"ok", result.ok},
-                                                      {"reason", reason},
-                                                      {"missing", detail::json_text(result.missing)},
-                                                      {"not_waited_for", std::move(not_waited_for)}});
+    boost::json::object out{{"ok", result.ok},
+                            {"reason", reason},
+                            {"missing", detail::json_text(result.missing)},
+                            {"not_waited_for", std::move(not_waited_for)}};
+    if (index && (result.ok || result.why != barrier_failure::late)) out["index"] = index->value;
+    return boost::json::serialize(out);
 }
 
 inline std::string to_json(const invite_result& result) {
