@@ -18,6 +18,8 @@
 #include <lockstep/content/impl/manifest.ipp>
 #include <lockstep/embed/impl/node_host.ipp>
 #include <lockstep/folder/impl/apply.ipp>
+#include <lockstep/folder/impl/glob.ipp>
+#include <lockstep/folder/impl/ignore_rules.ipp>
 #include <lockstep/folder/impl/tree.ipp>
 #include <lockstep/folder/impl/tree_builder.ipp>
 #include <lockstep/machine/impl/machine_state.ipp>
