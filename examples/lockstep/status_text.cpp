@@ -49,6 +49,7 @@ void add_own_problems(const cluster& all, wall_time now, std::vector<std::string
     add(number_of(counters, "unreadable_files"), "file cannot be read on", "files cannot be read on");
     add(number_of(counters, "unwritable_files"), "file cannot be written on", "files cannot be written on");
     add(number_of(counters, "held_files"), "file is missing on", "files are missing on");
+    if (!text_of(all.status, "ignore_error").empty()) problems.push_back(here + " cannot use .lockstepignore");
     if (!problems.empty()) return;
     if (all.is_joining(all.status)) problems.push_back(here + " receives its first copy");
     else if (all.lacks(all.status) != 0) problems.push_back(here + " " + lacks_text(all, all.status, now));
@@ -148,6 +149,16 @@ void add_paths(std::string& text, const object& status, std::string_view list, s
         add_line(text, list, text_of(*item, "path") + ": " + text_of(*item, "why"));
     }
     if (list != "held" && count > named) add_line(text, list, "and " + std::to_string(count - named) + " more");
+}
+
+void add_ignore_notes(std::string& text, const object& status) {
+    if (const std::string error = text_of(status, "ignore_error"); !error.empty())
+        add_line(text, "ignore", ".lockstepignore: " + error);
+    const auto directories = list_of(status, "left_over");
+    for (std::size_t i = 0; i < std::min(directories.size(), paths_shown_max); ++i)
+        add_line(text, "left over", text_of(*directories[i], "path") + ": " + text_of(*directories[i], "why"));
+    const std::uint64_t all = number_of(group_of(status, "counters"), "left_over");
+    if (all > paths_shown_max) add_line(text, "left over", "and " + std::to_string(all - paths_shown_max) + " more");
 }
 
 void add_conflicts(std::string& text, const object& status, wall_time now) {
@@ -265,6 +276,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     std::string text = sentence(all, now) + "\n";
     std::string problems;
     add_conflicts(problems, status, now);
+    add_ignore_notes(problems, status);
     if (with_details)
         return text + (problems.empty() ? "" : "\n" + problems) + "\n" + node_lines(all, now) + "\n" +
                details_of(status);

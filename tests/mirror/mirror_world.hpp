@@ -34,6 +34,7 @@ struct no_watcher {
     bool add(const std::string&, Directory&) {
         return false;
     }
+    void remove(const std::string&) {}
     template <class Done>
     void flush(Done done) {
         rt->post([this, done = std::move(done)]() mutable {
@@ -85,6 +86,7 @@ struct site {
     std::shared_ptr<memory_journal> proposals = std::make_shared<memory_journal>();
     std::unique_ptr<sync_type> sync;
     std::vector<std::string> reports;
+    std::string ignore_rules;  ///< as in the state directory
 };
 
 class world {
@@ -174,7 +176,9 @@ public:
             for (const auto& s : sites_) idle = idle && s->applied == log_.size() && s->sync->idle();
             if (idle) return;
         }
-        throw std::runtime_error("it does not settle");
+        std::string text = "it does not settle";
+        for (const auto& s : sites_) text += "\n" + s->root.filename().string() + ": " + s->sync->explain();
+        throw std::runtime_error(text);
     }
 
     /// Restarts a node, as after the end of its process.
@@ -228,6 +232,7 @@ private:
         callbacks.observe = [&s](const report& r) { s.reports.push_back(r.text); };
         callbacks.fatal = [&s](const std::string& text) { s.reports.push_back("fatal: " + text); };
         callbacks.progress = [] {};
+        callbacks.store_ignore_rules = [&s](std::string rules) { s.ignore_rules = std::move(rules); };
         s.watch.rt = &rt_;
         s.watch.everything = [&s] { s.sync->hinted({hint{}}); };
         const auto seen = s.committed.session(s.id);
@@ -255,7 +260,7 @@ private:
         (void)sync::durable_part(recovered.state.synced, synced, known);
         s.proposals->records = sync::encode_unsynced(recovered.state.synced, synced, known.unsynced);
         recovered.unsynced = std::move(known.unsynced);
-        s.sync->start(s.session, std::move(recovered), s.proposals);
+        s.sync->start(s.session, std::move(recovered), s.proposals, s.ignore_rules);
         rt_.run_until_idle();
     }
 

@@ -19,8 +19,10 @@
 #include <lockstep/mirror/local/callbacks.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/path_judge.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/scan/folder_reader.hpp>
+#include <lockstep/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/mirror/scan/scan_records.hpp>
 #include <lockstep/mirror/write/folder_writer.hpp>
 #include <lockstep/mirror/write/step_scans.hpp>
@@ -53,7 +55,7 @@ public:
           reports_(root_.native_path, [this](report what) { callbacks_.observe(std::move(what)); }),
           scan_records_(rt, journal, unconfirmed_, [this](std::string why) { callbacks_.fatal(std::move(why)); }),
           reader_(rt, fs, watch, root_, options_, committed_, tracker_, large_, reports_, scan_records_, flushes_,
-                  link_targets_, callbacks_for_reader()),
+                  link_targets_, ignore_, callbacks_for_reader()),
           writer_(rt, fs, journal, root_, options_, committed_, tracker_, large_, unconfirmed_, step_scans_,
                   link_targets_, callbacks_for_writer()),
           large_(rt, fs, exchange, root_, large_files_options_of(options), rt.random(), callbacks_for_large_files()) {}
@@ -61,8 +63,9 @@ public:
     folder_mirror& operator=(const folder_mirror&) = delete;
 
     /// Starts to replicate. Scans the whole directory before writing anything. `proposals` is the file in which
-    /// proposal_log stores this node's proposals; it may be null.
-    void start(session_id session, sync::recovered_disk recovered, std::shared_ptr<Journal> proposals = {}) {
+    /// proposal_log stores this node's proposals; it may be null. `ignore_rules` is what an earlier run has stored.
+    void start(session_id session, sync::recovered_disk recovered, std::shared_ptr<Journal> proposals = {},
+               std::string ignore_rules = {}) {
         // The journal gets the root's inode after the first complete scan. Without it, the journal may lack files too.
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         tracker_.start(session, std::move(recovered.state.synced));
@@ -75,6 +78,7 @@ public:
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         proposals_.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
+        ignore_.start(std::move(ignore_rules), [this] { turns_.turn(); });
         turns_.start();
         reader_.scan_everything();
         turns_.turn();
@@ -183,6 +187,18 @@ public:
         reader_.fill(status);
     }
 
+    /// Calls `done` with how `path` stands on this node.
+    void standing_of(const std::string& path, unique_function<void(path_standing)> done) {
+        offload(
+            rt_, lane::scan,
+            [&fs = fs_, root = root_, path, ignore = ignore_.rules().view()] {
+                return sync::look_at_path(fs, root, path, ignore);
+            },
+            alive_.guard([this, path, done = std::move(done)](const sync::path_on_disk& disk) {
+                done(sync::path_judge(committed_, tracker_, writer_.obstacles(), path, disk).standing());
+            }));
+    }
+
     /// Applies the operator's choice to files at or below `path` that are missing without evidence of a removal:
     /// removes them from the cluster, or writes them to this disk again. Returns the number of paths affected.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
@@ -206,7 +222,8 @@ public:
     /// Whether no work is pending. Scans scheduled for later, such as the second scan of a new file, do not count.
     bool idle() const {
         return turns_.is_started() && !turns_.is_busy() && reader_.idle() && writer_.idle() && displaced_.idle() &&
-               tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_.idle();
+               tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_.idle() &&
+               ignore_.rules().next_due() == never;
     }
     void stop() { turns_.stop(); }
 
@@ -268,7 +285,7 @@ private:
         };
         callbacks.begin = [this](disk_work kind) {
             switch (kind) {
-                case disk_work::scan: return reader_.scan();
+                case disk_work::scan: return !ignore_.is_starting() && reader_.scan();
                 case disk_work::write:
                     step_scans_.batch_begins(generation_);
                     return reader_.scanned_once() && writer_.write();
@@ -345,6 +362,7 @@ private:
     }
 
     void changed(entry_id id, log_index index) {
+        tracker_.set_holds_ignored(id, false);
         writer_.add(id, index);
         names_.changed(id, committed_.find(id), tracker_.session().node, rt_.now());
     }
@@ -358,6 +376,7 @@ private:
             if (!reader_.scanned_once()) take(0);
             take(displaced_.oldest_generation());
             take(large_.oldest_generation());
+            take(ignore_.rules().oldest_generation());
             return oldest;
         });
     }
@@ -490,6 +509,7 @@ private:
 
     sync::link_targets link_targets_{root_.native_path};
     sync::edit_tracker tracker_;
+    ignore_keeper ignore_{committed_, tracker_.local(), callbacks_};
     disk_turns<Runtime> turns_;
     proposal_log<Runtime, Journal> proposals_;
     displaced_edits<Runtime, FileSystem, Journal> displaced_;

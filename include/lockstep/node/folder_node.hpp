@@ -247,6 +247,11 @@ private:
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.fatal = [this](std::string why) { member_.fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };
+        callbacks.store_ignore_rules = [this](std::string rules) {
+            // Errors are ignored: only a start with an unusable `.lockstepignore` needs these rules.
+            auto write = [state = directory_, text = std::move(rules)] { return state->write_ignore_rules(text); };
+            offload(rt_, lane::files, std::move(write), [](const result<>&) {});
+        };
         return callbacks;
     }
 
@@ -382,7 +387,7 @@ private:
         guard_.check_now();  // recovery has replaced the journal, which the guard keeps open
         if (node_identity identity = member_.identity(); std::exchange(identity.unmatched, false))
             member_.write_identity(std::move(identity), [] {});
-        mirror_->start(session_.id(), std::move(recovered), directory_->proposals());
+        mirror_->start(session_.id(), std::move(recovered), directory_->proposals(), directory_->ignore_rules());
         find_changes();  // before the first scan, whose findings are changes
         barriers_.begin_all();
     }

@@ -97,6 +97,8 @@ public:
         if (s.fresh_ || s.is_copy_ || s.rescued_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
+        if (const auto rules = storage::read_file(fs, s.home(), ignore_rules_file_name))
+            s.ignore_rules_ = as_text(byte_view(*rules));
         s.protect(options);
         if (s.is_guarded(options) && fs.status_at(s.control(), unmarked_name)) s.was_unmarked_ = true;
         out.state.emplace(std::move(s));
@@ -127,6 +129,13 @@ public:
     result<> write(const snapshot_record& snapshot) const {
         const shared_bytes record = encode_snapshot_record(snapshot);
         return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_file_name, record.view()); });
+    }
+
+    /// The ignore rules that the last run has stored. Empty if their file is missing or damaged.
+    const std::string& ignore_rules() const noexcept { return ignore_rules_; }
+    /// Durably stores the ignore rules that count, for a start at which `.lockstepignore` cannot be used. Blocking.
+    result<> write_ignore_rules(std::string_view rules) const {
+        return storage::replace_file_durably(fs_, home(), ignore_rules_file_name, as_bytes(rules));
     }
 
     /// Rewrites the journal with the result of recovery. `synced` is the local tree from the old journal. `known` is
@@ -505,6 +514,7 @@ private:
     bool enrolled_ = false;
     std::string boot_;  ///< the boot id for remember_boot(); empty if an earlier run has stored it
     std::string state_path_text_;
+    std::string ignore_rules_;
     std::optional<rescued_state> rescued_;
     bool was_unmarked_ = false;  ///< the marker was made again, and the root may have been emptied with it
     bool fresh_ = false;

@@ -18,6 +18,7 @@ inline constexpr std::string_view chunks_directory_name = "chunks";
 inline constexpr std::string_view journal_file_name = "synced";
 inline constexpr std::string_view boot_file_name = "boot";
 inline constexpr std::string_view snapshot_file_name = "snapshot";
+inline constexpr std::string_view ignore_rules_file_name = "ignore";
 
 /// Files by name, and so in the order in which they were created.
 using state_files = std::map<std::string, file_status>;

@@ -200,6 +200,11 @@ public:
     /// Call when a scan of a directory found every name that the local tree has in that directory.
     LOCKSTEP_DECL void found_complete(const complete_listing& found);
 
+    /// Directories that the committed tree lacks, and in which a scan found ignored names.
+    const std::set<entry_id>& with_ignored() const noexcept { return with_ignored_; }
+    /// Adds a directory to with_ignored(), or takes it out. Its removal and those above it are then planned again.
+    LOCKSTEP_DECL void set_holds_ignored(entry_id directory, bool holds);
+
     /// Entries that are missing without evidence of a removal, or whose volume is not mounted.
     const std::map<entry_id, held_entry>& held() const noexcept { return held_; }
     /// Proposes to remove the missing entries (see held()) at or below `path`, and returns their number. The cluster
@@ -316,6 +321,7 @@ private:
     LOCKSTEP_DECL void drop(entry_id entry);
     LOCKSTEP_DECL folder::version version_seen(const local_record& record) const;
     LOCKSTEP_DECL void unblock(entry_id entry);
+    LOCKSTEP_DECL void plan_from(entry_id directory);
 
     void scan_again(scan_target target, duration after, std::uint64_t generation) {
         scans_.push_back({std::move(target), after, generation});
@@ -370,6 +376,7 @@ private:
     std::map<entry_id, folder::version> unseen_;  // after adopted(): the version that the last scan saw
     std::set<entry_id> freed_;                    // entries that were blocked before the current scan
     std::map<std::string, skip_reason> skipped_;  // by path
+    std::set<entry_id> with_ignored_;
 
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;

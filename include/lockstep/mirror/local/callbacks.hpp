@@ -19,6 +19,8 @@ struct folder_mirror_callbacks {
     unique_function<void(report)> observe;
     unique_function<void(std::string)> fatal;
     unique_function<void()> progress;  ///< something happened that a barrier may wait for
+    /// Optional. Stores the ignore rules that count, for folder_mirror::start() in the next run.
+    unique_function<void(std::string)> store_ignore_rules;
 };
 
 }  // namespace lockstep

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/local/ignore_view.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/mirror/local/own_watch.hpp>
 #include <lockstep/mirror/local/root.hpp>
 
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -47,7 +50,8 @@ inline constexpr std::size_t open_directories_max = 64;
 struct scan_request {
     root_location root;
     local_tree local;
-    folder::tree committed;  ///< only for reserved names, such as lost+found, and for renamed mount points
+    folder::tree committed;  ///< only for reserved and ignored names, and for renamed mount points
+    ignore_view ignore;
     std::vector<scan_target> targets;
     /// Bytes; a larger file is reported as finding::kind::large and not read.
     std::uint64_t inline_max = 0;
@@ -187,6 +191,10 @@ struct scan_result {
     std::vector<scan_target> unreachable;
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.
     std::set<std::string> coarse_volumes;
+    std::optional<rule_file> rules;  ///< set if the scan has looked at `.lockstepignore`
+    /// Whether a directory holds ignored names, by path. Only for directories that the committed tree lacks.
+    std::map<std::string, bool> holds_ignored;
+    std::vector<std::string> moved_to_ignored;  ///< old paths of directories that were renamed to an ignored name
     std::uint64_t names_seen = 0;
     std::uint64_t files_read = 0;  ///< number of files that were read and hashed
 };

@@ -79,6 +79,8 @@ struct mirror_status {
     named_paths unwritable;        ///< committed, but cannot be written to this disk
     std::uint64_t unreadable = 0;  ///< number of `skipped` paths that this node cannot read; they fail barriers
     std::optional<waiting_barrier> barrier;
+    named_paths left_over;     ///< directories that the cluster removed, and that stay here for their ignored files
+    std::string ignore_error;  ///< why `.lockstepignore` cannot be used; or empty
 };
 
 /// What to do with files and directories that are missing on a node without evidence of a removal.
@@ -101,6 +103,7 @@ enum class barrier_failure : std::uint8_t {
     unreadable,    ///< this node cannot read a path
     disk_absent,   ///< a path's file system is not mounted, or is hidden by another mount
     removal_held,  ///< a path is missing here, without evidence that somebody removed it
+    ignore_error,  ///< `.lockstepignore` cannot be used, so this node may ignore other paths than it should
 };
 
 struct barrier_result {

@@ -12,6 +12,7 @@
 #include <lockstep/mirror/edits/mirror_reports.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
+#include <lockstep/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/mirror/scan/incomplete_moves.hpp>
 #include <lockstep/mirror/scan/open_file_pace.hpp>
 #include <lockstep/mirror/scan/scan_job.hpp>
@@ -53,9 +54,9 @@ public:
     folder_reader(Runtime& rt, FileSystem& fs, Watcher& watch, sync::root_location root, const mirror_options& options,
                   const folder::tree& committed, sync::edit_tracker& tracker, Large& large, mirror_reports& reports,
                   scan_records<Runtime, Journal>& records, const edit_flushes& flushes, sync::link_targets& targets,
-                  folder_reader_callbacks callbacks)
+                  ignore_keeper& ignore, folder_reader_callbacks callbacks)
         : rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options), committed_(committed),
-          tracker_(tracker), large_(large), reports_(reports), records_(records), flushes_(flushes),
+          tracker_(tracker), large_(large), reports_(reports), records_(records), flushes_(flushes), ignore_(ignore),
           callbacks_(std::move(callbacks)), open_files_(options.open_file_rate), links_(targets, tracker.local()) {}
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
@@ -143,12 +144,19 @@ public:
     /// Queues the scheduled scans whose time has come, and those that a barrier waits for.
     void prepare() {
         queue_.schedule_full_scan(rt_.now(), options_.rescan_interval);
-        for (std::string& path : listings_.take_due(rt_.now()))
-            if (tracker_.local().resolve(path))
-                queue_.add(sync::names_in(std::move(path)), sync::scan_queue::background);
+        if (const auto generation = ignore_.expire(rt_.now())) request_scan(sync::whole_directory(), *generation);
+        for (std::string& path : listings_.take_due(rt_.now())) {
+            const auto id = tracker_.local().resolve(path);
+            if (!id) continue;
+            sync::scan_target listing = sync::names_in(std::move(path));
+            listing.names_only = !tracker_.with_ignored().contains(*id);  // its last ignored file may be gone
+            queue_.add(std::move(listing), sync::scan_queue::background);
+        }
         queue_.turn(rt_.now(), flushes_.hurry());
     }
-    time_point next_due() const { return std::min(queue_.next_due(), listings_.next_due()); }
+    time_point next_due() const {
+        return std::min({queue_.next_due(), listings_.next_due(), ignore_.rules().next_due()});
+    }
     bool idle() const noexcept { return queue_.idle(); }
     std::optional<std::uint64_t> oldest_generation() const { return queue_.oldest_generation(); }
 
@@ -176,6 +184,7 @@ public:
         request.root = root_;
         request.local = tracker_.local();
         request.committed = committed_;
+        request.ignore = ignore_.rules().view();
         request.targets = std::move(batch.targets);
         request.inline_max = options_.inline_max;
         request.names_max = names_max;
@@ -260,6 +269,8 @@ public:
             edits.add(held.path, absent ? barrier_failure::disk_absent : barrier_failure::removal_held,
                       sync::explain(held));
         }
+        if (auto error = ignore_.error(); !error.empty())
+            edits.add(std::string(folder::ignore_file_name), barrier_failure::ignore_error, std::move(error));
         return edits;
     }
 
@@ -269,6 +280,7 @@ public:
         status.hints = queue_.size();
         status.rescans = rescans_;
         status.files_read = files_read_;
+        status.ignore_error = ignore_.error();
         for (const auto& [entry, held] : tracker_.held()) {
             status.held.add(held.path, sync::explain(held));
             status.skipped.add(held.path, sync::explain(held));
@@ -306,6 +318,7 @@ private:
         drop_outdated_listings(result.complete);
         if (rt_.now() >= open_more_at_) open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
         reports_.root_read();
+        take_ignored(result, generation);
         moves_.scanned(result, targets, rt_.now());
         moves_.mark_incomplete(result.findings, tracker_.local(),
                                [this](const std::string& path) { return has_changes_in(path); });
@@ -340,6 +353,25 @@ private:
         if (callbacks_.collect() || learned) callbacks_.plan_deferred();
         records_.write(tracker_, !lacks_records_);
         callbacks_.ended();
+    }
+
+    /// Takes what a scan has learned about ignore rules. Call before its findings change the local tree.
+    void take_ignored(sync::scan_result<directory>& result, std::uint64_t generation) {
+        if (!result.rules && result.holds_ignored.empty()) return;
+        const bool had_rules = ignore_.rules().has_rules();
+        // The file may have changed before any of the open barriers began.
+        const std::uint64_t oldest = std::min(generation, flushes_.oldest().value_or(callbacks_.generation()));
+        if (result.rules) ignore_.read(std::move(*result.rules), rt_.now(), oldest);
+        // The first rules may ignore paths that were skipped so far.
+        if (!had_rules && ignore_.rules().has_rules() && !tracker_.skipped().empty())
+            request_scan(sync::whole_directory(), oldest);
+        for (const auto& [path, holds] : result.holds_ignored)
+            if (const auto id = tracker_.local().resolve(path))
+                tracker_.set_holds_ignored(*id, holds && !committed_.find(*id));
+        for (const std::string& path : result.moved_to_ignored) {
+            watcher_.remove(path);
+            request_scan({.path = path, .deep = true}, generation);  // watches a new directory at that path again
+        }
     }
 
     /// Applies hold_removals() to a finding.
@@ -464,6 +496,7 @@ private:
     mirror_reports& reports_;
     scan_records<Runtime, Journal>& records_;
     const edit_flushes& flushes_;
+    ignore_keeper& ignore_;
     folder_reader_callbacks callbacks_;
 
     sync::scan_queue queue_;

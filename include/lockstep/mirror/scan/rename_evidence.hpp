@@ -30,6 +30,21 @@ public:
         return !is_at_old_path(known) || spelling_of(found, known) == spelling::old_is_gone;
     }
 
+    /// Whether the entry `known` stays at its old path, although its inode was found at a new one. If the inode is at
+    /// both paths, the new name is a hard link. If a different file is at the old path, that file is an edit of
+    /// `known`: many editors save with `mv f f~` and then write a new `f`. Directories and links are matched by inode
+    /// only.
+    bool is_at_old_path(const local_record& known) {
+        const auto path = local_.path_of(known.id);
+        if (!path) return false;
+        auto parent = handles_.open_parent(*path);
+        if (!parent) return false;
+        auto status = fs_.status_at(*parent, known.where.name);
+        if (!status) return false;
+        const bool is_file = known.type == folder::entry_type::file && status->type == file_type::regular;
+        return is_file || same_inode(*status, known.disk);
+    }
+
     /// Whether `found.path` reaches `known` only through another spelling, such as `A` when the directory lists `a`.
     bool is_other_spelling(const finding& found, const local_record& known) {
         return spelling_of(found, known) == spelling::new_is_unlisted;
@@ -76,21 +91,6 @@ private:
         if (!by_old_name || !same_inode(*by_old_name, found.disk)) return spelling::different;
         if (!lists_name(fs_, *parent, at.name)) return spelling::new_is_unlisted;
         return lists_name(fs_, *parent, known.where.name) ? spelling::different : spelling::old_is_gone;
-    }
-
-    /// Whether the entry `known` stays at its old path, although its inode was found at a new one. If the inode is at
-    /// both paths, the new name is a hard link. If a different file is at the old path, that file is an edit of
-    /// `known`: many editors save with `mv f f~` and then write a new `f`. Directories and links are matched by inode
-    /// only.
-    bool is_at_old_path(const local_record& known) {
-        const auto path = local_.path_of(known.id);
-        if (!path) return false;
-        auto parent = handles_.open_parent(*path);
-        if (!parent) return false;
-        auto status = fs_.status_at(*parent, known.where.name);
-        if (!status) return false;
-        const bool is_file = known.type == folder::entry_type::file && status->type == file_type::regular;
-        return is_file || same_inode(*status, known.disk);
     }
 
     FileSystem& fs_;

@@ -5,6 +5,7 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
+#include <lockstep/mirror/scan/ignored_names.hpp>
 #include <lockstep/mirror/scan/listings.hpp>
 #include <lockstep/mirror/scan/new_mounts.hpp>
 #include <lockstep/mirror/scan/read_content.hpp>
@@ -31,7 +32,7 @@ public:
 
     scanner(FileSystem& fs, scan_request request)
         : fs_(fs), request_(std::move(request)), handles_(fs), evidence_(fs, request_.local),
-          renames_(fs, handles_, request_.local), new_mounts_(fs, request_.local) {}
+          renames_(fs, handles_, request_.local), new_mounts_(fs, request_.local), ignored_(fs, request_) {}
     scanner(const scanner&) = delete;
     scanner& operator=(const scanner&) = delete;
 
@@ -41,6 +42,7 @@ public:
         root_ = std::make_shared<directory>(std::move(root->root));
         handles_.set_root(root_);
         new_mounts_.set_root(root_);
+        ignored_.begin(*root_);
         evidence_.check_mounts(root_);
         for (const auto& [path, why] : evidence_.away()) note_away(path, why);
         request_.targets = moved_directories_first(fs_, handles_, request_.local, std::move(request_.targets));
@@ -66,6 +68,7 @@ public:
             forget_below(path);
             note_away(path, why);
         }
+        out_.rules = ignored_.file();
         return std::move(out_);
     }
 
@@ -164,6 +167,7 @@ private:
         if (before && target.path.empty()) check_time_grain(target.path, *before);
         auto items = handles_.checked(fs_.list(*here));
         if (!items) return note_directory(target.path);
+        ignored_.listed();
         std::sort(items->begin(), items->end(), [](const auto& a, const auto& b) { return a.name < b.name; });
         if (auto id = request_.local.resolve(target.path)) {
             bool complete = true;
@@ -187,6 +191,22 @@ private:
                                      .written = target.written});
             else scan_name_in(here, target.path, item.name, target, /*listed=*/true);
         }
+        if (!spent() && is_uncommitted(target.path)) out_.holds_ignored.try_emplace(target.path, false);
+    }
+
+    /// Whether the local tree has a directory at `path` that the cluster has removed, or has not accepted yet.
+    bool is_uncommitted(const std::string& path) const {
+        const auto id = request_.local.resolve(path);
+        return id && !request_.committed.is_directory(*id);
+    }
+
+    /// An ignored name is no finding, so a file that was renamed to it counts as removed.
+    void note_ignored(const std::string& parent_path, const std::string& path, const file_status& disk) {
+        if (is_uncommitted(parent_path)) out_.holds_ignored[parent_path] = true;
+        if (disk.type != file_type::directory) return;
+        const local_record* const from = request_.local.find_inode(disk, parent_entry(request_.local, path));
+        const auto old_path = from ? request_.local.path_of(from->id) : std::nullopt;
+        if (old_path && !renames_.is_at_old_path(*from)) out_.moved_to_ignored.push_back(*old_path);
     }
 
     void scan_name_in(const std::shared_ptr<directory>& parent, const std::string& parent_path, const std::string& name,
@@ -212,6 +232,8 @@ private:
             } else note(finding::kind::unreadable, path, known ? known->id : root_entry);
             return;
         }
+        if (path == folder::ignore_file_name) ignored_.read_rules();
+        if (!known && ignored_.contains(path, status->type)) return note_ignored(parent_path, path, *status);
         if (status->type == file_type::other) {
             if (known && status->mount == mount_point::yes) {  // such as /dev/null mounted over the file
                 evidence_.close(path);
@@ -484,6 +506,7 @@ private:
     removal_evidence<FileSystem> evidence_;
     rename_evidence<FileSystem> renames_;
     new_mounts<FileSystem> new_mounts_;
+    ignored_names<FileSystem> ignored_;
     result_type out_;
     std::vector<finding> removals_;
     std::shared_ptr<directory> root_;

@@ -141,6 +141,7 @@ public:
 
     /// Why no committed changes can be written to this disk. Empty if they can.
     error_code disk_trouble() const noexcept { return unwritable_.disk(); }
+    const write_obstacles& obstacles() const noexcept { return obstacles_; }
     bool idle() const { return backlog_.empty(); }
 
     void fill(mirror_status& status) const {
@@ -157,7 +158,7 @@ private:
     }
 
     bool write_some(std::size_t planned_max) {
-        const std::vector<entry_id> entries = backlog_.take(planned_max);
+        std::vector<entry_id> entries = backlog_.take(planned_max);
         bool anew = false;
         for (entry_id id : entries) {
             if (!publications_.contains(id) || obstacles_.must_reuse_directory(id))
@@ -165,13 +166,14 @@ private:
             tracker_.adopt_mount_point(id, committed_);
         }
         if (anew) callbacks_.collect();
+        forget_left_overs(entries);
         std::set<entry_id> todo(entries.begin(), entries.end());
         const bool is_stuck = rt_.now() - progress_at_ > publication_wait_max && !large_.is_building();
         if (!publications_.empty() && is_stuck) publications_.give_up();
         const bool publishes = !publications_.empty();
         const folder::tree published =
             publishes ? publications_.next_tree([this](entry_id id) { return obstacles_.arrival_of(id); }) : committed_;
-        const folder::tree next = names_.next_tree(published, committed_);
+        const folder::tree next = obstacles_.with_left_overs_aside(names_.next_tree(published, committed_), entries);
         auto plan = folder::make_plan(
             next, tracker_.local(), entries,
             [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id); },
@@ -213,6 +215,17 @@ private:
         is_writing_ = true;
         contents_.find(std::move(actions), volumes_.volume());
         return true;
+    }
+
+    /// Takes directories that stay for their ignored files out of `entries` and of the backlog. The edit tracker asks
+    /// for them again when that reason ends. One with a temporary name is renamed first.
+    void forget_left_overs(std::vector<entry_id>& entries) {
+        std::vector<sync::disk_action> none;  // only committed entries and removed files are confirmed
+        std::erase_if(entries, [&](entry_id id) {
+            const bool stays = obstacles_.stays_for_ignored(id) && !obstacles_.has_lasting_temporary_name(id);
+            if (stays) confirm_or_forget(id, none);
+            return stays;
+        });
     }
 
     cross_volume_callbacks callbacks_for_volumes() {

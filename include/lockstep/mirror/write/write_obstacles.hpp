@@ -14,7 +14,9 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 namespace lockstep {
 
@@ -43,8 +45,8 @@ public:
     }
 
     /// Whether this is a directory that the cluster removed, but that stays on this disk because it contains something
-    /// that is never replicated, such as a socket. The directory of a mounted disk does not count: a user can unmount
-    /// the disk.
+    /// that is not replicated, such as a socket or an ignored file. The directory of a mounted disk does not count: a
+    /// user can unmount the disk.
     bool is_left_over(entry_id id) const {
         const sync::local_record* const here = tracker_.local().find(id);
         if (!here || here->type != folder::entry_type::directory || committed_.find(id)) return false;
@@ -54,7 +56,42 @@ public:
         if (!path || !std::ranges::all_of(children, [this](entry_id child) { return is_left_over(child); }))
             return false;
         const auto inside = tracker_.skipped().lower_bound(*path + "/");
-        return !children.empty() || (inside != tracker_.skipped().end() && sync::lies_in(inside->first, *path));
+        return !children.empty() || tracker_.with_ignored().contains(id) ||
+               (inside != tracker_.skipped().end() && sync::lies_in(inside->first, *path));
+    }
+
+    /// Whether the directory is left over, and has ignored names at some depth. Scans report when the last one is gone,
+    /// so its removal needs no retry until then.
+    bool stays_for_ignored(entry_id id) const {
+        return !tracker_.with_ignored().empty() && is_left_over(id) && has_ignored_below(id);
+    }
+
+    /// Whether the entry was removed under a temporary name, as after `rm -r app; mv new app`, in a directory that stays.
+    bool has_lasting_temporary_name(entry_id id) const {
+        const sync::local_record* const here = tracker_.local().find(id);
+        return here && committed_.is_directory(here->where.parent) && sync::name_before_temporary(here->where.name);
+    }
+
+    /// Returns `next`, the tree to be written, with a left_over_name() for each directory that stays for its ignored
+    /// files, and is one of `entries` or has the place of one. So ignored files keep no committed entry from this disk.
+    folder::tree with_left_overs_aside(folder::tree next, const std::vector<entry_id>& entries) const {
+        if (tracker_.with_ignored().empty()) return next;
+        for (const entry_id id : entries) {
+            const folder::entry* const wanted = next.find(id);
+            const auto there = wanted ? tracker_.local().child(wanted->where.parent, wanted->where.name) : id;
+            if (!there || next.find(*there) || !stays_for_ignored(*there)) continue;
+            const sync::local_record& record = *tracker_.local().find(*there);
+            const std::string name = sync::name_before_temporary(record.where.name).value_or(record.where.name);
+            folder::entry aside;
+            aside.id = record.id;
+            aside.where = {record.where.parent, sync::left_over_name(name, record.id)};
+            aside.type = record.type;
+            aside.mode = record.mode;
+            aside.content_version = record.content_version;
+            aside.placement_version = record.placement_version;
+            if (!next.child(aside.where.parent, aside.where.name)) next.put(aside);
+        }
+        return next;
     }
 
     sync::arrival arrival_of(entry_id id) const {
@@ -97,6 +134,17 @@ public:
         return named.text();
     }
 
+    /// What a user must fix before the entry can be written: the entry or a directory above it, and the reason.
+    std::optional<skipped_path> obstacle_of(entry_id id) const {
+        named_paths named;
+        while (id != root_entry && named.first.empty()) {
+            name(id, named);
+            const folder::entry* const wanted = committed_.find(id);
+            id = wanted ? wanted->where.parent : root_entry;
+        }
+        return named.first.empty() ? std::nullopt : std::optional(named.first.front());
+    }
+
     void fill(mirror_status& status) const {
         for (const auto& [id, trouble] : unwritable_.items()) {
             const auto [path, why] = describe(id, trouble);
@@ -106,6 +154,8 @@ public:
         names_.for_each([&](entry_id id) {
             if (!unwritable_.items().contains(id)) (void)status.unwritable.add(committed_path(id), name_is_taken());
         });
+        for (const std::string& path : left_for_ignored())
+            (void)status.left_over.add(path, "removed in the cluster, but it holds ignored files here");
         if (tracker_.skipped().empty()) return;
         backlog_.for_each([&](entry_id id, log_index) {
             const bool is_named = unwritable_.items().contains(id) || names_.contains(id);
@@ -134,6 +184,29 @@ public:
     }
 
 private:
+    bool has_ignored_below(entry_id id) const {
+        if (tracker_.with_ignored().contains(id)) return true;
+        return std::ranges::any_of(tracker_.local().children(id),
+                                   [this](entry_id child) { return has_ignored_below(child); });
+    }
+
+    /// The paths of the directories that stay for their ignored files, without those below another.
+    std::set<std::string> left_for_ignored() const {
+        const sync::local_tree& local = tracker_.local();
+        std::set<entry_id> seen;
+        std::set<std::string> paths;
+        for (entry_id id : tracker_.with_ignored()) {
+            if (!is_left_over(id)) continue;
+            for (; seen.insert(id).second; id = local.find(id)->where.parent) {
+                const entry_id parent = local.find(id)->where.parent;
+                if (seen.contains(parent) || is_left_over(parent)) continue;
+                paths.insert(*local.path_of(id));
+                break;
+            }
+        }
+        return paths;
+    }
+
     bool may_need_person() const {
         return !unwritable_.items().empty() || !names_.empty() || !tracker_.blocked().empty() ||
                !tracker_.held().empty() || !tracker_.skipped().empty();
@@ -209,7 +282,7 @@ private:
     /// files.
     bool is_taken_by_left_over(entry_id id, const std::string& path) const {
         const auto there = tracker_.local().resolve(path);
-        return there && *there != id && is_left_over(*there);
+        return there && *there != id && is_left_over(*there) && !has_ignored_below(*there);
     }
 
     std::string in_the_way(const std::string& path) const {

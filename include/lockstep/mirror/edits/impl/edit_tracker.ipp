@@ -380,6 +380,17 @@ LOCKSTEP_DECL void edit_tracker::forget_skipped(const scan_target& target) {
     }
 }
 
+LOCKSTEP_DECL void edit_tracker::set_holds_ignored(entry_id directory, bool holds) {
+    const bool changes = holds ? with_ignored_.insert(directory).second : with_ignored_.erase(directory) != 0;
+    if (changes) plan_from(directory);
+}
+
+/// Has a directory and all above it planned again. They may have stayed on the disk only for ignored files in it.
+LOCKSTEP_DECL void edit_tracker::plan_from(entry_id directory) {
+    for (const local_record* above = local_.find(directory); above; above = local_.find(above->where.parent))
+        stale_.insert(above->id);
+}
+
 LOCKSTEP_DECL void edit_tracker::unblock(entry_id entry) {
     if (blocked_.erase(entry) != 0) freed_.insert(entry);
 }
@@ -463,6 +474,7 @@ LOCKSTEP_DECL void edit_tracker::put(const local_record& record) {
     const local_record* const old = local_.find(record.id);
     const bool stays = old && !old->parked && old->where == record.where;
     if (old && old->where.name != record.where.name) made_up_.erase(record.id);
+    if (old && !stays && !with_ignored_.empty()) plan_from(old->where.parent);
     if (old && !stays && !skipped_.empty())
         if (const auto from = local_.path_of(record.id))
             move_skipped(*from, record.parked ? std::nullopt : local_.path_of(record.where));
@@ -484,6 +496,7 @@ LOCKSTEP_DECL void edit_tracker::forget(entry_id entry) {
 
 /// Removes all knowledge of an entry that is no longer on this disk.
 LOCKSTEP_DECL void edit_tracker::drop(entry_id entry) {
+    set_holds_ignored(entry, false);
     local_.erase(entry);
     drifted_.erase(entry);
     unseen_.erase(entry);

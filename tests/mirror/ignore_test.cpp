@@ -1,0 +1,288 @@
+// Ignore rules on mirrors with real directories and virtual time.
+#include <tests/catch.hpp>
+#include <tests/mirror/mirror_world.hpp>
+
+#include <random>
+
+namespace {
+
+using lockstep::path_state;
+using sync_test::world;
+using path_list = std::vector<std::string>;
+namespace native = std::filesystem;
+
+constexpr const char* rules = ".lockstepignore";
+constexpr const char* missing = "<missing>";
+
+lockstep::mirror_status status_of(world& w, std::size_t i) {
+    lockstep::mirror_status status;
+    w[i].sync->fill(status);
+    return status;
+}
+
+path_list left_over(world& w, std::size_t i) {
+    path_list paths;
+    for (const auto& item : status_of(w, i).left_over.first) paths.push_back(item.path);
+    return paths;
+}
+
+/// The contents of all files of a node.
+std::multiset<std::string> contents(world& w, std::size_t i) {
+    std::multiset<std::string> all;
+    for (const auto& item : native::recursive_directory_iterator(w[i].root)) {
+        const std::string path = item.path().lexically_relative(w[i].root).string();
+        if (item.is_regular_file() && !path.starts_with(".lockstep")) all.insert(w.read(i, path));
+    }
+    return all;
+}
+
+path_state state_of(world& w, std::size_t i, const std::string& path) {
+    std::optional<path_state> state;
+    w[i].sync->standing_of(path, [&](const lockstep::path_standing& standing) { state = standing.state; });
+    w.runtime().run_until_idle();
+    return state.value();
+}
+
+/// Node 2 has the ignored `app/sub/main.o` in a replicated directory.
+struct project : world {
+    project() : world(2) {
+        write(1, rules, "/app/**/*.o\n");
+        write(1, "app/sub/main.c", "source");
+        settle();
+        write(2, "app/sub/main.o", "object");
+        settle();
+    }
+};
+
+}  // namespace
+
+TEST_CASE("a rule ignores new paths, and replicated ones stay replicated") {
+    world w(2);
+    w.write(1, "build/old", "old");
+    w.settle();
+    w.write(1, rules, "build/\n");
+    w.write(1, "build/new", "new");
+    w.write(1, "build/old", "edited");
+    w.settle();
+    CHECK(w.read(2, "build/old") == "edited");
+    CHECK(w.read(2, "build/new") == missing);
+    CHECK(state_of(w, 1, "build/old") == path_state::in_sync);
+    CHECK(state_of(w, 1, "build/new") == path_state::ignored);
+}
+
+TEST_CASE("when a rule goes, a barrier waits for the files that it ignored") {
+    project w;
+    w.write(2, rules, "");
+    bool passed = false;
+    w[2].sync->flush([&] { passed = true; });
+    for (int step = 0; step < 50 && !passed; ++step) {
+        w.runtime().advance(std::chrono::milliseconds(100));
+        w.deliver(2);
+    }
+    REQUIRE(passed);
+    CHECK(w[2].committed.resolve("app/sub/main.o"));
+}
+
+TEST_CASE("nothing slips through while the rules are saved") {
+    project w;
+    if (GENERATE(true, false)) native::remove(w.path(2, rules));
+    else w.write(2, rules, "");
+    w.look(2);
+    w.pass_seconds(1);
+    w.write(2, rules, "/app/**/*.o\n");
+    w.settle();
+    CHECK(w.read(1, "app/sub/main.o") == missing);
+}
+
+TEST_CASE("the last good rules stay while the file cannot be used, also after a restart") {
+    project w;
+    w.write(2, rules, "");  // a scan may see this state of any save
+    w.look(2);
+    w.write(2, rules, GENERATE(std::string("*\0.\0", 4), std::string(65537, '#')));
+    w.write(2, "new", "text");
+    w.settle();
+    w.restart(2);
+    w.settle();
+    w.pass_seconds(3);
+    w.settle();
+    CHECK(w.read(1, "app/sub/main.o") == missing);
+    CHECK(w.read(1, "new") == "text");
+    CHECK_FALSE(status_of(w, 2).ignore_error.empty());
+    CHECK(w[2].sync->edits_left_out().text().starts_with(rules));
+    w.write(2, rules, "other\n");
+    w.settle();
+    CHECK(status_of(w, 2).ignore_error.empty());
+    CHECK(w.read(1, "app/sub/main.o") == "object");
+}
+
+TEST_CASE("a node that starts applies the committed rules before its disk has them") {
+    world w(2);
+    w.write(1, rules, "*.o\n");
+    w.look(1);
+    w.write(2, "main.o", "object");
+    w.restart(2);
+    w.settle();
+    CHECK(w.read(2, rules) == "*.o\n");
+    CHECK(w.read(1, "main.o") == missing);
+}
+
+TEST_CASE("a rename to an ignored name is a removal, and the other way a new file") {
+    project w;
+    native::rename(w.path(2, "app/sub/main.o"), w.path(2, "app/sub/shown"));
+    native::rename(w.path(2, "app/sub/main.c"), w.path(2, "app/sub/hidden.o"));
+    w.settle();
+    CHECK(contents(w, 1) == std::multiset<std::string>{"object"});
+    CHECK(w.read(2, "app/sub/hidden.o") == "source");
+}
+
+TEST_CASE("in a renamed directory, replicated files stay replicated and the others are judged again") {
+    project w;
+    w.write(1, "lib/old.o", "replicated");
+    w.settle();
+    native::rename(w.path(1, "app"), w.path(1, "other"));
+    native::rename(w.path(1, "lib"), w.path(1, "app"));
+    w.settle();
+    CHECK(w.read(2, "app/old.o") == "replicated");
+    CHECK(w.read(1, "other/sub/main.o") == "object");
+    CHECK(w.same());
+}
+
+TEST_CASE("a removed directory stays where it holds ignored files, until they are gone") {
+    project w;
+    native::remove_all(w.path(1, "app"));
+    w.settle();
+    if (GENERATE(false, true)) w.restart(2);
+    w.settle();
+    CHECK(contents(w, 2) == std::multiset<std::string>{"object"});
+    CHECK_FALSE(native::exists(w.path(1, "app")));
+    CHECK_FALSE(w[2].sync->first_behind());
+    CHECK(left_over(w, 2) == path_list{"app"});
+    CHECK(state_of(w, 2, "app") == path_state::removed);
+
+    SECTION("the last one is removed") {
+        native::remove(w.path(2, "app/sub/main.o"));
+        w[2].sync->hinted({{lockstep::hint::kind::name, "app/sub/main.o"}});
+        w.pass_seconds(1);
+        CHECK_FALSE(native::exists(w.path(2, "app")));
+    }
+    SECTION("their directory is removed") {
+        native::remove_all(w.path(2, "app/sub"));
+        w.settle();
+        CHECK_FALSE(native::exists(w.path(2, "app")));
+    }
+    SECTION("the cluster makes the directory again") {
+        w.write(GENERATE(1u, 2u), "app/sub/new.c", "new");
+        w.settle();
+        CHECK(contents(w, 1) == std::multiset<std::string>{"new"});
+        CHECK(w.read(2, "app/sub/new.c") == "new");
+        CHECK(w.read(2, "app/sub/main.o") == "object");
+    }
+    SECTION("the rule goes") {
+        native::remove(w.path(1, rules));
+        w.settle();
+        CHECK(w.read(1, "app/sub/main.o") == "object");
+    }
+    CHECK(left_over(w, 2).empty());
+}
+
+TEST_CASE("a left-over directory makes way for a committed entry, and its files stay ignored") {
+    project w;
+    const bool by_file = GENERATE(true, false);
+    w.write(1, by_file ? "next" : "next/file", "next");
+    w.settle();
+    native::remove_all(w.path(1, "app"));
+    if (GENERATE(true, false)) w.settle();
+    native::rename(w.path(1, "next"), w.path(1, "app"));
+    w.settle();
+    w.restart(2);
+    w.settle();
+    CHECK(w.read(2, by_file ? "app" : "app/file") == "next");
+    CHECK(contents(w, 1) == std::multiset<std::string>{"next"});
+    REQUIRE(left_over(w, 2).size() == 1);
+    CHECK(w.read(2, left_over(w, 2).front() + "/sub/main.o") == "object");
+}
+
+TEST_CASE("an ignored file at a path that the cluster gets is merged, or becomes a conflict copy") {
+    world w(2);
+    w.write(1, rules, "/app/*.o\n");
+    w.write(1, "app/source", "source");
+    w.settle();
+    w.write(2, "app/equal.o", "equal");
+    w.write(2, "app/other.o", "of node 2");
+    w.settle();
+    native::remove(w.path(1, rules));
+    w.look(1);
+    w.pass_seconds(3);
+    w.write(1, "app/equal.o", "equal");
+    w.write(1, "app/other.o", "of node 1");
+    w.look(1);
+    w.deliver(1);
+    w.write(1, rules, "/app/*.o\n");
+    w.settle();
+    CHECK(contents(w, 2) == std::multiset<std::string>{"source", "equal", "of node 1", "of node 2"});
+    CHECK(w.same());
+}
+
+TEST_CASE("the state of a path follows an edit from one disk to another") {
+    world w(2);
+    CHECK(state_of(w, 1, "a") == path_state::unknown);
+    w.write(1, "a", "text");
+    CHECK(state_of(w, 1, "a") == path_state::sending);
+    w.look(1);
+    CHECK(state_of(w, 1, "a") == path_state::sending);
+    w.deliver(1);
+    CHECK(state_of(w, 1, "a") == path_state::in_sync);
+    w.contents_to_be_had = false;
+    w.deliver(2);
+    CHECK(state_of(w, 2, "a") == path_state::arriving);
+    w.contents_to_be_had = true;
+    w.settle();
+    CHECK(state_of(w, 2, "a") == path_state::in_sync);
+    native::remove(w.path(2, "a"));
+    CHECK(state_of(w, 2, "a") == path_state::sending);
+    CHECK(state_of(w, 2, ".lockstep/marker") == path_state::skipped);
+}
+
+// Only node 1 removes and renames directories, and only node 2 has ignored files. So each of them must survive.
+TEST_CASE("under random edits and restarts, no ignored file is lost or replicated") {
+    std::mt19937 random(GENERATE(range(1u, 9u)));
+    world w(2);
+    w.write(1, rules, "*.o\n");
+    w.settle();
+    const auto draw_path = [&] {
+        std::string path(1, "abc"[random() % 3]);
+        return random() % 2 == 0 ? path : path + "/" + "abc"[random() % 3];
+    };
+    std::multiset<std::string> objects;
+    for (int step = 0; step < 60; ++step) {
+        const std::string path = draw_path(), other = draw_path(), text = "object " + std::to_string(step);
+        const std::size_t node = 1 + random() % 2;
+        std::error_code may_fail;
+        switch (random() % 9) {
+            case 0: native::create_directories(w.path(node, path), may_fail); break;
+            case 1: std::ofstream(w.path(node, path)) << "source"; break;
+            case 2: native::remove_all(w.path(1, path), may_fail); break;
+            case 3: native::rename(w.path(1, path), w.path(1, other), may_fail); break;
+            case 4:
+            case 5:
+                native::create_directories(w.path(2, path), may_fail);
+                if (std::ofstream(w.path(2, path + "/" + std::to_string(step) + ".o")) << text) objects.insert(text);
+                break;
+            case 6:
+                w.look(node);
+                w.deliver(node);
+                break;
+            case 7: w.settle(); break;
+            default: w.restart(node);
+        }
+    }
+    w.settle();
+    auto expected = contents(w, 1);
+    CHECK(std::ranges::none_of(expected, [](const std::string& text) { return text.starts_with("object"); }));
+    expected.insert(objects.begin(), objects.end());
+    CHECK(contents(w, 2) == expected);
+    w[2].sync->check_invariants();
+    native::remove(w.path(1, rules));
+    w.settle();
+    CHECK(contents(w, 1) == expected);
+}

@@ -1,0 +1,75 @@
+// Ignore rules on real nodes: what needs the kernel's events, the state directory or the program's output.
+#include <tests/program/cluster.hpp>
+
+#include <boost/json/parse.hpp>
+
+using namespace program_test;
+namespace fs = std::filesystem;
+
+namespace {
+
+struct with_rules : cluster {
+    with_rules() {
+        fs::create_directories(dir[1] / "app/sub");
+        write(1, ".lockstepignore", "*.o\ncache/\n");
+        write(1, "app/main.c", "source");
+        start();
+        settle();
+    }
+
+    void pass_barriers() const {
+        for (std::size_t id : {1u, 2u, 3u}) {
+            const outcome reached = barrier(id);
+            INFO(reached.err << status(id));
+            REQUIRE(reached.code == 0);
+        }
+    }
+    boost::json::value field(std::size_t id, const char* key) const { return boost::json::parse(status(id)).at(key); }
+    std::string summary(std::size_t id) const { return run(host, {"status", "--admin", admin[id]}).out; }
+};
+
+}  // namespace
+
+TEST_CASE("an ignored directory takes no watch, also if it was replicated under another name") {
+    const with_rules nodes;
+    const auto before = nodes.field(1, "watches").as_int64();
+    fs::create_directories(nodes.dir[1] / "cache/a/b");
+    nodes.pass_barriers();
+    CHECK(nodes.field(1, "watches") == before);
+    fs::rename(nodes.dir[1] / "app", nodes.dir[1] / "app.o");
+    nodes.pass_barriers();
+    CHECK(nodes.field(1, "watches") == before - 2);
+    CHECK(tree_of(nodes.dir[2]).size() == 1);
+    CHECK(text_of(nodes.dir[1] / "app.o/main.c") == "source");
+}
+
+TEST_CASE("status lists a removed directory until its last ignored file is gone") {
+    const with_rules nodes;
+    nodes.write(2, "app/sub/main.o", "object");
+    fs::remove_all(nodes.dir[1] / "app");
+    nodes.pass_barriers();
+    CHECK(text_of(nodes.dir[2] / "app/sub/main.o") == "object");
+    CHECK(nodes.field(2, "left_over").at(0).at("path") == "app");
+    CHECK(nodes.summary(2).find("left over    app: ") != std::string::npos);
+    fs::remove(nodes.dir[2] / "app/sub/main.o");
+    CHECK(within(seconds(20), [&] { return !fs::exists(nodes.dir[2] / "app"); }));
+}
+
+TEST_CASE("rules that cannot be used fail barriers, and the last good ones outlast a restart") {
+    with_rules nodes;
+    nodes.write(1, "main.o", "object");
+    REQUIRE(nodes.node[1]->end(SIGTERM).code == 0);
+    nodes.write(1, ".lockstepignore", std::string("a\n*\0", 4));
+    nodes.write(1, "new", "text");
+    nodes.start(1);
+    REQUIRE(within(seconds(20), [&] { return nodes.is(1, "state", "ready"); }));
+    const outcome reached = nodes.barrier(1);
+    CHECK(reached.code == 3);
+    check_refused(reached, {".lockstepignore: line 2 has a NUL byte"});
+    CHECK(nodes.summary(1).starts_with("Not in sync: node 1 cannot use .lockstepignore"));
+    CHECK(text_of(nodes.dir[2] / "new") == "text");
+    CHECK_FALSE(fs::exists(nodes.dir[2] / "main.o"));
+    nodes.write(1, ".lockstepignore", "");
+    nodes.settle();
+    CHECK(text_of(nodes.dir[2] / "main.o") == "object");
+}
