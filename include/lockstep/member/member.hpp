@@ -202,6 +202,9 @@ public:
     }
     log_index log_base() const { return replica_ ? replica_->core().base().index : recovery_.log().base.index; }
     log_index log_end() const { return replica_ ? replica_->core().last_index() : recovery_.log().last_index; }
+    duration_histogram log_sync_durations() const {
+        return replica_ ? replica_->sync_durations() : duration_histogram{};
+    }
     log_index log_durable() const { return replica_ ? replica_->core().durable_index() : recovery_.log().last_index; }
     std::uint64_t log_bytes() const { return log_.bytes(); }
 

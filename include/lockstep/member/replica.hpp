@@ -1,6 +1,7 @@
 // Drives the consensus core: feeds it inputs, and performs the sends, log writes and callbacks that it requests.
 #pragma once
 
+#include <lockstep/base/duration_histogram.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
@@ -63,6 +64,8 @@ public:
     ~replica() { rt_.cancel(timer_); }
 
     const raft::core& core() const noexcept { return core_; }
+    /// How long each append to the log took to become durable.
+    const duration_histogram& sync_durations() const noexcept { return sync_durations_; }
 
     void step(raft::input_value in) {
         if (stopped_ || !leave_out_repeated(in)) return;
@@ -154,7 +157,7 @@ private:
         log_batch batch{request.hard.term, request.hard.voted_for, {}};
         batch.records.reserve(request.entries.size());
         for (const auto& e : request.entries) batch.records.push_back(to_record(e));
-        auto written = [this, ticket = request.ticket,
+        auto written = [this, ticket = request.ticket, begun = rt_.now(),
                         send = std::move(request.send_durable)](const storage_error& error) {
             if (error.code) {
                 stopped_ = true;
@@ -162,6 +165,7 @@ private:
             }
             for (const auto& m : send) callbacks_.send(m);
             step(raft::input::persisted{ticket});
+            sync_durations_.add(rt_.now() - begun);
         };
         log_.append(std::move(batch), alive_.guard(std::move(written)));
     }
@@ -233,6 +237,7 @@ private:
     undecided_commands undecided_;  // used only if callbacks_.numbered is set
     std::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
     std::multimap<log_index, unique_function<void(bool, log_index)>> confirmed_;
+    duration_histogram sync_durations_;
     std::uint64_t next_read_ = 0;
     timer_id timer_ = 0;
     time_point armed_{};

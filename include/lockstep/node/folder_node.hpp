@@ -157,6 +157,8 @@ public:
         s.blocked = peer_disks_.blocked(options_.id, rt_.now());
         s.commands = commands_;
         s.conflicts = conflicts_;
+        s.leader_changes = leader_changes_;
+        s.commit_durations = session_.commit_durations();
         fill_status(s, tree_);
         fill_status(s, watcher_.counters());
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
@@ -203,6 +205,7 @@ private:
         callbacks.peer_interrupted = [this](node_id peer) { tree_.exchange().interrupted(peer); };
         callbacks.leader_elected = [this] {
             sometimes(probe::election_while_change_undecided, mirror_ && !mirror_->tracker().proposals().empty());
+            ++leader_changes_;
             session_.leader_elected();
             member_.turn_soon();
         };
@@ -528,6 +531,7 @@ private:
     peer_disks peer_disks_;
     std::uint64_t commands_ = 0;
     std::uint64_t conflicts_ = 0;
+    std::uint64_t leader_changes_ = 0;
     lifetime alive_;
 };
 

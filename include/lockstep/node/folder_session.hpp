@@ -11,6 +11,7 @@
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/member/outbox.hpp>
+#include <lockstep/node/commit_timer.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -45,6 +46,7 @@ public:
 
     /// The id of the session. Its number is 0 until the session is proposed.
     session_id id() const noexcept { return id_; }
+    const duration_histogram& commit_durations() const noexcept { return timer_.durations(); }
 
     /// Opens a session, once this node has applied all log entries that were committed before it started.
     void begin() {
@@ -63,6 +65,7 @@ public:
 
     /// Proposes a command. Commands of one turn of the loop are sent together, in order.
     void submit(const folder::command& command) {
+        timer_.proposed(command.sequence, rt_.now());
         if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
         rt_.post(alive_.guard([this] { propose(outbox_.take_leaving()); }));
     }
@@ -83,6 +86,7 @@ public:
         if (outcome == folder::outcome_kind::gap || outcome == folder::outcome_kind::duplicate)
             return command_standing::undecided;
         outbox_.decided(command.sequence, rt_.now());
+        timer_.decided(command.sequence, rt_.now());
         return command_standing::decided;
     }
 
@@ -155,6 +159,7 @@ private:
     session_id id_;
     time_point begin_again_at_ = never;
     outbox outbox_;
+    commit_timer timer_;
     lifetime alive_;
 };
 

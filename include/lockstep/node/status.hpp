@@ -1,6 +1,7 @@
 // The node status that folder_node::status() returns.
 #pragma once
 
+#include <lockstep/base/duration_histogram.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/member/member_change.hpp>
@@ -56,7 +57,11 @@ struct node_status : mirror_status {
     std::uint64_t bytes = 0;
     std::vector<peer_status> peers;
 
+    duration_histogram commit_durations{};    ///< of this node's edits, from proposed to applied
+    duration_histogram log_sync_durations{};  ///< of appends to the Raft log, until they were durable
+
     // counters
+    std::uint64_t leader_changes = 0;  ///< how often this node learned of a leader
     std::uint64_t bytes_sent = 0;
     std::uint64_t bytes_received = 0;
     std::uint64_t malformed_frames = 0;  ///< frames received that could not be decoded
@@ -78,6 +83,9 @@ struct node_status : mirror_status {
     /// How long the node has been waiting, or has had files that it cannot read or that are held. See ask_peers().
     duration blocked{};
     members_status members{};
+    /// Records, and chunks that only the history keeps, as of the last collection.
+    std::uint64_t history_bytes = 0;
+    std::int64_t history_oldest_ms = 0;  ///< when the history begins, since the Unix epoch
 
     /// Whether the node reads and writes its directory.
     bool works() const { return state == "ready" || state == "following"; }

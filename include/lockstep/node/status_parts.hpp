@@ -57,6 +57,7 @@ node_status status_of_member(const Member& member, const peer_disks& disks, time
     s.bytes_received = net.bytes_received;
     s.malformed_frames = member.malformed_frames();
     s.log_bytes = member.log_bytes();
+    s.log_sync_durations = member.log_sync_durations();
     return s;
 }
 
