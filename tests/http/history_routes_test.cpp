@@ -134,6 +134,8 @@ TEST_CASE("GET /tree lists a path and all below it, and tells the index") {
     CHECK(h.column("/tree?path=a+b", "path") == texts{"a b", "a b/c", "a b/c/d", "a b/e"});
     CHECK(h.column("/tree?path=a%20b%2Fc/", "type") == texts{"directory", "symlink"});
     CHECK(h.column("/tree", "path").size() == 605);
+    CHECK(h.column("/tree?depth=1", "path") == texts{"a b", "many"});
+    CHECK(h.column("/tree?path=a+b&depth=1", "path") == texts{"a b", "a b/c", "a b/e"});
     CHECK(h.c.ask("GET", "/tree?at=5")["Lockstep-Index"] == "5");
     CHECK(h.c.ask("GET", "/tree?path=none").result_int() == 404);
     for (const char* time : {"2030-01-02T15:04:05.678Z", "2030-01-02T16:34:05.678999%2B01:30"}) {

@@ -20,10 +20,11 @@ struct past_entry {
     folder::tree tree;
     entry_id id;
     std::string path;
+    std::uint64_t depth = 0;  ///< how many levels below it a listing has
 };
 using entry_answerer = void (*)(const shared_history&, past_entry, answer_taker);
 
-/// Finds the entry for the parameters `path` and `at`, or answers with an error.
+/// Finds the entry for the parameters `path`, `at` and `depth`, or answers with an error.
 inline admin_reaction with_entry(const shared_history& source, const query& given, entry_answerer answer_with) {
     history::moment at;
     const std::string when = given.text("at");
@@ -32,8 +33,10 @@ inline admin_reaction with_entry(const shared_history& source, const query& give
     if (!when.empty() && !at.index && !at.time_ms)
         return admin_answer::failure(http_status::bad_request,
                                      "at must be an index, or a time such as 2030-01-02T15:04:05Z");
-    return plain_wait([source, at, path = given.path(), answer_with](answer_taker answer) {
-        auto found = [source, path, answer_with, send = std::move(answer)](history::past_tree past) mutable {
+    const auto levels = given.number("depth", UINT64_MAX);
+    if (!levels) return admin_answer::failure(http_status::bad_request, "depth must be a number");
+    return plain_wait([source, at, path = given.path(), depth = *levels, answer_with](answer_taker answer) {
+        auto found = [source, path, depth, answer_with, send = std::move(answer)](history::past_tree past) mutable {
             if (past.refused != history::refusal::none || !source->reader) return send(source->refusal(past.refused));
             const std::string index = std::to_string(past.index.value);
             answer_taker send_with_index = [index, plain = std::move(send)](admin_answer made) {
@@ -41,7 +44,7 @@ inline admin_reaction with_entry(const shared_history& source, const query& give
                 plain(std::move(made));
             };
             const auto id = past.tree.resolve(path);
-            if (id) return answer_with(source, {std::move(past.tree), *id, path}, std::move(send_with_index));
+            if (id) return answer_with(source, {std::move(past.tree), *id, path, depth}, std::move(send_with_index));
             send_with_index(admin_answer::failure(http_status::not_found, path + " does not exist at index " + index));
         };
         source->reader->tree_at(at, std::move(found));
@@ -53,7 +56,7 @@ using entry_describer = std::optional<boost::json::object> (*)(const tree_walk&,
 
 inline admin_answer listing(past_entry top, entry_describer describe) {
     static constexpr int entries_a_piece = 256;
-    return lines_answer([walk = tree_walk(std::move(top.tree), top.id, std::move(top.path)),
+    return lines_answer([walk = tree_walk(std::move(top.tree), top.id, std::move(top.path), top.depth),
                          describe](const piece_taker& take) mutable {
         body_piece piece;
         for (int count = 0; count < entries_a_piece && piece.next == body_piece::then::more; ++count) {
@@ -162,7 +165,7 @@ inline admin_reaction get_file(const shared_history& source, const query& given,
 
 inline std::vector<admin_route> tree_routes(const shared_history& source) {
     std::vector<admin_route> routes;
-    routes.push_back(history_route(source, "/tree", http_verb::get, {"path", "at"}, get_tree));
+    routes.push_back(history_route(source, "/tree", http_verb::get, {"path", "at", "depth"}, get_tree));
     routes.push_back(history_route(source, "/conflicts", http_verb::get, {"path"}, get_conflicts));
     routes.push_back(history_route(source, "/file", http_verb::get, {"path", "at"}, get_file));
     return routes;

@@ -4,6 +4,7 @@
 #include <lockstep/folder/path.hpp>
 #include <lockstep/folder/tree.hpp>
 
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,8 +14,9 @@ namespace lockstep::detail {
 /// A directory comes before its entries, and those in order of name. The top of the tree has no entry, and is left out.
 class tree_walk {
 public:
-    /// Precondition: `top` is the entry at `path`.
-    tree_walk(folder::tree whole, entry_id top, std::string path) : tree_(std::move(whole)), path_(std::move(path)) {
+    /// Precondition: `top` is the entry at `path`. Visits at most `depth` levels below it.
+    tree_walk(folder::tree whole, entry_id top, std::string path, std::uint64_t depth)
+        : tree_(std::move(whole)), path_(std::move(path)), depth_(depth) {
         if (top == root_entry) enter(top);
         else first_ = tree_.find(top);
     }
@@ -46,10 +48,13 @@ private:
         std::size_t visited = 0;
     };
 
-    void enter(entry_id directory) { open_.push_back({path_, tree_.children(directory)}); }
+    void enter(entry_id directory) {
+        if (open_.size() < depth_) open_.push_back({path_, tree_.children(directory)});
+    }
 
     folder::tree tree_;
     std::string path_;
+    std::uint64_t depth_;
     const folder::entry* first_ = nullptr;
     std::vector<level> open_;
 };
