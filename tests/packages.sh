@@ -6,6 +6,10 @@ lockstep_packages=(
     libcli11-dev libspdlog-dev libfmt-dev catch2 libbenchmark-dev patch
 )
 
+# For the tests in tests/program/web. Node.js from other sources brings its own npm.
+lockstep_web_packages=(chromium fonts-inter prometheus python3)
+command -v npm >/dev/null || lockstep_web_packages+=(npm)
+
 # ensure_packages PACKAGE...: installs any missing packages if the user is root or has passwordless sudo. Otherwise it
 # prints the command to run, and fails. Does nothing if all packages are installed.
 ensure_packages() {

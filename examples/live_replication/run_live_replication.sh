@@ -45,7 +45,10 @@ Try it in another terminal. The barrier returns once every node has the file:
   $(printf %q "$lockstep") barrier --admin 127.0.0.1:$(admin_port 1)
   cat $(printf %q "$(node_dir 3)")/hello.txt
 
-To see the status of the nodes:
+To see the nodes and their changes live, open this page in a browser:
+  $("$lockstep" page -C "$(node_dir 1)")
+
+To see their status in a terminal:
   $(printf %q "$lockstep") status --admin 127.0.0.1:$(admin_port 1)
 Their logs are in $data/run. Press Ctrl-C to stop them.
 

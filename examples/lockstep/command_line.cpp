@@ -50,6 +50,8 @@ void add_run(CLI::App& app, command_line& line) {
                     "a host name under which a loopback --admin address is reached, as through a proxy; give this "
                     "option once for each name")
         ->allow_extra_args(false);
+    add_text(command, "--metrics", given.metrics,
+             "HOST:PORT on which to answer only /metrics and /healthz; it need not be a loopback address");
     add_text(command, "--admin-group", given.admin_group,
              "a group whose members may give commands, too; they name the state directory with -C");
     command.add_flag(
@@ -110,6 +112,9 @@ void add_file_commands(CLI::App& app, command_line& line) {
     status.add_flag("--verbose", line.verbose,
                     "also print the node's role, Raft state, queue lengths and counters, one per line");
     status.add_flag("--json", line.json, "print everything as JSON");
+
+    add_operand(add_request(app, "page", "print the address of a live page for the browser", line), "DIR",
+                directory_help);
 
     CLI::App& barrier = add_port_request(
         app, "barrier", "wait until all edits made so far on the node are on every reachable node", line);

@@ -41,6 +41,7 @@ bool parse_size(const std::string& text, std::uint64_t& out);
 struct run_settings {
     lockstep::node_options node;
     std::optional<address> admin;
+    std::optional<address> metrics;
     std::vector<std::string> admin_hosts;
     std::optional<::gid_t> admin_group;
     std::string log_level = "info";
@@ -65,6 +66,7 @@ int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout,
 constexpr int needs_person = 3;
 /// `path` is written as in the output of `status`. An empty path means all held removals.
 int decide_removals(const node_target& node, const std::string& path, lockstep::removal_choice choice);
+int print_page_address(const node_target& node);
 int print_members(const node_target& node, bool json);
 int invite(const node_target& node, lockstep::node_id replaces);
 int change_members(const node_target& node, lockstep::member_change change, std::chrono::milliseconds timeout);

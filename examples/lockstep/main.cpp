@@ -105,6 +105,7 @@ int request_command(const command_line& line, const node_target& node) {
         return print_status(node, line.json      ? status_form::json
                                   : line.verbose ? status_form::verbose
                                                  : status_form::summary);
+    if (command == "page") return print_page_address(node);
     if (command == "barrier") return barrier_command(line, node);
     if (command == "accept-removals") return removals_command(line, node, lockstep::removal_choice::accept);
     if (command == "restore-removals") return removals_command(line, node, lockstep::removal_choice::restore);

@@ -2,6 +2,7 @@
 #include "commands.hpp"
 #include "first_copy.hpp"
 #include "option_names.hpp"
+#include "page.hpp"
 #include "printable.hpp"
 #include "process_limits.hpp"
 #include "real_node.hpp"
@@ -110,6 +111,17 @@ private:
         if (const auto& port = settings_.admin)
             if (auto listening = admin_.listen(port->host, port->port); !listening)
                 return "--admin " + port->text() + ": " + listening.error().message();
+        admin_.serve_page([this] {
+            node_.ask_peers();
+            return overview_json(node_.status());
+        });
+        if (const auto& port = settings_.metrics) {
+            lockstep::admin_hooks hooks;
+            hooks.status = [this] { return node_.status(); };
+            metrics_ = std::make_unique<lockstep::admin_server>(rt_.context(), std::move(hooks));
+            if (auto listening = metrics_->listen_for_metrics(port->host, port->port); !listening)
+                return "--metrics " + port->text() + ": " + listening.error().message();
+        }
         if (settings_.node.listen.empty()) return {};
         lockstep::asio_streams probe(rt_);
         const auto free = probe.listen(settings_.node.listen, [](const auto&) {});
@@ -228,6 +240,8 @@ private:
     lockstep::asio_runtime rt_;
     real_node node_;
     lockstep::admin_server admin_;
+    /// A server of its own, so that connections from the network cannot displace those of commands.
+    std::unique_ptr<lockstep::admin_server> metrics_;
     boost::asio::signal_set signals_;
     boost::asio::steady_timer timer_;  ///< of watch()
     boost::asio::steady_timer end_;

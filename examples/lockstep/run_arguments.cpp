@@ -77,12 +77,17 @@ std::string check_addresses(const run_arguments& given, run_settings& out) {
     std::optional<address> listen, advertise;
     for (const std::string& wrong : {read_address("--listen", given.listen, given.id && !given.insecure, listen),
                                      read_address("--advertise", given.advertise, /*is_private=*/false, advertise),
-                                     read_address("--admin", given.admin, !given.insecure, out.admin)})
+                                     read_address("--admin", given.admin, !given.insecure, out.admin),
+                                     read_address("--metrics", given.metrics, /*is_private=*/false, out.metrics)})
         if (!wrong.empty()) return wrong;
     if (listen) out.node.listen = listen->text();
     if (advertise) out.node.advertise = advertise->text();
     if (out.admin && out.admin->text() == out.node.listen)
         return "--admin " + *given.admin + ": must not be the same address as --listen";
+    if (out.metrics && out.metrics->text() == out.node.listen)
+        return "--metrics " + *given.metrics + ": must not be the same address as --listen";
+    if (out.metrics && out.admin && out.metrics->text() == out.admin->text())
+        return "--metrics " + *given.metrics + ": must not be the same address as --admin, which has metrics, too";
     for (const std::string& name : given.admin_hosts)
         if (name.empty() || name.find_first_of(":/*, ") != std::string::npos)
             return "--admin-host " + name + ": expected one host name without a port, such as node1.example.org";

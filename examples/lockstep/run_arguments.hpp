@@ -11,7 +11,7 @@ namespace program {
 
 /// As the user wrote them.
 struct run_arguments {
-    std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, state;
+    std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, metrics, state;
     std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
     std::string election_timeout = "500ms";
     std::vector<std::string> peers, admin_hosts;

@@ -58,7 +58,8 @@ using admin_reaction = std::variant<admin_answer, admin_wait>;
 struct admin_route {
     enum class access : std::uint8_t {
         anybody,
-        token,  ///< on a port, the request needs the token. For every answer with contents or history
+        token,   ///< on a port, the request needs the token. For every answer with contents or history
+        socket,  ///< no port answers it
     };
     std::string_view path;
     http_verb method = http_verb::get;  ///< GET also allows HEAD

@@ -7,6 +7,7 @@
 #include <lockstep/http/event_routes.hpp>
 #include <lockstep/http/foreign_requests.hpp>
 #include <lockstep/http/history_routes.hpp>
+#include <lockstep/http/metrics_text.hpp>
 #include <lockstep/http/request_parameters.hpp>
 #include <lockstep/http/status_json.hpp>
 #include <lockstep/http/tree_routes.hpp>
@@ -24,6 +25,8 @@ namespace lockstep::detail {
 enum class admin_caller : std::uint8_t {
     network,     ///< a port on an address other than loopback
     loopback,    ///< a port on a loopback address
+    viewer,      ///< the loopback port that was opened for the page
+    monitor,     ///< a port that answers only metrics and health
     owner,       ///< the Unix socket, as the node's user, as root, or as a user that the server allows
     other_user,  ///< the Unix socket, as anybody else
 };
@@ -43,8 +46,13 @@ public:
     /// Answers that are under way no longer use the node.
     void stop() { history_->reader = nullptr; }
 
+    void add(std::vector<admin_route> routes) {
+        for (admin_route& route : routes) routes_.push_back(std::move(route));
+    }
+
     void allow_host(std::string name) { host_names_.push_back(std::move(name)); }
     void set_token(std::string token) { token_ = std::move(token); }
+    const std::string& token() const noexcept { return token_; }
 
     /// An `admin_wait` refers to this object.
     reaction react(const http_request& asked, admin_caller caller) {
@@ -52,17 +60,23 @@ public:
         const std::string target(asked.target());
         const std::string path = target.substr(0, target.find('?'));
         const std::string parameters = target == path ? std::string() : target.substr(path.size() + 1);
+        if (caller == admin_caller::monitor && path != "/metrics" && path != "/healthz")
+            return admin_answer::failure(http_status::not_found, "no such page; use /metrics or /healthz");
         const auto route = std::ranges::find(routes_, path, &admin_route::path);
         const bool needs_token = route != routes_.end() && route->needs == admin_route::access::token;
         if (const std::string why = refusal(asked, path, caller, needs_token); !why.empty())
             return admin_answer::failure(http_status::forbidden, why);
+        if (route != routes_.end() && route->needs == admin_route::access::socket && caller != admin_caller::owner)
+            return admin_answer::failure(http_status::forbidden, path + " is answered only on the node's Unix socket");
         if (needs_token && caller != admin_caller::owner && !has_token(asked["Authorization"], token_))
             return with_header(admin_answer::failure(http_status::unauthorized,
                                                      "send the token of this node as Authorization: Bearer TOKEN"),
                                "WWW-Authenticate", "Bearer");
         if (route != routes_.end()) return follow(*route, asked, parameters);
-        if (path == "/status" || path == "/healthz") {
+        if (path == "/status" || path == "/healthz" || path == "/metrics") {
             if (!is_method(asked, verb::get)) return wrong_method(verb::get);
+            if (path == "/metrics")
+                return admin_answer{http_status::ok, metrics_text(hooks_.status()), "text/plain; version=0.0.4"};
             return path == "/status" ? admin_answer{http_status::ok, to_json(hooks_.status())} : health();
         }
         const bool accepts = path == "/accept-removals", restores = path == "/restore-removals";
@@ -80,10 +94,6 @@ public:
     }
 
 private:
-    void add(std::vector<admin_route> routes) {
-        for (admin_route& route : routes) routes_.push_back(std::move(route));
-    }
-
     static admin_answer bad_request(const std::string& why) {
         return admin_answer::failure(http_status::bad_request, why);
     }
@@ -131,12 +141,15 @@ private:
         namespace http = boost::beast::http;
         if (caller == admin_caller::owner) return {};
         if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
+        if (caller == admin_caller::viewer && !is_method(asked, http_verb::get))
+            return "this port serves the page, and takes no commands";
         if (path == "/invite") return path + " is answered only on the node's Unix socket";
         // /secure changes nothing in a cluster with keys. Its sender repeats it until every member has switched.
         if (change_at(path) && (caller != admin_caller::loopback || (path != "/secure" && !is_open_cluster())))
             return path + " is answered only on the node's Unix socket, and on a loopback port in an open cluster";
         const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
-        const bool checks_host = needs_token || (caller == admin_caller::loopback && path != "/healthz");
+        const bool is_local = caller == admin_caller::loopback || caller == admin_caller::viewer;
+        const bool checks_host = needs_token || (is_local && path != "/healthz");
         if (checks_host && is_foreign_host(host, host_names_))
             return "the Host " + host +
                    " is not a name of this node: use its IP address, or allow the name (--admin-host)";

@@ -3,6 +3,7 @@
 //
 //   GET /status               200 with the status as JSON
 //   GET /healthz              200 if the node works and knows a leader, else 503 with the reason
+//   GET /metrics              200 with the status in the text format of Prometheus
 //   POST /barrier             200 once the reachable nodes have all changes, 504 with what is missing after timeout_ms
 //                             (in the body or query; default 30000). With all=true it waits for every member
 //   POST /accept-removals     200 with the number of held paths that were removed. Body: a path, or empty for all
@@ -37,6 +38,7 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/http/admin_connection.hpp>
 #include <lockstep/http/admin_hooks.hpp>
+#include <lockstep/http/page_routes.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/asio_streams.hpp>
 
@@ -77,10 +79,29 @@ public:
         const auto found = resolver.resolve(host, port, tcp::resolver::passive, error);
         if (error) return make_error_code(errc::host_not_found);
         LOCKSTEP_TRY(listen_at(port_->acceptor, {found.begin(), found.end()}));
-        port_->is_loopback = detail::is_loopback(port_->acceptor.local_endpoint(error).address());
+        const bool is_loopback = detail::is_loopback(port_->acceptor.local_endpoint(error).address());
+        port_->callers = is_loopback ? detail::admin_caller::loopback : detail::admin_caller::network;
         allow_host(host);
         port_->accept();
         return {};
+    }
+
+    /// Like listen(), but the port answers only /metrics and /healthz, under any host name.
+    result<> listen_for_metrics(const std::string& host, const std::string& port) {
+        LOCKSTEP_TRY(listen(host, port));
+        port_->callers = detail::admin_caller::monitor;
+        return {};
+    }
+
+    /// Serves the page, for which `overview` gives the answer to GET /overview. POST /open-page on the Unix socket then
+    /// tells the page's address. If the server has no port, that request opens one on 127.0.0.1, which takes no commands.
+    void serve_page(unique_function<std::string()> overview) {
+        auto routes = detail::page_routes(std::move(overview));
+        routes.push_back({.path = "/open-page",
+                          .method = detail::http_verb::post,
+                          .needs = detail::admin_route::access::socket,
+                          .react = [this](const detail::query&, const detail::http_request&) { return open_page(); }});
+        all_->routes.add(std::move(routes));
     }
 
     /// Starts accepting connections on the Unix socket `admin.sock` in `directory`, which stop() removes again.
@@ -125,6 +146,25 @@ public:
 private:
     using tcp = boost::asio::ip::tcp;
 
+    detail::admin_answer open_page() {
+        using detail::http_status;
+        if (!port_->acceptor.is_open()) {
+            if (const auto listening = listen("127.0.0.1", "0"); !listening) {
+                port_->close();
+                return detail::admin_answer::failure(http_status::service_unavailable,
+                                                     "cannot open a port: " + listening.error().message());
+            }
+            port_->callers = detail::admin_caller::viewer;
+        }
+        error_code ignored;
+        const auto address = port_->acceptor.local_endpoint(ignored).address();
+        const std::string host =
+            address.is_unspecified() ? (address.is_v4() ? "127.0.0.1" : "::1") : address.to_string();
+        const std::string url = "http://" + (address.is_v4() ? host : "[" + host + "]") + ":" + std::to_string(port()) +
+                                "/#token=" + all_->routes.token();
+        return {http_status::ok, boost::json::serialize(boost::json::object{{"url", url}})};
+    }
+
     template <class Protocol>
     struct listener : std::enable_shared_from_this<listener<Protocol>> {
         listener(boost::asio::io_context& context, std::shared_ptr<detail::admin_connections> connections)
@@ -152,7 +192,7 @@ private:
         detail::admin_caller admit(tcp::socket& socket) const {
             // TCP keepalive detects clients whose machine has failed.
             tune_socket(socket.native_handle(), asio_streams_options{}.unacknowledged_max);
-            return is_loopback ? detail::admin_caller::loopback : detail::admin_caller::network;
+            return callers;
         }
         detail::admin_caller admit(admin_socket::protocol::socket& socket) {
             const bool is_allowed = admin_socket::is_from_owner(socket) || (allows && allows(socket.native_handle()));
@@ -173,7 +213,7 @@ private:
         typename Protocol::acceptor acceptor;
         boost::asio::steady_timer retry;
         std::shared_ptr<detail::admin_connections> all;
-        bool is_loopback = false;
+        detail::admin_caller callers = detail::admin_caller::network;  ///< of a port
         unique_function<bool(int)> allows;
     };
 

@@ -1,0 +1,104 @@
+// The script that keeps the token and sends requests, with the types of the answers.
+#pragma once
+
+#include <lockstep/http/page/asset.hpp>
+
+namespace lockstep::detail::page {
+
+inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
+ * The answers of the node, as far as the page reads them. See docs/formats/admin.md.
+ * @typedef {{path: string, path_base64?: string}} Named
+ * @typedef {{id: number, address: string, reachable: boolean, synced: number, round_trip_ms: number}} Peer
+ * @typedef {{id: number, address: string, voter: boolean, counts: boolean, joining: boolean, leaving: boolean}} Member
+ * @typedef {Named & {what: string, bytes: number, done: number}} Transfer
+ * @typedef {Named & {why: string}} Problem
+ * @typedef {Named & {node: number, original?: string}} Conflict
+ * @typedef {{id: number, state: string, waiting_for: string, leader: number, commit: number, applied: number,
+ *   synced: number, files: number, bytes: number, encrypted: boolean, may_fail: number, peers: Peer[],
+ *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
+ *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string,
+ *   counters: {skipped_files: number, unwritable_files: number, conflict_copies: number, left_over: number}}} Status
+ * @typedef {{summary: string, catching_up: boolean, nodes: Record<string, string>, status: Status}} Overview
+ * @typedef {Named & {what: string, type: string, old_path?: string, conflict_of?: string}} Change
+ * @typedef {{index: number, time: string, node: number, changes: Change[]}} LogRecord
+ * @typedef {{oldest: number, directory: string}} Extent
+ * @typedef {Named & {type: string, size: number, mtime_ns: number}} Entry
+ */
+
+const ANSWER_MS = 5000;
+const TOKEN_KEY = "lockstep-token";
+
+/** An answer of the node with another status than 200. */
+export class Refusal extends Error {}
+
+/** @type {(error: unknown) => string} */
+export const reasonOf = (error) => (error instanceof Refusal ? error.message : "the node does not answer");
+
+/** @type {(ms: number) => Promise<void>} */
+export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Moves the token out of the address, so that a copied link or a bookmark does not have it. */
+export function takeToken() {
+  const token = /^#token=(\w+)$/.exec(location.hash)?.[1];
+  if (!token) return;
+  sessionStorage.setItem(TOKEN_KEY, token);
+  history.replaceState(null, "", location.pathname);
+}
+
+/** @type {() => boolean} */
+export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null;
+
+/** @type {(target: string, options: RequestInit) => Promise<Response>} */
+async function get(target, options) {
+  const answer = await fetch(target, { cache: "no-store", ...options });
+  if (answer.ok) return answer;
+  if (answer.status === 401) sessionStorage.removeItem(TOKEN_KEY);
+  throw new Refusal((await answer.json()).error);
+}
+
+/** @type {() => Promise<Overview>} */
+export const getOverview = async () => (await get("/overview", { signal: AbortSignal.timeout(ANSWER_MS) })).json();
+
+/** @type {(target: string, signal?: AbortSignal) => Promise<Response>} */
+export const getWithToken = (target, signal) =>
+  get(target, { signal, headers: { Authorization: `Bearer ${sessionStorage.getItem(TOKEN_KEY)}` } });
+
+/**
+ * Yields the lines of an answer as they arrive. Leaving the loop ends the request.
+ * @type {(target: string, signal: AbortSignal) => AsyncGenerator<string>}
+ */
+export async function* linesOf(target, signal) {
+  const reader = (await getWithToken(target, signal)).body?.pipeThrough(new TextDecoderStream()).getReader();
+  if (!reader) return;
+  try {
+    let begun = "";
+    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
+      const lines = piece.value.split("\n");
+      lines[0] = begun + lines[0];
+      begun = lines.pop() ?? "";
+      yield* lines;
+    }
+  } finally {
+    await reader.cancel();
+  }
+}
+
+/**
+ * Reads an answer with one object a line, and stops after `max` objects.
+ * @template T
+ * @param {string} target
+ * @param {number} max
+ * @param {AbortSignal} signal
+ * @returns {Promise<T[]>}
+ */
+export async function objectsOf(target, max, signal) {
+  const objects = [];
+  for await (const line of linesOf(target, signal)) {
+    objects.push(JSON.parse(line));
+    if (objects.length === max) break;
+  }
+  return objects;
+}
+)asset"};
+
+}  // namespace lockstep::detail::page

@@ -1,0 +1,139 @@
+// The script that shows whether all is in sync, the nodes and the transfers.
+#pragma once
+
+#include <lockstep/http/page/asset.hpp>
+
+namespace lockstep::detail::page {
+
+inline constexpr asset status_script{
+    "/page-status.js", R"asset(import { badge, byId, disc, element, note, redraw, visible } from "./page-dom.js";
+import { capitalised, counted, grouped, sizeText, timeText } from "./page-text.js";
+
+/** @import { Tone } from "./page-dom.js" */
+/** @import { Overview, Status, Transfer } from "./page-requests.js" */
+
+const TRANSFERS_MAX = 8;
+
+/** @type {(tone: Tone, headline: string, detail: string) => void} */
+function showVerdict(tone, headline, detail) {
+  byId("verdict").dataset.tone = tone;
+  redraw("mark", [disc(tone)]);
+  redraw("headline", [headline]);
+  redraw("detail", [visible(detail)]);
+  document.title = `${headline} · Lockstep`;
+}
+
+/** @type {(overview: Overview) => Tone} */
+function toneOfCluster({ summary, nodes, status }) {
+  if (summary.startsWith("In sync")) return "good";
+  if (status.leader === 0 || status.waiting_for !== "") return "bad";
+  const isStuck = status.held.length + status.unwritable.length + status.skipped.length > 0;
+  const othersWork = status.peers.every((peer) => ["good", "busy"].includes(toneOfNode(nodes[peer.id] ?? "")));
+  return othersWork && !isStuck ? "busy" : "warn";
+}
+
+/** @type {(line: string) => Tone} */
+function toneOfNode(line) {
+  if (line === "in sync") return "good";
+  if (line.startsWith("unreachable")) return "bad";
+  return /^(receiving|starting)/.test(line) ? "busy" : "warn";
+}
+
+/** @type {(status: Status) => HTMLElement[]} */
+function figures(status) {
+  const mayFail = status.may_fail > 0 ? counted(status.may_fail, "failed node") : "No failure";
+  return Object.entries({
+    Files: grouped(status.files),
+    Size: sizeText(status.bytes),
+    Tolerates: mayFail,
+    Links: status.encrypted ? "Encrypted" : "Not encrypted",
+  }).map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value)));
+}
+
+/** @type {(status: Status, id: number) => HTMLElement[]} */
+function roles(status, id) {
+  const member = status.members.find((one) => one.id === id);
+  const role =
+    id === status.leader ? badge("busy", "Leader") : badge("unknown", member?.voter === false ? "Learner" : "Follower");
+  if (member?.joining) return [role, badge("busy", "Joining")];
+  return member?.leaving ? [role, badge("warn", "Leaving")] : [role];
+}
+
+/** @type {(status: Status, synced: number) => string} */
+function lagText(status, synced) {
+  if (synced === 0) return "Lag unknown";
+  return synced >= status.commit ? "No lag" : `${counted(status.commit - synced, "change")} behind`;
+}
+
+/** @type {(status: Status, id: number, line: string | null) => HTMLElement} */
+function nodeCard(status, id, line) {
+  const peer = status.peers.find((one) => one.id === id);
+  const address = (peer ?? status.members.find((one) => one.id === id))?.address ?? "";
+  const tone = line === null ? "unknown" : toneOfNode(line);
+  const words = capitalised(line?.replace(` (${address})`, "") ?? "unknown");
+  const lag = line === null ? "" : lagText(status, (peer ?? status).synced);
+  const who = [element("h3", {}, `Node ${id}`), element("small", {}, peer ? "" : "this node")];
+  return element(
+    "li",
+    { class: "card", "data-tone": tone },
+    element("div", { class: "who" }, ...who, ...(line === null ? [] : roles(status, id))),
+    element("p", { class: "how" }, disc(tone), visible(words)),
+    element("small", { class: "facts" }, visible(address), element("span", {}, lag)),
+  );
+}
+
+/** @type {(transfer: Transfer) => HTMLElement} */
+function transferRow({ path, what, bytes, done }) {
+  return element(
+    "li",
+    {},
+    visible(path, "name"),
+    element("span", { class: "size" }, `${capitalised(what)} · ${sizeText(done)} of ${sizeText(bytes)}`),
+    element("progress", { max: `${bytes}`, value: `${done}`, "aria-label": path }),
+  );
+}
+
+/** @type {(transfers: Transfer[]) => void} */
+function showTransfers(transfers) {
+  const rows = transfers.slice(0, TRANSFERS_MAX).map(transferRow);
+  if (transfers.length > rows.length) rows.push(note(`And ${grouped(transfers.length - rows.length)} more`));
+  redraw("transfers", rows);
+  byId("transfers-section").hidden = rows.length === 0;
+}
+
+/** @type {(overview: Overview) => void} */
+export function showStatus(overview) {
+  const { summary, nodes, status } = overview;
+  const [headline = "", ...detail] = summary.split(": ");
+  showVerdict(toneOfCluster(overview), headline, capitalised(detail.join(": ")));
+  redraw("figures", figures(status));
+  redraw(
+    "nodes",
+    Object.entries(nodes).map(([id, line]) => nodeCard(status, Number(id), line)),
+  );
+  byId("nodes-section").hidden = false;
+  showTransfers(status.transfers);
+}
+
+/**
+ * Withdraws everything that the last answer said about the state of the cluster.
+ * @type {(last: Overview | null, since: Date) => void}
+ */
+export function showAbsence(last, since) {
+  const advice = "This page keeps trying. After a restart, a node without --admin needs “lockstep page” again.";
+  showVerdict(
+    "unknown",
+    `${last ? `Node ${last.status.id}` : "The node"} does not answer`,
+    `Since ${timeText(since)}. ${advice}`,
+  );
+  redraw("figures", []);
+  showTransfers([]);
+  if (last)
+    redraw(
+      "nodes",
+      Object.keys(last.nodes).map((id) => nodeCard(last.status, Number(id), null)),
+    );
+}
+)asset"};
+
+}  // namespace lockstep::detail::page
