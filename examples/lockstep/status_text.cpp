@@ -26,6 +26,11 @@ milliseconds delay_of(const object& node) {
 
 std::string name_of(const object& node) { return "node " + text_of(node, "id"); }
 
+/// Empty if there is none, or if the node is of a release without ignore rules.
+std::string ignore_error_of(const object& status) {
+    return status.contains("ignore_error") ? text_of(status, "ignore_error") : std::string();
+}
+
 /// Returns a text such as "waits for a leader since 10:32".
 std::string waits_text(const object& node, wall_time now) {
     return "waits for " + reason_of(node, "waiting_for") + since(delay_of(node), now);
@@ -49,7 +54,7 @@ void add_own_problems(const cluster& all, wall_time now, std::vector<std::string
     add(number_of(counters, "unreadable_files"), "file cannot be read on", "files cannot be read on");
     add(number_of(counters, "unwritable_files"), "file cannot be written on", "files cannot be written on");
     add(number_of(counters, "held_files"), "file is missing on", "files are missing on");
-    if (!text_of(all.status, "ignore_error").empty()) problems.push_back(here + " cannot use .lockstepignore");
+    if (!ignore_error_of(all.status).empty()) problems.push_back(here + " cannot use .lockstepignore");
     if (!problems.empty()) return;
     if (all.is_joining(all.status)) problems.push_back(here + " receives its first copy");
     else if (all.lacks(all.status) != 0) problems.push_back(here + " " + lacks_text(all, all.status, now));
@@ -152,7 +157,7 @@ void add_paths(std::string& text, const object& status, std::string_view list, s
 }
 
 void add_ignore_notes(std::string& text, const object& status) {
-    if (const std::string error = text_of(status, "ignore_error"); !error.empty())
+    if (const std::string error = ignore_error_of(status); !error.empty())
         add_line(text, "ignore", ".lockstepignore: " + error);
     const auto directories = list_of(status, "left_over");
     for (std::size_t i = 0; i < std::min(directories.size(), paths_shown_max); ++i)
