@@ -164,6 +164,16 @@ public:
         }
         rt_.run_until_idle();
     }
+    /// Gives node `i` the result of the whole log at once, as a snapshot does. Its mirror has done no work yet.
+    void install(std::size_t i) {
+        site& s = (*this)[i];
+        const folder::tree before = s.committed;
+        for (; s.applied < log_.size(); ++s.applied)
+            folder::apply(s.committed, log_index(s.applied + 1), log_[s.applied]);
+        std::vector<entry_id> changed;
+        diff(before, s.committed, [&](entry_id id, const auto*, const auto*) { changed.push_back(id); });
+        s.sync->installed(changed, log_index(s.applied), s.committed.session(s.id)->last);
+    }
     /// Scans and applies the log on all nodes until they are idle.
     void settle() {
         for (int round = 0; round < 30; ++round) {

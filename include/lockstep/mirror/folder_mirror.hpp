@@ -125,14 +125,16 @@ public:
     /// Call when a snapshot at log index `index` has replaced the committed tree. `entries` are the changed files and
     /// directories. The snapshot includes this session's commands up to sequence number `decided_last`.
     void installed(const std::vector<entry_id>& entries, log_index index, std::uint64_t decided_last) {
-        committed_index_ = index;
+        // Each change may date from the first log entry that the snapshot skips. Barriers from there on must wait.
+        committed_index_ = std::min(committed_index_ + 1, index);
         tracker_.decided_in_snapshot(index, decided_last, committed_);
         for (entry_id id : entries) {
-            changed(id, index);
-            writer_.publications().add_unordered(id, index);
+            changed(id, committed_index_);
+            writer_.publications().add_unordered(id, committed_index_);
             reader_.scan_skipped(id);
         }
         collect();
+        committed_index_ = index;
         large_.resume();
         turns_.turn();
     }
