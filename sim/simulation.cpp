@@ -70,7 +70,7 @@ public:
         };
         directories_.on_allow = [this](node_id id, const std::string& path) { denials_named_ += names(id, path); };
         directories_.on_remove_control = [this](machine& m, const std::string& path) {
-            return may_wipe_state(m.disk(), path, history_);
+            return is_known_without_marker(m) && may_wipe_state(m.disk(), path, history_);
         };
         directories_.on_return = [this](node_id id) {
             const folder_program* p = program_of(id);
@@ -127,6 +127,12 @@ private:
                     promises_.passed(id, asked, disk, reaches_all() ? all_disks() : std::vector<const sim_disk*>{});
                 done(r.ok || (what_.tuned.disks_without_case != 0 && r.why == barrier_failure::unwritable));
             });
+    }
+    /// With a birth time in whole seconds, a node knows its directory by the device number, too. Each boot changes that
+    /// number if there are several file systems. A start without the marker is then rightly refused.
+    bool is_known_without_marker(machine& m) const {
+        const inode_ptr top = m.disk().find(root_path);
+        return m.id().value > what_.tuned.mounts || (top && top->birth_ns % 1'000'000'000 != 0);
     }
     /// Whether the run is free of faults that could make a node unreachable from the leader.
     bool reaches_all() const {
