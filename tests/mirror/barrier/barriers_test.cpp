@@ -390,3 +390,37 @@ TEST_CASE("a newcomer's own barrier waits for its first copy") {
     desk.report(node_id(1), desk.ask(node_id(3), 7, all, {}), all, {});
     CHECK(desk.verdicts(both, {}, {node_id(3)}).at(0).what == barrier_state::waits);
 }
+
+TEST_CASE("a leader says that a barrier waits once for each request, and when the reason changes") {
+    fake_host host;
+    barriers leads = host.make_barriers();
+    const auto answers_after_turns = [&] {
+        for (int turn = 0; turn < 3; ++turn) leads.turn();
+        return std::ranges::count_if(host.sent,
+                                     [](const auto& m) { return std::holds_alternative<barrier_answer>(m.second); });
+    };
+    leads.handle(node_id(2), barrier_query{7, log_index(5)});
+    const std::uint64_t number = std::get<synced_query>(host.sent.at(0).second).id;
+    CHECK(answers_after_turns() == 1);
+    leads.handle(node_id(3), synced_report{number, all, {}});
+    CHECK(answers_after_turns() == 2);
+    leads.handle(node_id(2), barrier_query{7, log_index(5)});
+    CHECK(answers_after_turns() == 3);
+}
+
+TEST_CASE("a node that stays without a leader says so when it is asked for its progress") {
+    fake_host host;
+    barriers answers = host.make_barriers();
+    const auto waits_after = [&](duration time) {
+        host.at += time;
+        answers.turn();
+        answers.handle(node_id(2), synced_query{7, {}});
+        return std::get<synced_report>(host.sent.back().second).unwritable;
+    };
+    host.leads = no_node;
+    CHECK(waits_after(1h).empty());
+    CHECK(waits_after(barriers::leaderless_max / 2).empty());
+    CHECK(waits_after(barriers::leaderless_max / 2) == "a leader");
+    host.leads = node_id(3);
+    CHECK(waits_after(1ms).empty());
+}

@@ -12,6 +12,7 @@
 #include <charconv>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -51,6 +52,7 @@ struct gathering {
     std::set<node_id> answered;
     std::map<node_id, std::string> unwritable;
     time_point expires;
+    std::optional<std::string> told{};  ///< the text of the last answer to the origin's latest request
 };
 
 /// The barriers that the leader works on. A waiting node repeats its request; after `silence_max` without a request, its
@@ -67,6 +69,7 @@ public:
         for (auto& [number, open] : open_)
             if (open.origin == origin && open.id == id && open.index == index) {
                 open.expires = expires;
+                open.told.reset();
                 return number;
             }
         if (open_.size() >= gatherings_max) open_.erase(open_.begin());
@@ -95,16 +98,20 @@ public:
         std::set<node_id> waited_for{};  ///< the nodes that are in sync, or that lack only unwritable paths
     };
 
-    /// The current answer for each open barrier, given the reachable nodes. Answers other than `waits` end their
-    /// barrier. A node in `joining` has no complete copy yet, and only its own barriers wait for it.
+    /// The answers to send, given the reachable nodes. A barrier gets one `waits` for each request, and another when its
+    /// text changes. Other answers end their barrier. A node in `joining` has no complete copy yet, and only its own
+    /// barriers wait for it.
     std::vector<verdict> verdicts(const std::set<node_id>& reachable, time_point now,
                                   const std::set<node_id>& joining = {}) {
         std::vector<verdict> out;
         for (auto at = open_.begin(); at != open_.end();) {
-            const gathering& open = at->second;
+            gathering& open = at->second;
             verdict said = verdict_on(open, reachable, joining);
             const bool final = said.what != barrier_state::waits;
-            out.push_back(std::move(said));
+            if (final || open.told != said.missing) {
+                open.told = said.missing;
+                out.push_back(std::move(said));
+            }
             if (final || open.expires <= now) at = open_.erase(at);
             else ++at;
         }

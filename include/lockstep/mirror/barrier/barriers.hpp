@@ -67,6 +67,8 @@ class barriers {
 public:
     /// How long a barrier for the reachable nodes waits for the nodes that it asks itself, beyond their round trip.
     static constexpr duration direct_answers_wait = std::chrono::seconds(1);
+    /// After this time without a leader, a node tells the others so. Ordinary elections are over sooner.
+    static constexpr duration leaderless_max = std::chrono::seconds(5);
 
     barriers(node_id self, duration retry, barriers_callbacks callbacks)
         : self_(self), retry_(retry), callbacks_(std::move(callbacks)) {}
@@ -131,6 +133,7 @@ public:
     /// Call this when time has passed, or when something changed that a barrier may wait for.
     void turn() {
         const time_point now = callbacks_.now();
+        leaderless_since_ = callbacks_.leader() == no_node ? std::min(leaderless_since_, now) : never;
         std::erase_if(waiting_reports_, [now](const auto& each) { return each.second.expires <= now; });
         for (auto& [key, waiting] : std::map(waiting_reports_))
             if (callbacks_.synced_index() >= waiting.index) report(key.first, key.second, waiting.index);
@@ -200,6 +203,7 @@ private:
     std::string obstacle() {
         std::string waits = callbacks_.waiting_for();
         if (!waits.empty() || !callbacks_.can_sync()) return waits;
+        if (leaderless_since_ <= callbacks_.now() - leaderless_max) return "a leader";
         const auto path = callbacks_.edits_left_out().first_unreadable();
         return path ? "read access to " + (path->empty() ? "its directory" : *path) : waits;
     }
@@ -413,6 +417,7 @@ private:
     open_map open_;
     std::map<report_key, waiting_report> waiting_reports_;
     std::uint64_t last_ = 0;
+    time_point leaderless_since_ = never;
 };
 
 }  // namespace lockstep
