@@ -19,6 +19,25 @@ TEST_CASE("a leader waits four more round trips for its quorum") {
     CHECK(b.raft.state_role() == role::follower);
 }
 
+TEST_CASE("a leader on a long link waits longer for its own disk") {
+    bench b;
+    b.lead_and_commit();
+    b.step(input::round_trip{1200ms});
+    b.propose("a");
+    REQUIRE(b.writing);
+    const auto answer_for = [&](duration time) {
+        for (duration passed{}; passed < time; passed += b.opts.heartbeat_interval) {
+            b.pass(b.opts.heartbeat_interval);
+            for (const auto& [m, h] : b.take<heartbeat>())
+                if (h.round != 0) b.from(m.to, m.term.value, heartbeat_reply{h.round});
+        }
+    };
+    answer_for(5600ms);
+    CHECK(b.raft.state_role() == role::leader);
+    answer_for(400ms);
+    CHECK(b.raft.state_role() == role::follower);
+}
+
 TEST_CASE("a leader with a grace outlasts a sudden delay") {
     options o;
     o.quorum_grace = 1s;

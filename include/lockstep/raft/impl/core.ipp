@@ -175,7 +175,8 @@ LOCKSTEP_DECL void core::on(const input::wake&) {
         // not notice that it lost its quorum.
         if (now_ < heartbeat_deadline_) return;
         heartbeat_deadline_ = now_ + options_.heartbeat_interval;
-        const bool disk_hangs = writes_.outstanding() && now_ - writes_.started() >= options_.election_timeout_max;
+        // On a long link an election costs more than a slow write does, so the disk gets as much time as the peers.
+        const bool disk_hangs = writes_.outstanding() && now_ - writes_.started() >= timeout_max(options_, round_trip_);
         const bool alone = !heard_by_quorum();
         sometimes(probe::leader_stopped_for_slow_disk, disk_hangs);
         sometimes(probe::leader_lost_its_quorum, alone);
