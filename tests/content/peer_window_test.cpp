@@ -52,7 +52,7 @@ struct modelled_link {
         return std::chrono::microseconds(static_cast<std::int64_t>(bytes * 1'000'000 / rate));
     }
     void want_another() {
-        chunk_ref ref{{}, static_cast<std::uint32_t>(random.between(16 << 10, 128 << 10))};
+        chunk_ref ref{{}, static_cast<std::uint32_t>(random.between(chunk_min, chunk_max))};
         ++chunks;
         std::memcpy(ref.hash.bytes.data(), &chunks, sizeof chunks);
         plan.reachable(peer);
@@ -77,6 +77,7 @@ struct modelled_link {
         return bytes;
     }
 
+    std::uint64_t chunk_min = 16 << 10, chunk_max = 128 << 10;
     pull_plan plan{};
     random_generator random{1};
     std::uint64_t chunks = 0;
@@ -99,6 +100,12 @@ TEST_CASE("fetching fills every link that holds up to 4 MiB, and keeps its queue
                 CHECK(later.percent_used >= 95);
                 CHECK(later.longest_queue / 1ms <= (2 * round_trip + 150ms + link.time_for(384 << 10)) / 1ms);
             }
+}
+
+TEST_CASE("the window grows also if all chunks have the largest size") {
+    modelled_link link{10 * mbit, 1200ms};
+    link.chunk_min = link.chunk_max = chunk_bytes_max;
+    CHECK(link.run(20s).percent_used >= 80);
 }
 
 TEST_CASE("the window follows a link that changes during a transfer") {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/time.hpp>
+#include <lockstep/content/chunk.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -15,7 +16,7 @@ namespace lockstep::content {
 /// that has become too small for the link leaves single queries, which measure the latency anew.
 class peer_window {
 public:
-    static constexpr std::uint64_t initial_bytes = 256 << 10;
+    static constexpr std::uint64_t initial_bytes = chunk_bytes_max;
     static constexpr std::uint64_t bytes_max = 8 << 20;
 
     /// What answered() needs to know of a query.
@@ -26,7 +27,8 @@ public:
     };
 
     std::uint64_t bytes() const noexcept { return bytes_; }
-    bool has_room() const noexcept { return requested_ == 0 || requested_ < bytes_; }
+    /// The initial window admits a second query also behind the largest chunk. A single query would measure no rate.
+    bool has_room() const noexcept { return requested_ <= bytes_; }
     /// The size for the next query. The first one is small, because it measures the latency.
     std::uint64_t query_bytes() const noexcept {
         return requested_ == 0 ? query_bytes_min : std::max(query_bytes_min, bytes_ / 4);
