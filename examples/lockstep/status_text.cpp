@@ -234,11 +234,15 @@ std::string node_lines(const cluster& all, wall_time now) {
            "\n";
 }
 
-void add_transfers(std::string& text, const object& status) {
-    for (const auto* one : list_of(status, "transfers"))
+/// `done` counts bytes on this node's disk, not those that other nodes have fetched. So only the details, whose format
+/// is fixed, give it for a file that is being sent.
+void add_transfers(std::string& text, const object& status, bool is_detail) {
+    for (const auto* one : list_of(status, "transfers")) {
+        const std::string what = text_of(*one, "what");
+        const std::string done = what == "sending" && !is_detail ? "" : text_of(*one, "done") + " of ";
         add_line(text, "transfer",
-                 text_of(*one, "path") + ": " + text_of(*one, "what") + ", " + text_of(*one, "done") + " of " +
-                     text_of(*one, "bytes") + " bytes");
+                 text_of(*one, "path") + ": " + what + ", " + done + text_of(*one, "bytes") + " bytes");
+    }
 }
 
 /// Returns one "key value" line per field. Scripts parse these lines, so their format must not change.
@@ -258,7 +262,7 @@ std::string details_of(const object& status) {
         add_line(text, "queue", std::string(item.key()) + " " + boost::json::serialize(item.value()));
     for (const auto& item : group_of(status, "counters"))
         add_line(text, "counter", std::string(item.key()) + " " + boost::json::serialize(item.value()));
-    add_transfers(text, status);
+    add_transfers(text, status, /*is_detail=*/true);
     for (const char* list : {"held", "skipped", "unwritable"}) add_paths(text, status, list, SIZE_MAX);
     return text;
 }
@@ -288,7 +292,8 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     add_paths(problems, status, "held", paths_shown_max);
     add_paths(problems, status, "unwritable", paths_shown_max);
     add_paths(problems, status, "skipped", paths_shown_max, /*with_held=*/false);
-    if (number_of(group_of(status, "queue_depths"), "large_edits") != 0) add_transfers(problems, status);
+    if (number_of(group_of(status, "queue_depths"), "large_edits") != 0)
+        add_transfers(problems, status, /*is_detail=*/false);
     if (!problems.empty()) text += "\n" + problems;
     return text + "\n" + node_lines(all, now);
 }

@@ -230,6 +230,8 @@ TEST_CASE("the status names a large file that is still being read") {
     status["transfers"] = boost::json::parse(R"([{"path":"image", "what":"reading", "done":1, "bytes":9}])");
     CHECK(sentence(status).starts_with("Not in sync: 1 edit made on node 1 is not replicated yet"));
     CHECK(count(text(status), "image: reading, 1 of 9 bytes") == 1);
+    status["transfers"] = boost::json::parse(R"([{"path":"image", "what":"sending", "done":9, "bytes":9}])");
+    CHECK(count(text(status), "image: sending, 9 bytes") == 1);
 }
 
 TEST_CASE("the status names learners and joining nodes, and says whether links are open") {
