@@ -135,6 +135,68 @@ void add_file_commands(CLI::App& app, command_line& line) {
             "before a path that begins with a dash");
 }
 
+/// Adds a command whose output may be JSON.
+CLI::App& add_listing(CLI::App& parent, const std::string& name, const std::string& help, command_line& line) {
+    CLI::App& command = add_request(parent, name, help, line);
+    command.add_flag("--json", line.json, "print one JSON object a line");
+    return command;
+}
+
+constexpr const char* some_path_help = "only this path and all below it (default: the whole directory)";
+
+void add_moment(CLI::App& command, command_line& line) {
+    add_text(command, "--at", line.history.at,
+             "an index, a local time such as 15:04 or '2030-01-02 15:04', 2030-01-02T15:04:05Z, or an age such as 10m");
+    command.get_option("--at")->type_name("WHEN");
+    command.footer("Exit status: 0 done; 1 an error, or no such path; 2 wrong usage;\n"
+                   "3 this node does not have that version.");
+}
+
+void add_history_commands(CLI::App& app, command_line& line) {
+    history_arguments& given = line.history;
+    CLI::App& log = add_listing(app, "log", "list the edits in the history, newest first", line);
+    add_operand(log, "PATH", some_path_help);
+    add_text(log, "-n", given.limit, "list at most this many edits");
+
+    CLI::App& show = add_listing(app, "show", "list the files as they are, or as they were", line);
+    add_operand(show, "PATH", some_path_help);
+    add_moment(show, line);
+
+    CLI::App& cat = add_request(app, "cat", "print a file as it is, or as it was", line);
+    add_operand(cat, "PATH", "the file");
+    add_moment(cat, line);
+    cat.add_flag("--follow", given.follows, "go on, and print what is appended to the file");
+
+    CLI::App& restore = add_listing(app, "restore", "undo the latest removals, or go back to a moment with --at", line);
+    add_operand(restore, "PATH", "a file, or a directory with all below it");
+    add_moment(restore, line);
+    add_text(restore, "--to", given.to, "write the files below this directory, and leave the replicated one as it is");
+    restore.add_flag("--delete", given.deletes, "with --at: also remove the files that are newer; ignored files stay");
+    restore.add_flag("--dry-run", given.is_dry, "list what would be restored and removed, and change nothing");
+
+    CLI::App& history = add_listing(app, "history", "show the range, gaps and size of the node's history", line);
+    add_listing(history, "trim", "apply the limits of the history now, and give the space back", line);
+    CLI::App& purge = add_listing(history, "purge", "destroy the former contents of a path on every node", line);
+    add_operand(purge, "PATH", "a file, or a directory with all below it");
+    purge.footer("There is no way back. Backups and free blocks of the disks may still hold a secret: change it.");
+
+    add_listing(app, "conflicts", "list the conflict copies", line);
+    CLI::App& resolve = add_listing(app, "resolve", "keep a conflict copy or its original, and remove the other", line);
+    add_operand(resolve, "COPY", "the conflict copy");
+    add_text(resolve, "--keep", given.keep, "copy or original; the other version stays in the history");
+}
+
+void add_watch(CLI::App& app, command_line& line) {
+    CLI::App& watch = add_listing(app, "watch", "print edits when they have arrived, or run a program for them", line);
+    add_operand(watch, "PATH", some_path_help);
+    add_operand(watch, "PROGRAM", "after --: a program and its arguments. It runs in the replicated directory");
+    add_text(watch, "--after", line.history.after, "begin after this index (default: now)");
+    add_text(watch, "--cursor", line.history.cursor, "keep the last handled index in this file, and begin after it");
+    watch.add_flag("--own", line.history.counts_own, "run the program also for the edits of this node");
+    watch.footer("The input of the program is each changed path, as ./PATH and a NUL byte.\n"
+                 "LOCKSTEP_INDEX is the newest index. A program that fails runs again.");
+}
+
 void add_changes(CLI::App& member, command_line& line) {
     const auto add_change = [&](const std::string& name, const std::string& help) -> CLI::App& {
         CLI::App& command = add_port_request(member, name, help, line);
@@ -187,7 +249,8 @@ struct divided {
     std::vector<std::string> words;  ///< the command and its options
     std::string command;
     std::vector<std::string> operands;
-    bool is_directory = false;  ///< the only operand is a DIR
+    std::optional<std::vector<std::string>> program;  ///< all words after --, if the command runs a PROGRAM
+    bool is_directory = false;                        ///< the only operand is a DIR
     /// The first unknown argument. It is reported before other errors, since a misspelt option often causes them.
     std::optional<std::string> unknown;
 };
@@ -200,7 +263,12 @@ divided divide(const CLI::App& app, const std::vector<std::string>& arguments) {
         const std::string& text = arguments[i];
         const bool has_next = i + 1 < arguments.size();
         const auto operands = command->get_options([](const CLI::Option* one) { return one->get_positional(); });
-        const bool takes_operand = line.operands.size() < operands.size();
+        const bool takes_program = command->get_option_no_throw("PROGRAM") != nullptr;
+        const bool takes_operand = line.operands.size() < operands.size() - (takes_program ? 1 : 0);
+        if (takes_program && text == "--") {
+            line.program.emplace(arguments.begin() + static_cast<std::ptrdiff_t>(i) + 1, arguments.end());
+            break;
+        }
         const auto named = command->get_subcommands([&](const CLI::App* one) { return one->get_name() == text; });
         if (!named.empty()) {
             command = named.front();
@@ -276,6 +344,8 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     add_directory(app, "-C", line, directory_help);
     add_run(app, line);
     add_file_commands(app, line);
+    add_history_commands(app, line);
+    add_watch(app, line);
     add_member_commands(app, line);
 
     if (!arguments.empty() && arguments.front() == "help") {  // "help barrier" means "barrier --help"
@@ -287,6 +357,7 @@ std::variant<command_line, int> read_command_line(std::vector<std::string> argum
     if (const auto ended = parse(app, parts.words)) return *ended;
     if (const auto ended = line.config ? parse_with_file(app, parts.words, line) : std::nullopt) return *ended;
     line.command = parts.command;
+    line.history.program = parts.program;
     std::ranges::copy(parts.operands, std::back_inserter(parts.is_directory ? line.directories : line.operands));
     return line;
 }

@@ -13,12 +13,20 @@ namespace program {
 
 constexpr int wrong_usage = 2;  ///< an exit status
 
+/// The options of the commands in history_commands.hpp.
+struct history_arguments {
+    std::optional<std::string> at, limit, to, after, cursor, keep;
+    std::optional<std::vector<std::string>> program;  ///< the words after --
+    bool follows = false, deletes = false, is_dry = false, counts_own = false;
+};
+
 struct command_line {
     std::string command;                   ///< such as "status" or "member remove"
     std::vector<std::string> operands;     ///< all but a DIR
     std::vector<std::string> directories;  ///< each DIR, -C and --dir
     std::optional<std::string> admin, timeout, replace, config;
     bool json = false, verbose = false, all = false, force = false;
+    history_arguments history;
     run_arguments run;  ///< without its `directory` and `admin`
     options_file file;  ///< of --config; its settings are in the members above
 };

@@ -1,6 +1,7 @@
 // lockstep: keeps a directory identical on every node of a cluster. Checks the values of a command, and runs it.
 #include "command_line.hpp"
 #include "commands.hpp"
+#include "history_commands.hpp"
 #include "option_names.hpp"
 #include "printable.hpp"
 #include "state_place.hpp"
@@ -118,6 +119,7 @@ int request_command(const command_line& line, const node_target& node) {
     if (command == "member demote") return change_command(line, node, what::demote);
     if (command == "secure") return request_change(line, node, {what::secure, lockstep::no_node});
     if (command == "transfer") return change_command(line, node, what::transfer);
+    if (const auto code = run_history_command(line, node)) return *code;
     if (command == "member") return misused("a command is required: add, replace, remove, promote or demote");
     return misused("a command is required, such as run, status or barrier (see lockstep --help)");
 }

@@ -56,14 +56,16 @@ inline std::string get_path(const boost::json::object& from, const std::string& 
     return text && text->is_string() ? std::string(text->get_string()) : std::string();
 }
 
+/// In the order of history::change::kind.
+inline constexpr const char* change_names[] = {"created", "changed", "attributes", "moved", "removed"};
+
 inline const char* name_of(folder::entry_type type) {
     return type == folder::entry_type::file ? "file" : type == folder::entry_type::directory ? "directory" : "symlink";
 }
 
 inline boost::json::object to_json_object(const history::change& change) {
-    static constexpr const char* kinds[] = {"created", "changed", "attributes", "moved", "removed"};
     boost::json::object out;
-    out["what"] = kinds[static_cast<std::size_t>(change.what)];
+    out["what"] = change_names[static_cast<std::size_t>(change.what)];
     put_path(out, "path", change.path);
     if (!change.old_path.empty()) put_path(out, "old_path", change.old_path);
     if (!change.conflict_of.empty()) put_path(out, "conflict_of", change.conflict_of);

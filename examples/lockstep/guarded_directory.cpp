@@ -1,0 +1,265 @@
+#include "guarded_directory.hpp"
+
+#include <lockstep/folder/path.hpp>
+#include <lockstep/os/file_error.hpp>
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <tuple>
+
+namespace program {
+namespace {
+
+using lockstep::errc;
+using lockstep::file_type;
+
+constexpr std::string_view staged_prefix = "restoring-";
+/// A staged file of this age is left over from a command that was killed.
+constexpr std::int64_t staged_age_max_ns = std::int64_t{3600} * 1'000'000'000;
+constexpr std::size_t hash_step_bytes = 1 << 20;
+constexpr std::size_t hole_bytes = 64 * 1024;
+
+std::string_view last_name(const std::string& path) { return lockstep::folder::split_last(path).second; }
+
+}  // namespace
+
+lockstep::result<> guarded_directory::open(const std::string& top) {
+    auto opened = files_.open_directory(top);
+    if (!opened) return opened.error();
+    top_ = std::move(*opened);
+    staged_name_ = std::string(staged_prefix) + std::to_string(::getpid()) + "-" + std::to_string(files_.clock_ns());
+    return {};
+}
+
+void guarded_directory::give_entries_to_owner_of(const std::string& path) {
+    struct ::stat found {};
+    if (::geteuid() == 0 && ::stat(path.c_str(), &found) == 0 && found.st_uid != 0)
+        owner_.emplace(found.st_uid, found.st_gid);
+}
+
+void guarded_directory::give_owner(const directory& parent, std::string_view name) const {
+    if (!owner_) return;
+    std::ignore = ::fchownat(parent.native_handle(), std::string(name).c_str(), owner_->first, owner_->second,
+                             AT_SYMLINK_NOFOLLOW);
+}
+
+lockstep::result<const guarded_directory::directory*> guarded_directory::parent_of(const std::string& path,
+                                                                                   use what_for) {
+    if (!top_) return make_error_code(errc::not_found);
+    const std::string above(lockstep::folder::split_last(path).first);
+    if (!parent_ || parent_->path != above) {
+        auto opened = files_.open_directory_at(*top_, above);
+        if (!opened) return opened.error();
+        parent_ = open_parent{above, std::move(*opened)};
+    }
+    const directory& parent = parent_->handle;
+    if (what_for == use::read || parent_->is_writable) return &parent;
+    if (::faccessat(parent.native_handle(), ".", W_OK | X_OK, AT_EACCESS) != 0 && errno == EACCES) {
+        const auto status = files_.status(parent);
+        if (status && files_.set_mode(parent, status->mode | 0700)) final_modes_.emplace(above, status->mode);
+    }
+    parent_->is_writable = true;
+    return &parent;
+}
+
+lockstep::result<guarded_directory::seen_entry> guarded_directory::look(const std::string& path) {
+    const auto parent = parent_of(path, use::read);
+    const auto status =
+        parent ? files_.status_at(**parent, last_name(path)) : lockstep::result<lockstep::file_status>(parent.error());
+    if (status) return seen_entry(*status);
+    const lockstep::error_code why = status.error();
+    if (why == errc::not_found || why == errc::not_a_directory || why == errc::symlink_in_path) return seen_entry();
+    return why;
+}
+
+bool guarded_directory::holds(const std::string& path, const lockstep::file_status& seen, const tree_item& item) {
+    if (item.is_directory()) return seen.type == file_type::directory;
+    const auto parent = parent_of(path, use::read);
+    if (!parent || seen.size != item.size) return false;
+    if (item.type == lockstep::folder::entry_type::symlink) {
+        const auto target = files_.read_symlink(**parent, last_name(path));
+        return target && lockstep::sha256(lockstep::as_bytes(*target)).to_string() == item.sha256;
+    }
+    if (seen.type != file_type::regular) return false;
+    const auto file = files_.open_file(**parent, last_name(path), lockstep::open_mode::read, 0);
+    if (!file) return false;
+    lockstep::sha256_hasher hash;
+    lockstep::byte_buffer piece(static_cast<std::size_t>(std::min<std::uint64_t>(seen.size, hash_step_bytes)));
+    for (std::uint64_t at = 0; at < seen.size; at += piece.size()) {
+        const auto count = files_.read_at(*file, at, piece);
+        if (!count) return false;
+        hash.update(lockstep::byte_view(piece).first(*count));
+    }
+    return hash.finish().to_string() == item.sha256;
+}
+
+lockstep::result<> guarded_directory::check_unchanged(const std::string& path, const lockstep::file_status& seen) {
+    const auto now = look(path);
+    if (!now) return now.error();
+    return *now == seen ? lockstep::result<>() : make_error_code(errc::busy);
+}
+
+lockstep::result<> guarded_directory::remove(const std::string& path, const lockstep::file_status& seen) {
+    const auto parent = parent_of(path, use::write);
+    if (!parent) return parent.error();
+    if (seen.type != file_type::directory) {
+        LOCKSTEP_TRY(check_unchanged(path, seen));
+        return files_.remove_file(**parent, last_name(path));
+    }
+    LOCKSTEP_TRY(files_.remove_directory(**parent, last_name(path)));
+    final_modes_.erase(path);
+    return {};
+}
+
+lockstep::result<> guarded_directory::rename(const std::string& from, const std::string& to, const seen_entry& seen) {
+    const auto parent = parent_of(to, use::write);
+    if (!parent) return parent.error();
+    if (seen) LOCKSTEP_TRY(check_unchanged(to, *seen));
+    return files_.rename(**parent, last_name(from), **parent, last_name(to),
+                         seen ? lockstep::rename_mode::replace : lockstep::rename_mode::no_replace);
+}
+
+lockstep::result<> guarded_directory::make_directory(const std::string& path, std::uint32_t mode) {
+    const auto parent = parent_of(path, use::write);
+    if (!parent) return parent.error();
+    LOCKSTEP_TRY(files_.make_directory(**parent, last_name(path), mode | 0700));
+    give_owner(**parent, last_name(path));
+    LOCKSTEP_TRY(files_.inherit_attributes(**parent, **parent, last_name(path)));
+    return (mode & 0700) == 0700 ? lockstep::result<>() : set_directory_mode(path, mode);
+}
+
+lockstep::result<> guarded_directory::set_directory_mode(const std::string& path, std::uint32_t mode) {
+    const auto parent = parent_of(path, use::read);
+    if (!parent) return parent.error();
+    const auto status = files_.status_at(**parent, last_name(path));
+    if (!status) return status.error();
+    const std::uint32_t whole = mode | (status->mode & 07000);
+    LOCKSTEP_TRY(files_.set_directory_mode_at(**parent, last_name(path), whole | 0700));
+    if ((mode & 0700) == 0700) final_modes_.erase(path);
+    else final_modes_[path] = whole;
+    return {};
+}
+
+/// The top of the file system that holds the directory `path`. A rename cannot leave it.
+lockstep::result<std::string> guarded_directory::volume_of(const std::string& path) {
+    std::string below = path;
+    std::optional<std::uint64_t> device;
+    for (std::string at = path;; at = std::string(lockstep::folder::split_last(at).first)) {
+        const auto opened = files_.open_directory_at(*top_, at);
+        if (!opened) return opened.error();
+        const auto status = files_.status(*opened);
+        if (!status) return status.error();
+        if (device && *device != status->device) return below;
+        if (at.empty() || status->mount == lockstep::mount_point::yes) return at;
+        device = status->device;
+        below = at;
+    }
+}
+
+lockstep::result<> guarded_directory::enter_volume(const std::string& volume) {
+    if (staging_ && staging_->volume == volume) return {};
+    leave_volume();
+    const auto opened = files_.open_directory_at(*top_, volume);
+    if (!opened) return opened.error();
+    const auto made = files_.make_directory(*opened, lockstep::folder::reserved_name, 0700);
+    if (made) give_owner(*opened, lockstep::folder::reserved_name);
+    auto control = files_.open_directory_at(*opened, lockstep::folder::reserved_name);
+    if (!control) return made || made.error() == errc::already_exists ? control.error() : made.error();
+    staging_ = staging{volume, std::move(*control), made.has_value()};
+    const auto items = files_.list(staging_->control);
+    if (!items) return items.error();
+    for (const lockstep::directory_item& item : *items) {
+        if (!item.name.starts_with(staged_prefix)) continue;
+        const auto status = files_.status_at(staging_->control, item.name);
+        if (status && files_.clock_ns() - status->ctime_ns > staged_age_max_ns)
+            std::ignore = files_.remove_file(staging_->control, item.name);
+    }
+    return {};
+}
+
+void guarded_directory::leave_volume() {
+    if (!staging_) return;
+    std::ignore = files_.remove_file(staging_->control, staged_name_);
+    if (const auto opened = files_.open_directory_at(*top_, staging_->volume); opened && staging_->was_made)
+        std::ignore = files_.remove_directory(*opened, lockstep::folder::reserved_name);
+    staging_.reset();
+}
+
+lockstep::result<> guarded_directory::stage(const std::string& path, const tree_item& item) {
+    LOCKSTEP_TRY(parent_of(path, use::write));
+    if (!parent_->volume) {
+        auto volume = volume_of(parent_->path);
+        if (!volume) return volume.error();
+        parent_->volume = std::move(*volume);
+    }
+    LOCKSTEP_TRY(enter_volume(*parent_->volume));
+    std::ignore = files_.remove_file(staging_->control, staged_name_);
+    staged_hash_.finish();
+    staged_item_ = item;
+    staged_bytes_ = 0;
+    staged_target_.clear();
+    staged_file_.reset();
+    if (item.type == lockstep::folder::entry_type::symlink) return {};
+    auto file = files_.open_file(staging_->control, staged_name_, lockstep::open_mode::create_new, 0600);
+    if (!file) return file.error();
+    staged_file_ = std::move(*file);
+    return {};
+}
+
+lockstep::result<> guarded_directory::append(std::string_view bytes) {
+    if (bytes.size() > staged_item_.size - staged_bytes_) return make_error_code(errc::corrupt);
+    staged_hash_.update(lockstep::as_bytes(bytes));
+    if (!staged_file_) staged_target_ += bytes;
+    while (!bytes.empty()) {
+        const auto block = lockstep::as_bytes(bytes.substr(0, hole_bytes - staged_bytes_ % hole_bytes));
+        const bool is_last = staged_bytes_ + block.size() == staged_item_.size;  // it gives the file its size
+        if (staged_file_ && (is_last || !lockstep::is_zero(block)))
+            LOCKSTEP_TRY(files_.write_at(*staged_file_, staged_bytes_, block));
+        staged_bytes_ += block.size();
+        bytes.remove_prefix(block.size());
+    }
+    return {};
+}
+
+lockstep::result<> guarded_directory::seal() {
+    if (staged_hash_.finish().to_string() != staged_item_.sha256) return make_error_code(errc::corrupt);
+    if (!staged_file_) {
+        LOCKSTEP_TRY(files_.make_symlink(staging_->control, staged_name_, staged_target_));
+        return files_.set_symlink_mtime(staging_->control, staged_name_, staged_item_.mtime_ns);
+    }
+    LOCKSTEP_TRY(files_.set_mode(*staged_file_, staged_item_.mode));
+    LOCKSTEP_TRY(files_.set_mtime(*staged_file_, staged_item_.mtime_ns));
+    staged_file_.reset();
+    return {};
+}
+
+lockstep::result<> guarded_directory::install(const std::string& path, const seen_entry& seen) {
+    const auto parent = parent_of(path, use::write);
+    if (!parent) return parent.error();
+    const directory& control = staging_->control;
+    if (seen) {
+        LOCKSTEP_TRY(files_.copy_attributes(**parent, last_name(path), control, staged_name_));
+        LOCKSTEP_TRY(check_unchanged(path, *seen));
+    } else {
+        give_owner(control, staged_name_);
+        LOCKSTEP_TRY(files_.inherit_attributes(**parent, control, staged_name_));
+    }
+    return files_.rename(control, staged_name_, **parent, last_name(path),
+                         seen ? lockstep::rename_mode::replace : lockstep::rename_mode::no_replace);
+}
+
+void guarded_directory::finish(const std::function<void(const std::string&, lockstep::error_code)>& failed) {
+    leave_volume();
+    for (auto at = final_modes_.rbegin(); at != final_modes_.rend(); ++at) {
+        const auto opened = files_.open_directory_at(*top_, at->first);
+        const auto set = opened ? files_.set_mode(*opened, at->second) : lockstep::result<>(opened.error());
+        if (!set) failed(at->first, set.error());
+    }
+    final_modes_.clear();
+    parent_.reset();
+}
+
+}  // namespace program

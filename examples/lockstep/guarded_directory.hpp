@@ -1,0 +1,91 @@
+// Edits the entries below one directory. It follows no link, and replaces or removes only what its caller has seen.
+#pragma once
+
+#include "history_client.hpp"
+
+#include <lockstep/os/posix_file_system.hpp>
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace program {
+
+/// Paths are relative to the top. Read-only directories are writable until finish().
+class guarded_directory {
+public:
+    using seen_entry = std::optional<lockstep::file_status>;  ///< nothing if the path is free
+
+    /// Until this has succeeded, look() finds nothing, and nothing else may be called.
+    lockstep::result<> open(const std::string& top);
+    /// If root runs the program, new entries go to the owner of `path`.
+    void give_entries_to_owner_of(const std::string& path);
+
+    /// A path below a file or a link is free.
+    lockstep::result<seen_entry> look(const std::string& path);
+    /// Whether the entry has the type and content of `item`. Reads all of a file.
+    bool holds(const std::string& path, const lockstep::file_status& seen, const tree_item& item);
+
+    /// These fail with errc::busy if a file or link is no longer as it was `seen`.
+    lockstep::result<> remove(const std::string& path, const lockstep::file_status& seen);
+    /// Both paths are in the same directory.
+    lockstep::result<> rename(const std::string& from, const std::string& to, const seen_entry& seen);
+
+    lockstep::result<> make_directory(const std::string& path, std::uint32_t mode);
+    lockstep::result<> set_directory_mode(const std::string& path, std::uint32_t mode);
+
+    /// A file or link is built in the `.lockstep` of its file system, one at a time: stage(), append(), seal(), and
+    /// install(). It may be abandoned at any step.
+    lockstep::result<> stage(const std::string& path, const tree_item& item);
+    lockstep::result<> append(std::string_view bytes);
+    /// Fails with errc::corrupt if the bytes are not those of the item.
+    lockstep::result<> seal();
+    lockstep::result<> install(const std::string& path, const seen_entry& seen);
+
+    /// Sets the final modes of directories, and removes what is staged. Calls `failed` for each error.
+    void finish(const std::function<void(const std::string& path, lockstep::error_code)>& failed);
+
+private:
+    using directory = lockstep::os::posix_file_system::directory;
+    enum class use : std::uint8_t { read, write };
+
+    /// The handle is valid until the next call.
+    lockstep::result<const directory*> parent_of(const std::string& path, use what_for);
+    lockstep::result<> check_unchanged(const std::string& path, const lockstep::file_status& seen);
+    lockstep::result<std::string> volume_of(const std::string& path);
+    lockstep::result<> enter_volume(const std::string& volume);
+    void leave_volume();
+    void give_owner(const directory& parent, std::string_view name) const;
+
+    lockstep::os::posix_file_system files_;
+    std::optional<directory> top_;
+    std::optional<std::pair<::uid_t, ::gid_t>> owner_;
+    std::map<std::string, std::uint32_t> final_modes_;  ///< of directories
+
+    struct open_parent {
+        std::string path;
+        directory handle;
+        bool is_writable = false;
+        std::optional<std::string> volume{};
+    };
+    std::optional<open_parent> parent_;
+
+    struct staging {
+        std::string volume;
+        directory control;
+        bool was_made = false;
+    };
+    std::optional<staging> staging_;
+    std::string staged_name_;
+    tree_item staged_item_;
+    std::optional<lockstep::os::posix_file_system::file> staged_file_;
+    std::string staged_target_;  ///< of a link
+    std::uint64_t staged_bytes_ = 0;
+    lockstep::sha256_hasher staged_hash_;
+};
+
+}  // namespace program

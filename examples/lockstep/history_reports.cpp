@@ -1,0 +1,113 @@
+// The commands log, show, cat, conflicts and history.
+#include "history_client.hpp"
+#include "history_commands.hpp"
+#include "json_fields.hpp"
+#include "when.hpp"
+
+#include <lockstep/http/history_json.hpp>
+
+#include <sys/stat.h>
+
+#include <cstdio>
+
+namespace program {
+namespace {
+
+int status_of_answer(const answer& got) { return got.problem.empty() && got.status == 200 ? 0 : complain_of(got); }
+
+/// Such as "drwxr-x---".
+std::string mode_text(const tree_item& item) {
+    if (item.type == lockstep::folder::entry_type::symlink) return "lrwxrwxrwx";
+    std::string text = item.is_directory() ? "drwxrwxrwx" : "-rwxrwxrwx";
+    for (std::size_t bit = 0; bit < 9; ++bit)
+        if ((item.mode >> bit & 1) == 0) text[9 - bit] = '-';
+    return text;
+}
+
+bool exists_now(node_connection& node, const std::string& path) {
+    struct ::stat ignored {};
+    return ::lstat((node.node().directory + "/" + path).c_str(), &ignored) == 0 ||
+           node.head(with_query("/tree", {{"path", path}})).status != 404;
+}
+
+}  // namespace
+
+int print_log(node_connection& node, const history_request& asked) {
+    bool has_changes = false;
+    const answer got = read_listing(node, with_query("/log", {{"path", asked.path}, {"limit", asked.limit}}),
+                                    [&](std::string_view text, const boost::json::object& line) {
+                                        has_changes = has_changes || !list_of(line, "changes").empty();
+                                        if (asked.json) print_line(text);
+                                        else std::fputs(record_text(record_of(line)).c_str(), stdout);
+                                    });
+    if (const int code = status_of_answer(got)) return code;
+    if (has_changes || !asked.limit.empty() || exists_now(node, asked.path)) return 0;
+    return complain(asked.path + " is not in the history of this node");
+}
+
+int print_tree(node_connection& node, const history_request& asked) {
+    const auto print = [&](std::string_view text, const boost::json::object& line) {
+        if (asked.json) return print_line(text);
+        const tree_item item = item_of(line);
+        const bool is_directory = item.is_directory();
+        std::printf("%s %14s  %19s  %s%s\n", mode_text(item).c_str(), is_directory ? "" : grouped(item.size).c_str(),
+                    is_directory ? "" : local_time_text(item.mtime_ns / 1'000'000).c_str(),
+                    printable(lockstep::detail::get_path(line, "path")).c_str(), is_directory ? "/" : "");
+    };
+    return status_of_answer(read_listing(node, with_query("/tree", {{"path", asked.path}, {"at", asked.at}}), print));
+}
+
+int print_file(node_connection& node, const history_request& asked) {
+    const auto print = [](std::string_view piece) { std::fwrite(piece.data(), 1, piece.size(), stdout); };
+    return status_of_answer(read_content(node, asked.path, asked.at, print));
+}
+
+int print_conflicts(node_connection& node, const history_request& asked) {
+    using lockstep::detail::get_path;
+    return status_of_answer(
+        read_listing(node, "/conflicts", [&](std::string_view text, const boost::json::object& line) {
+            if (asked.json) return print_line(text);
+            print_line(printable(get_path(line, "path")) + "  (an edit of " + printable(get_path(line, "original")) +
+                       " on node " + text_of(line, "node") + ", index " + text_of(line, "index") + ")");
+        }));
+}
+
+int print_history(node_connection& node, const history_request& asked) {
+    const answer got = node.get("/history");
+    if (const int code = status_of_answer(got)) return code;
+    if (asked.json) {
+        print_line(got.text);
+        return 0;
+    }
+    print_line("from  index " + text_of(got.body, "oldest") + ", " + local_time_text(text_of(got.body, "oldest_time")));
+    print_line("to    index " + text_of(got.body, "newest"));
+    for (const boost::json::object* gap : list_of(got.body, "gaps"))
+        print_line("gap   between the indexes " + text_of(*gap, "from") + " and " + text_of(*gap, "to"));
+    print_line("size  " + size_text(number_of(got.body, "bytes")));
+    return 0;
+}
+
+int trim_history(node_connection& node, const history_request& asked) {
+    if (const int code = status_of_answer(node.post("/history/trim"))) return code;
+    return print_history(node, asked);
+}
+
+int purge_history(node_connection& node, const history_request& asked) {
+    if (asked.path.empty()) return complain("PATH is the whole directory: name a path in it", wrong_usage);
+    // The secret may have been removed a moment ago. It must be a former content before the purge.
+    if (const std::string missing = pass_barrier(node); !missing.empty())
+        return complain(missing + ". Nothing was purged");
+    const answer got = node.post(with_query("/history/purge", {{"path", asked.path}}), std::chrono::hours(1));
+    if (!got.problem.empty() || !got.body.contains("ok")) return complain_of(got);
+    if (asked.json) print_line(got.text);
+    else if (got.status == 200) print_line("purged the former contents of " + printable(asked.path));
+    if (has(got.body, "not_waited_for", boost::json::kind::array))
+        for (const boost::json::value& id : got.body.at("not_waited_for").get_array())
+            complain("node " + boost::json::serialize(id) + " is unreachable; it purges when it is back");
+    if (has(got.body, "holders", boost::json::kind::array))
+        for (const boost::json::value& path : got.body.at("holders").get_array())
+            if (path.is_string()) complain(std::string(path.get_string()) + " still has such a content");
+    return got.status == 200 ? 0 : complain("the purge goes on, and waits for " + text_of(got.body, "waiting_for"));
+}
+
+}  // namespace program

@@ -1,0 +1,58 @@
+#include "removal_run.hpp"
+
+#include "history_client.hpp"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+namespace program {
+namespace {
+
+/// A path whose entry was only replaced by another is not removed.
+std::vector<std::string> removals_in(const lockstep::history::record& record, const std::string& top) {
+    constexpr auto removal = lockstep::history::change::kind::removed;
+    std::set<std::string_view> taken;
+    for (const lockstep::history::change& change : record.changes)
+        if (change.what != removal) taken.insert(change.path);
+    std::vector<std::string> paths;
+    for (const lockstep::history::change& change : record.changes)
+        if (change.what == removal && is_within(change.path, top) && !taken.contains(change.path))
+            paths.push_back(change.path);
+    return paths;
+}
+
+}  // namespace
+
+void removal_run::add(const lockstep::history::record& record) {
+    if (first_ && first_->time_ms - record.time_ms > pause_max_ms) is_complete_ = true;
+    if (is_complete_) return;
+    const std::vector<std::string> paths = removals_in(record, path_);
+    if (record.gap_from) {
+        has_passed_gap_ = true;
+        // A node's own edits are in no gap.
+        is_in_gap_ = !paths.empty() && (!first_ || first_->node != self_);
+        is_complete_ = first_ || is_in_gap_;
+        return;
+    }
+    for (const lockstep::history::change& change : record.changes) note_edit(change, record.index.value);
+    if (paths.empty() || (first_ && first_->node != record.node)) return;
+    first_ = lockstep::history::record{record.index, record.time_ms, record.node};
+    for (const std::string& path : paths) edited_at_.emplace(path, 0);
+}
+
+void removal_run::note_edit(const lockstep::history::change& change, std::uint64_t index) {
+    if (change.what == lockstep::history::change::kind::removed) return;
+    const auto note = [index](const std::string&, std::uint64_t& edited) { edited = std::max(edited, index); };
+    if (const auto found = edited_at_.find(change.path); found != edited_at_.end()) note(found->first, found->second);
+    if (change.what == lockstep::history::change::kind::moved) for_each_below(edited_at_, change.path, note);
+}
+
+std::map<std::string, std::uint64_t> removal_run::removed() const {
+    std::map<std::string, std::uint64_t> paths = edited_at_;
+    if (!first_) return paths;
+    for (auto& [path, index] : paths) index = std::max(index, first_->index.value - 1);
+    return paths;
+}
+
+}  // namespace program

@@ -1,0 +1,42 @@
+// Finds the latest run of removals in records: those of one node, with no long pause between them.
+#pragma once
+
+#include <lockstep/history/record.hpp>
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace program {
+
+class removal_run {
+public:
+    static constexpr std::int64_t pause_max_ms = 10'000;
+
+    /// Counts the removals at or below `path`. `self` is the node whose records these are.
+    removal_run(std::string path, lockstep::node_id self) : path_(std::move(path)), self_(self) {}
+
+    /// Takes the records of the path, newest first, until is_complete().
+    void add(const lockstep::history::record& record);
+    bool is_complete() const { return is_complete_; }
+
+    /// Each removed path, and an index at which it was as at its removal. Most paths share one index.
+    std::map<std::string, std::uint64_t> removed() const;
+    /// Whether a gap hides the run, or may hide its beginning.
+    bool is_in_gap() const { return is_in_gap_ || (has_passed_gap_ && edited_at_.empty()); }
+
+private:
+    void note_edit(const lockstep::history::change& change, std::uint64_t index);
+
+    std::string path_;
+    lockstep::node_id self_;
+    /// For each removed path, the index of the last edit before its removal; 0 if none was seen.
+    std::map<std::string, std::uint64_t> edited_at_;
+    std::optional<lockstep::history::record> first_;  ///< the oldest removal so far, without its changes
+    bool is_complete_ = false;
+    bool is_in_gap_ = false;
+    bool has_passed_gap_ = false;
+};
+
+}  // namespace program

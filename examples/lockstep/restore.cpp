@@ -1,0 +1,134 @@
+// The commands restore and resolve. They make ordinary edits, between two barriers.
+#include "figures.hpp"
+#include "history_commands.hpp"
+#include "printable.hpp"
+#include "restorer.hpp"
+
+#include <lockstep/http/history_json.hpp>
+
+#include <filesystem>
+
+namespace program {
+namespace {
+
+int open_replicated(const local_node& place, guarded_directory& disk) {
+    if (const auto opened = disk.open(place.directory); !opened)
+        return complain(place.directory + ": " + opened.error().message());
+    disk.give_entries_to_owner_of(place.state);
+    return 0;
+}
+
+int open_copy(const history_request& asked, guarded_directory& disk) {
+    std::error_code error;
+    if (!asked.is_dry) std::filesystem::create_directories(asked.to, error);
+    if (error) return complain("--to " + asked.to + ": " + error.message());
+    const auto opened = disk.open(asked.to);
+    if (opened || (asked.is_dry && opened.error() == lockstep::errc::not_found)) return 0;
+    return complain("--to " + asked.to + ": " + opened.error().message());
+}
+
+/// The command that brings `path` back to `index`, for the user's current directory.
+std::string undo_command(const local_node& place, const std::string& path, std::uint64_t index) {
+    const std::filesystem::path whole = path.empty() ? place.directory : place.directory + "/" + path;
+    std::error_code ignored;
+    const bool is_here = std::filesystem::equivalent(".", place.here, ignored);
+    std::string operand = whole.lexically_relative(is_here ? place.here : place.directory).string();
+    if (operand.starts_with('-')) operand.insert(0, "./");
+    return printable("lockstep " + (is_here ? "" : "-C " + shell_word(place.directory) + " ") + "restore " +
+                     shell_word(operand) + " --at " + std::to_string(index) + " --delete");
+}
+
+void print_tally(const local_node& place, const history_request& asked, const restorer::tally& made,
+                 std::uint64_t undo_index) {
+    const bool has_undo = !asked.is_dry && asked.to.empty();
+    if (asked.json) {
+        boost::json::object line{{"restored", made.restored}, {"removed", made.removed}};
+        if (has_undo) line["undo_index"] = undo_index;
+        return print_line(boost::json::serialize(line));
+    }
+    std::string text = (asked.is_dry ? "would restore " : "restored ") + counted(made.restored, "path", "paths");
+    if (made.removed != 0) text += (asked.is_dry ? ", and remove " : ", and removed ") + grouped(made.removed);
+    if (made.present != 0) text += "; left " + counted(made.present, "file that exists", "files that exist") + " again";
+    print_line(text);
+    if (has_undo && made.restored + made.removed != 0)
+        print_line("to undo: " + undo_command(place, asked.path, undo_index));
+}
+
+/// Returns the exit status of edits that are on this disk.
+int replicate_edits(node_connection& node) {
+    std::fflush(stdout);
+    const std::string missing = pass_barrier(node);
+    return missing.empty() ? 0 : complain(missing + ". The other nodes get the edits later");
+}
+
+}  // namespace
+
+int restore_paths(node_connection& node, const history_request& asked) {
+    const bool edits = asked.to.empty() && !asked.is_dry;
+    if (edits) {
+        if (const std::string missing = pass_barrier(node); !missing.empty())
+            return complain(missing + ". Nothing was restored; --to DIR needs no other node");
+    } else if (asked.at.empty() || asked.is_dry) {
+        node.post("/barrier?timeout_ms=3000");  // for the edits of a moment ago; these commands work without it
+    }
+    restore_plan plan;
+    if (const int code = plan_restore(node, asked, plan)) return code;
+    past_listing now = asked.to.empty() ? list_tree(node, asked.path, "") : past_listing();
+    if (asked.to.empty() && (!now.is_known() || (!plan.existed && now.items.empty()))) return complain_of(now.got);
+    guarded_directory disk;
+    if (const int code = asked.to.empty() ? open_replicated(node.node(), disk) : open_copy(asked, disk)) return code;
+
+    restorer work(node, asked, disk, std::move(now.items));
+    work.restore(plan);
+    const restorer::tally made = work.finish();
+    print_tally(node.node(), asked, made, now.index);
+    if (plan.lacks_beginning)
+        complain("these removals may have begun in a gap of this node's history: ask another node");
+    if ((edits && replicate_edits(node) != 0) || made.failed != 0) return 1;
+    return made.gone != 0 || plan.lacks_beginning ? version_gone : 0;
+}
+
+int resolve_conflict(node_connection& node, const history_request& asked) {
+    using lockstep::detail::get_path;
+    const std::string& copy = asked.path;
+    if (const std::string missing = pass_barrier(node); !missing.empty())
+        return complain(missing + ". Nothing was changed");
+    std::string original;
+    const answer got = read_listing(node, with_query("/conflicts", {{"path", copy}}),
+                                    [&](std::string_view, const boost::json::object& line) {
+                                        if (get_path(line, "path") == copy) original = get_path(line, "original");
+                                    });
+    if (!got.problem.empty() || got.status != 200) return complain_of(got);
+    if (original.empty()) return complain(shown_path(copy) + " is no conflict copy: `lockstep conflicts` lists them");
+    const std::string &winner = asked.keeps_copy ? copy : original, &loser = asked.keeps_copy ? original : copy;
+    past_listing lost = list_tree(node, loser, "");
+    if (!lost.is_known()) return complain_of(lost.got);
+    guarded_directory disk;
+    if (const int code = open_replicated(node.node(), disk)) return code;
+    const auto kept = disk.look(winner), dropped = disk.look(loser);
+    if (!kept || !dropped) return complain(copy + ": " + (kept ? dropped.error() : kept.error()).message());
+    if (!*kept) return complain(winner + " does not exist, so it cannot be kept");
+
+    history_request quiet;
+    restorer work(node, quiet, disk, std::move(lost.items));
+    const auto is_directory = [](const auto& seen) { return seen && seen->type == lockstep::file_type::directory; };
+    bool is_done = false;
+    if (asked.keeps_copy && *dropped && !is_directory(*kept) && !is_directory(*dropped))
+        is_done = work.is_in_history(loser, **dropped) && work.check(loser, disk.rename(copy, original, *dropped));
+    else is_done = work.remove_all(loser) && (!asked.keeps_copy || work.check(loser, disk.rename(copy, original, {})));
+    if (work.finish().failed != 0 || !is_done) return 1;
+
+    if (asked.json) {
+        boost::json::object line{{"kept", asked.keeps_copy ? "copy" : "original"}, {"undo_index", lost.index}};
+        lockstep::detail::put_path(line, "path", original);
+        print_line(boost::json::serialize(line));
+    } else {
+        print_line((asked.keeps_copy ? "the copy is now " : "kept ") + printable(original));
+        if (*dropped)
+            print_line("the history has the other version: " + printable(loser) + " at index " +
+                       std::to_string(lost.index));
+    }
+    return replicate_edits(node);
+}
+
+}  // namespace program

@@ -1,0 +1,55 @@
+// Brings a directory to a state of the history. It overwrites and removes only what the cluster has, since only that is
+// in the history afterwards.
+#pragma once
+
+#include "guarded_directory.hpp"
+#include "restore_plan.hpp"
+
+#include <cstdint>
+#include <string>
+
+namespace program {
+
+/// Names each path that it cannot restore or remove on standard error, and goes on.
+class restorer {
+public:
+    struct tally {
+        std::uint64_t restored = 0, removed = 0;
+        std::uint64_t present = 0;  ///< removed paths that exist again, and stay
+        std::uint64_t gone = 0, failed = 0;
+    };
+
+    /// `current` is what the cluster has at or below the path. Until finish(), the usual signals only stop the work.
+    restorer(node_connection& node, const history_request& asked, guarded_directory& disk, tree_items current);
+
+    void restore(const restore_plan& plan);
+    /// Removes the current paths at and below `top`. Returns whether all are gone.
+    bool remove_all(const std::string& top);
+    /// Whether the entry may be overwritten or removed. Complains if not.
+    bool is_in_history(const std::string& path, const lockstep::file_status& seen);
+    /// Counts and names an error. Returns whether there was none.
+    bool check(const std::string& path, const lockstep::result<>& outcome);
+    tally finish();
+
+private:
+    using seen_entry = guarded_directory::seen_entry;
+
+    bool place(const std::string& path, const wanted_item& wanted);
+    bool leave_in_place(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
+    bool replace(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
+    bool create(const std::string& path, const wanted_item& wanted, seen_entry seen);
+    bool fetch(const std::string& path, const wanted_item& wanted);
+    bool remove(const std::string& path);
+    bool fail(const std::string& path, const std::string& why);
+    bool done(const char* action, const std::string& path, std::uint64_t& count) const;
+    bool is_stopped() const;
+
+    node_connection& node_;
+    const history_request& asked_;
+    guarded_directory& disk_;
+    tree_items current_;
+    tally tally_;
+    bool is_hopeless_ = false;  ///< the node is gone, or the disk is full
+};
+
+}  // namespace program

@@ -1,0 +1,122 @@
+// The command `watch`: prints the changes that arrive, or runs a program for them.
+#include "event_feed.hpp"
+#include "history_commands.hpp"
+#include "watched_program.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <set>
+
+namespace program {
+namespace {
+
+class change_watch {
+public:
+    change_watch(const local_node& place, const history_request& asked)
+        : place_(place), asked_(asked), feed_(place, asked.path) {}
+
+    int begin() {
+        const auto resumed = asked_.cursor.empty() ? std::string() : read_cursor(asked_.cursor);
+        if (!resumed) return 1;
+        if (const int code = feed_.begin(resumed->empty() ? asked_.after : *resumed)) return code;
+        saved_ = feed_.position();
+        return 0;
+    }
+
+    int print() {
+        while (feed_.failure() == 0) {
+            for (const event_feed::event& one : feed_.next(node_connection::silence_max)) {
+                if (asked_.json) print_line(one.text);
+                else std::fputs(record_text(one.record).c_str(), stdout);
+            }
+            if (std::fflush(stdout) != 0 || !save(feed_.position())) return 1;
+        }
+        return feed_.failure();
+    }
+
+    int run(const std::string& file, lockstep::node_id self) {
+        while (feed_.failure() == 0) {
+            const auto patience = paths_.empty() ? node_connection::silence_max : time_until_run();
+            if (paths_.size() >= paths_max) wait_for(patience);
+            else if (!collect(patience, self)) return 1;
+            if (!paths_.empty() && time_until_run().count() == 0 && !run_once(file)) return 1;
+        }
+        return feed_.failure();
+    }
+
+private:
+    using clock = std::chrono::steady_clock;
+    static constexpr std::chrono::milliseconds quiet_time{200}, delay_max{5000};
+    static constexpr std::chrono::milliseconds back_off_min{500}, back_off_max{60'000};
+    /// With this many paths, further events stay in the history until the program has run.
+    static constexpr std::size_t paths_max = 100'000;
+
+    std::chrono::milliseconds time_until_run() const {
+        const auto due = std::max(std::min(last_change_ + quiet_time, first_change_ + delay_max), retry_at_);
+        return std::max(std::chrono::ceil<std::chrono::milliseconds>(due - clock::now()), {});
+    }
+
+    bool collect(std::chrono::milliseconds patience, lockstep::node_id self) {
+        const auto events = feed_.next(patience);
+        for (const event_feed::event& one : events)
+            if (one.record.node != self || asked_.counts_own) add(one.record);
+        // A cursor that stood still would become older than the history.
+        return !paths_.empty() || !events.empty() || save(feed_.position());
+    }
+
+    void add(const lockstep::history::record& record) {
+        last_change_ = clock::now();
+        if (paths_.empty()) first_change_ = last_change_;
+        index_ = record.index.value;
+        if (record.gap_from) paths_.insert(asked_.path);
+        for (const lockstep::history::change& change : record.changes) {
+            paths_.insert(change.path);
+            if (!change.old_path.empty()) paths_.insert(change.old_path);
+        }
+    }
+
+    bool run_once(const std::string& file) {
+        const std::string failure = run_program(file, asked_.program, place_.directory, paths_, index_);
+        if (failure.empty()) {
+            paths_.clear();
+            back_off_ = back_off_min;
+            return save(index_);
+        }
+        complain(asked_.program.front() + " " + failure + "; it runs again in " +
+                 (back_off_ < std::chrono::seconds(1) ? "a moment" : std::to_string(back_off_.count() / 1000) + " s"));
+        retry_at_ = clock::now() + back_off_;
+        back_off_ = std::min(back_off_ * 2, back_off_max);
+        return true;
+    }
+
+    bool save(std::uint64_t index) {
+        if (asked_.cursor.empty() || index <= saved_) return true;
+        saved_ = index;
+        const auto written = write_cursor(asked_.cursor, index);
+        if (!written) complain("--cursor " + asked_.cursor + ": " + written.error().message());
+        return written.has_value();
+    }
+
+    const local_node& place_;
+    const history_request& asked_;
+    event_feed feed_;
+    std::uint64_t saved_ = 0;
+    std::set<std::string> paths_;  ///< for the next run
+    std::uint64_t index_ = 0;      ///< of the newest of them
+    clock::time_point first_change_, last_change_, retry_at_;
+    std::chrono::milliseconds back_off_ = back_off_min;
+};
+
+}  // namespace
+
+int watch_changes(node_connection& node, const history_request& asked) {
+    change_watch watch(node.node(), asked);
+    if (const int code = watch.begin()) return code;
+    if (asked.program.empty()) return watch.print();
+    const auto file = find_program(asked.program.front(), node.node().here);
+    if (!file) return complain(asked.program.front() + ": no such program");
+    const auto self = own_id(node);
+    return self ? watch.run(*file, *self) : 1;
+}
+
+}  // namespace program
