@@ -177,6 +177,12 @@ TEST_CASE("a byte order mark is dropped, and UTF-16 behind one is decoded") {
     CHECK(decode_ignore_file("latin\xE9").text == "latin\xE9");
 }
 
+TEST_CASE("lines that end with CR alone are refused") {
+    CHECK_FALSE(decode_ignore_file("*.o\rbuild/\r").error.empty());
+    CHECK(decode_ignore_file("Icon\r\r").error.empty());
+    CHECK(decode_ignore_file("Icon[\r]\n").error.empty());
+}
+
 TEST_CASE("a file of mixed or damaged encodings is refused, with its line") {
     for (const std::string& bytes : {"a\n*\0.\0o\0"s, "\xFF\xFEx\0\n\0*.o\n"s, "\xFF\xFEx\0\n\0*.oo\n"s,
                                      "\xFF\xFEx\0\n\0\x3D\xD8y\0"s, "\xFF\xFEx\0\n\0\0\0"s}) {

@@ -185,6 +185,13 @@ TEST_CASE("a removed directory stays where it holds ignored files, until they ar
     CHECK(left_over(w, 2).empty());
 }
 
+TEST_CASE("a new directory with ignored files is not left over while it waits for its commit") {
+    project w;
+    w.write(2, "app/new/main.o", "object");
+    w.look(2);
+    CHECK(left_over(w, 2).empty());
+}
+
 TEST_CASE("a left-over directory makes way for a committed entry, and its files stay ignored") {
     project w;
     const bool by_file = GENERATE(true, false);

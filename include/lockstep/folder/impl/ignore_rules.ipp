@@ -67,6 +67,10 @@ LOCKSTEP_DECL decoded_rules decode_ignore_file(std::string_view bytes) {
         text = bytes.substr(bytes.starts_with("\xEF\xBB\xBF") ? 3 : 0);
     }
     if (const auto nul = text.find('\0'); nul != text.npos) return refuse(nul, "has a NUL byte");
+    // git would read all rules of such a file as one.
+    const bool has_inner_cr = text.find('\r') < text.find_last_not_of('\r');
+    if (has_inner_cr && text.find('\n') == text.npos)
+        return {.error = "its lines end with CR. Save it with LF or CRLF"};
     return {.text = std::move(text)};
 }
 

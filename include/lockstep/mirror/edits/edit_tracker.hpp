@@ -200,7 +200,7 @@ public:
     /// Call when a scan of a directory found every name that the local tree has in that directory.
     LOCKSTEP_DECL void found_complete(const complete_listing& found);
 
-    /// Directories that the committed tree lacks, and in which a scan found ignored names.
+    /// Directories that the cluster has removed, and in which a scan found ignored names.
     const std::set<entry_id>& with_ignored() const noexcept { return with_ignored_; }
     /// Adds a directory to with_ignored(), or takes it out. Its removal and those above it are then planned again.
     LOCKSTEP_DECL void set_holds_ignored(entry_id directory, bool holds);

@@ -367,7 +367,7 @@ private:
             request_scan(sync::whole_directory(), oldest);
         for (const auto& [path, holds] : result.holds_ignored)
             if (const auto id = tracker_.local().resolve(path))
-                tracker_.set_holds_ignored(*id, holds && !committed_.find(*id));
+                tracker_.set_holds_ignored(*id, holds && !committed_.find(*id) && !tracker_.is_busy(*id));
         for (const std::string& path : result.moved_to_ignored) {
             watcher_.remove(path);
             request_scan({.path = path, .deep = true}, generation);  // watches a new directory at that path again
