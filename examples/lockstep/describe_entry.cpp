@@ -17,6 +17,7 @@ std::string_view verb_of(lockstep::folder::operation what) {
         case operation::remove: return "removed";
         case operation::set_attributes: return "changed the mode or time of";
         case operation::replace: return "replaced";
+        case operation::purge: return "purged the history of";
     }
     return "changed";
 }

@@ -76,6 +76,22 @@ TEST_CASE("a command for nodes that read only version 2 sets both attributes") {
     CHECK(version_of_command(encode_command_for(2, command).view()) == 2);
 }
 
+TEST_CASE("a stamp or a purge needs version 4, and older nodes get the command without its stamp") {
+    auto command = example();
+    const auto plain = encode_command(command);
+    command.stamp_ms = 0x0102;
+    const auto stamped = encode_command(command);
+    CHECK(hex(stamped.view()) == "0406" + hex(plain.view()).substr(2) + "0201000000000000");
+    CHECK(decode_command(stamped).value() == command);
+    CHECK(encode_command_for(3, command) == plain);
+    torture(stamped, decode_command, encode_command, newest_command_version);
+
+    command.stamp_ms = 0;
+    command.what = folder::operation::purge;
+    CHECK(version_of_command(encode_command(command).view()) == 4);
+    CHECK(decode_command(encode_command(command)).value() == command);
+}
+
 TEST_CASE("unknown and unnecessary flags are rejected as corrupt") {
     auto command = example();
     command.sets_mode = false;
@@ -97,7 +113,7 @@ TEST_CASE("the first two bytes of a command show its version and whether its con
     CHECK(first("03") == std::pair(std::uint8_t{3}, false));
     CHECK(first("0304") == std::pair(std::uint8_t{3}, false));
     CHECK(first("0305") == std::pair(std::uint8_t{3}, true));
-    CHECK(first("0401") == std::pair(std::uint8_t{4}, false));
+    CHECK(first("0401") == std::pair(std::uint8_t{4}, true));
 }
 
 TEST_CASE("every command is decoded unchanged") {

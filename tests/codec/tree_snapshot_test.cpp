@@ -222,20 +222,20 @@ TEST_CASE("changing a tree while it is encoded does not change the encoding") {
 }
 
 TEST_CASE("truncated, damaged and newer snapshots are rejected") {
-    torture(encode(tree{}), decode_whole, encode_whole);
-    torture(encode(example()), decode_whole, encode_whole);
+    torture(encode(tree{}), decode_whole, encode_whole, 2);
+    torture(encode(example()), decode_whole, encode_whole, 2);
     random_generator random(5);
     for (std::uint64_t seed = 0; seed < 10; ++seed) {
         folder::test::history log;
         folder::test::run(seed, 30, log, [](auto&&...) {});
-        fuzz(random, encode(log.committed), 1000, decode_whole, encode_whole);
+        fuzz(random, encode(log.committed), 1000, decode_whole, encode_whole, 2);
     }
 }
 
 TEST_CASE("a tree_decoder repeats its first error") {
     const auto good = encode(example());
     tree_decoder newer;
-    const std::byte version{2};
+    const std::byte version{3};
     CHECK(newer.feed(byte_view(&version, 1)).error() == errc::newer_format);
     CHECK(newer.feed(from_hex("00").view()).error() == errc::newer_format);
     CHECK(newer.feed(good.view()).error() == errc::newer_format);
@@ -390,4 +390,20 @@ TEST_CASE("encoding and decoding 100,000 entries takes linear time and memory") 
     // A quadratic algorithm would need a hundred times as much for ten times the entries.
     CHECK(allocated[1] < 15 * allocated[0]);
     CHECK(took[1] < 50 * took[0]);
+}
+
+TEST_CASE("a snapshot has the newest purges, in version 2, and they count in the digest") {
+    tree t = example();
+    for (std::uint64_t n = 1; n <= folder::purges_max + 1; ++n)
+        t.add_purge({log_index(n), id_of(n), n % 2 == 0 ? "" : "a/b"});
+    CHECK(t.purges().front().index == log_index(2));
+    CHECK(t.digest() != example().digest());
+    CHECK(t.entries_digest() == example().entries_digest());
+    const auto bytes = encode(t);
+    CHECK(bytes.view().front() == std::byte{2});
+    CHECK((decode(bytes.view(), 7).value() == t));
+
+    tree one = example();
+    one.add_purge({log_index(9), id_of(9), "a"});
+    torture(encode(one), decode_whole, encode_whole, 2);
 }

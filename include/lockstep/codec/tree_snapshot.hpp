@@ -58,8 +58,9 @@ private:
     LOCKSTEP_DECL void take(byte_view piece);
     LOCKSTEP_DECL void take_record(const shared_bytes& bytes);
 
-    enum class stage : std::uint8_t { version, entries, sessions, ended };
+    enum class stage : std::uint8_t { version, entries, sessions, purges, ended };
     stage stage_ = stage::version;
+    std::uint8_t version_ = 0;
     byte_buffer held_;  // the start of an incomplete record
     folder::tree_builder builder_;
     std::uint64_t digest_ = 0;

@@ -60,6 +60,8 @@ LOCKSTEP_DECL std::string conflict_name(std::string_view name, node_id node, log
 /// Applies the command at `index`. Precondition (not checked): indexes increase from call to call. Complexity: O(log n)
 /// per changed entry. Moving a directory to a longer path also visits everything below it.
 LOCKSTEP_DECL outcome apply(tree& t, log_index index, const command& c);
+/// Also gives the touched entries that existed before the command, as they were then, in order of id.
+LOCKSTEP_DECL outcome apply(tree& t, log_index index, const command& c, std::vector<entry>& former);
 
 /// Whether the directory `where.parent` exists, and apply() would refuse a new entry there as too long or too deep.
 LOCKSTEP_DECL bool exceeds_path_limits(const tree& t, const placement& where);

@@ -16,6 +16,8 @@ enum class operation : std::uint8_t {
     remove = 4,
     set_attributes = 5,  ///< only mode and mtime
     replace = 6,         ///< a change of type (`rm a; mkdir a`): removes `entry`, then acts like `create`
+    /// Destroys the former contents at and below `path`. It has no sequence number; `entry` identifies the request.
+    purge = 7,
 };
 
 /// `where` is the parent and name that the proposing node saw on its disk. `path` is the same place as a full
@@ -42,6 +44,8 @@ struct command {
     // both attributes from the command.
     bool sets_mode = true;
     bool sets_mtime = true;
+    /// When the author proposed it, in milliseconds since the Unix epoch; 0: unknown. Only the history reads it.
+    std::int64_t stamp_ms = 0;
     friend bool operator==(const command&, const command&) = default;
 };
 

@@ -44,6 +44,11 @@ inline std::string join(std::string_view directory, std::string_view name) {
     return path;
 }
 
+/// Whether `path` is `top` or below it. Every path is within the root.
+inline bool is_within(std::string_view path, std::string_view top) noexcept {
+    return top.empty() || (path.starts_with(top) && (path.size() == top.size() || path[top.size()] == '/'));
+}
+
 /// Number of names in a path.
 inline std::size_t depth_of(std::string_view path) noexcept {
     return path.empty() ? 0 : 1 + static_cast<std::size_t>(std::count(path.begin(), path.end(), '/'));

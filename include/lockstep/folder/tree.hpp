@@ -7,10 +7,12 @@
 #include <lockstep/base/persistent_map.hpp>
 #include <lockstep/folder/entry.hpp>
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +25,16 @@ struct session_state {
     std::uint64_t last = 0;
     friend bool operator==(const session_state&, const session_state&) = default;
 };
+
+/// A committed purge. The tree keeps it, so that a node that catches up by a snapshot hears of it.
+struct purge {
+    log_index index;
+    entry_id request;
+    std::string path;
+    friend bool operator==(const purge&, const purge&) = default;
+};
+/// How many purges a tree remembers.
+inline constexpr std::size_t purges_max = 64;
 
 /// Like `placement`, but does not own the name. For lookups.
 struct placement_view {
@@ -108,8 +120,13 @@ public:
     /// Total size of all files.
     std::uint64_t bytes() const noexcept { return bytes_; }
 
-    /// Returns a hash of all entries and sessions. It does not depend on the order in which changes were made.
+    /// Returns a hash of all entries, sessions and purges. It does not depend on the order in which changes were made.
     LOCKSTEP_DECL std::uint64_t digest() const noexcept;
+    /// Like digest(), but only of the entries.
+    std::uint64_t entries_digest() const noexcept { return entries_sum_; }
+
+    /// The newest purges, oldest first.
+    std::span<const purge> purges() const noexcept { return purges_ ? *purges_ : std::span<const purge>(); }
 
     std::optional<session_state> session(node_id node) const {
         const session_state* s = sessions_.find(node);
@@ -126,6 +143,8 @@ public:
     /// Precondition: the entry exists.
     LOCKSTEP_DECL void erase(entry_id id);
     LOCKSTEP_DECL void set_session(node_id node, session_state state);
+    /// Forgets the oldest purge if there are more than purges_max.
+    LOCKSTEP_DECL void add_purge(purge newest);
 
     /// Builds a tree in O(n) from entries sorted by id. `by_place` holds indexes into `by_id`, sorted by parent and
     /// name. Nothing is validated: use tree_builder for untrusted input.
@@ -142,7 +161,7 @@ public:
     }
 
     friend bool operator==(const tree& a, const tree& b) {
-        bool same = a.size() == b.size() && a.sessions_ == b.sessions_;
+        bool same = a.size() == b.size() && a.sessions_ == b.sessions_ && std::ranges::equal(a.purges(), b.purges());
         if (same) diff(a, b, [&](entry_id, const entry*, const entry*) { same = false; });
         return same;
     }
@@ -153,12 +172,14 @@ private:
     persistent_map<entry_id, std::shared_ptr<const entry>> by_id_;
     persistent_map<placement, entry_id, placement_less> by_place_;
     persistent_map<node_id, session_state> sessions_;
+    std::shared_ptr<const std::vector<purge>> purges_;  ///< null if there are none
     std::uint64_t files_ = 0;
     std::uint64_t links_ = 0;
     std::uint64_t bytes_ = 0;
     /// The basis of digest(): two sums of independent hashes over all entries and sessions. A sum does not depend on
     /// the order of changes, and removing an entry just subtracts its hashes.
     std::uint64_t sum_[2] = {0, 0};
+    std::uint64_t entries_sum_ = 0;  ///< the entries' share of sum_[0]
 };
 
 /// Describes what is wrong with an entry by itself, such as an invalid name or a field that its type does not have.

@@ -20,6 +20,8 @@ public:
     [[nodiscard]] LOCKSTEP_DECL bool add(entry e);
     /// Returns false and ignores the session if it is invalid or out of order.
     [[nodiscard]] LOCKSTEP_DECL bool add_session(node_id node, session_state state);
+    /// Returns false and ignores the purge if it is invalid, out of order or one too many.
+    [[nodiscard]] LOCKSTEP_DECL bool add_purge(purge p);
 
     /// Returns the tree and clears the builder. Fails with errc::corrupt if two entries have the same parent and name,
     /// if a parent is missing or not a directory, or if an entry is deeper than depth_max (as in a cycle).
@@ -34,6 +36,7 @@ private:
 
     std::vector<pointer> entries_;
     std::vector<std::pair<node_id, session_state>> sessions_;
+    std::vector<purge> purges_;
 };
 
 }  // namespace lockstep::folder

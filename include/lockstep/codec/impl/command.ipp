@@ -14,7 +14,7 @@ void serialize(Archive& ar, placement& p) {
 
 template <class Archive>
 void serialize(Archive& ar, command& c) {
-    ar(c.session, c.sequence, codec::bounded_enum<operation>{c.what, operation::replace}, c.entry, c.where,
+    ar(c.session, c.sequence, codec::bounded_enum<operation>{c.what, operation::purge}, c.entry, c.where,
        codec::text_field{c.path}, c.content_base, c.placement_base,
        codec::bounded_enum<entry_type>{c.type, entry_type::symlink}, c.mode, c.mtime_ns, c.hash, c.size, c.content);
 }
@@ -24,8 +24,9 @@ namespace codec {
 inline constexpr std::uint8_t inline_command_version = 1;
 inline constexpr std::uint8_t chunked_command_version = 2;
 inline constexpr std::uint8_t flagged_command_version = 3;
+inline constexpr std::uint8_t stamped_command_version = 4;
 
-/// Version 3 has these flags before the fields of version 1.
+/// Version 3 has these flags before the fields of version 1. Version 4 also has the stamp after them.
 enum command_flags : std::uint8_t { is_chunked = 1, sets_mode = 2, sets_mtime = 4 };
 inline constexpr unsigned sets_all = sets_mode | sets_mtime;
 
@@ -43,16 +44,41 @@ inline std::uint8_t flags_of(const folder::command& c) {
                                      (c.sets_mtime ? sets_mtime : 0));
 }
 
-inline result<folder::command> decode_flagged_command(const shared_bytes& bytes) {
-    auto decoded = decode_all<flagged_command>(bytes, flagged_command_version);
+struct stamped_command {
+    std::uint8_t flags = 0;
+    folder::command command;
+};
+template <class Archive>
+void serialize(Archive& ar, stamped_command& c) {
+    ar(c.flags, c.command, c.command.stamp_ms);
+}
+
+/// The lowest version up to `newest` that holds as much of the command as possible.
+inline std::uint8_t version_for(const folder::command& c, std::uint8_t newest) noexcept {
+    if (c.what == folder::operation::purge || (newest >= stamped_command_version && c.stamp_ms != 0))
+        return stamped_command_version;
+    if (newest >= flagged_command_version && !(c.sets_mode && c.sets_mtime)) return flagged_command_version;
+    return c.chunked ? chunked_command_version : inline_command_version;
+}
+
+template <class Flagged>
+result<folder::command> decode_flagged_command(const shared_bytes& bytes) {
+    auto decoded = decode_all<Flagged>(bytes, stamped_command_version);
     if (!decoded) return decoded.error();
     const unsigned flags = decoded->flags;
-    // A command that sets both mode and mtime must be encoded in version 1 or 2.
-    if (flags > (is_chunked | sets_all) || (flags & sets_all) == sets_all) return make_error_code(errc::corrupt);
+    if (flags > (is_chunked | sets_all)) return make_error_code(errc::corrupt);
     decoded->command.chunked = (flags & is_chunked) != 0;
     decoded->command.sets_mode = (flags & sets_mode) != 0;
     decoded->command.sets_mtime = (flags & sets_mtime) != 0;
     return std::move(decoded->command);
+}
+
+inline result<folder::command> decode_fields(const shared_bytes& bytes, std::uint8_t version) {
+    if (version == stamped_command_version) return decode_flagged_command<stamped_command>(bytes);
+    if (version == flagged_command_version) return decode_flagged_command<flagged_command>(bytes);
+    auto command = decode_all<folder::command>(bytes, chunked_command_version);
+    if (command) command->chunked = version == chunked_command_version;
+    return command;
 }
 }  // namespace codec
 
@@ -63,23 +89,21 @@ LOCKSTEP_DECL shared_bytes encode_command(const folder::command& command) {
 LOCKSTEP_DECL shared_bytes encode_command_for(std::uint8_t newest, const folder::command& command) {
     byte_buffer bytes;
     bytes.reserve(256 + command.path.size() + command.where.name.size() + command.content.size());
-    if (newest >= codec::flagged_command_version && !(command.sets_mode && command.sets_mtime)) {
-        append_le(bytes, codec::flagged_command_version);
-        append_le(bytes, codec::flags_of(command));
-    } else {
-        append_le(bytes, command.chunked ? codec::chunked_command_version : codec::inline_command_version);
-    }
+    const std::uint8_t version = codec::version_for(command, newest);
+    append_le(bytes, version);
+    if (version >= codec::flagged_command_version) append_le(bytes, codec::flags_of(command));
     codec::encode_to(bytes, command);
+    if (version == codec::stamped_command_version) append_le(bytes, static_cast<std::uint64_t>(command.stamp_ms));
     return shared_bytes(std::move(bytes));
 }
 
 LOCKSTEP_DECL result<folder::command> decode_command(const shared_bytes& bytes) {
-    const bool flagged = version_of_command(bytes.view()) == codec::flagged_command_version;
-    auto command = flagged ? codec::decode_flagged_command(bytes)
-                           : codec::decode_all<folder::command>(bytes, codec::chunked_command_version);
+    const std::uint8_t version = version_of_command(bytes.view());
+    auto command = codec::decode_fields(bytes, version);
     if (!command) return command;
-    if (!flagged) command->chunked = is_chunked_command(bytes.view());
-    if (static_cast<int>(command->type) == 0) return make_error_code(errc::corrupt);
+    // A command has one encoding: that of the lowest version that holds it.
+    if (static_cast<int>(command->type) == 0 || codec::version_for(*command, newest_command_version) != version)
+        return make_error_code(errc::corrupt);
     return command;
 }
 
@@ -89,7 +113,7 @@ LOCKSTEP_DECL std::uint8_t version_of_command(byte_view bytes) noexcept {
 
 LOCKSTEP_DECL bool is_chunked_command(byte_view bytes) noexcept {
     const std::uint8_t version = version_of_command(bytes);
-    if (version != codec::flagged_command_version) return version == codec::chunked_command_version;
+    if (version < codec::flagged_command_version) return version == codec::chunked_command_version;
     return bytes.size() > 1 && (std::to_integer<unsigned>(bytes[1]) & codec::is_chunked) != 0;
 }
 

@@ -20,10 +20,14 @@ void serialize(Archive& ar, session_state& s) {
 
 namespace codec {
 
-inline constexpr std::uint8_t tree_snapshot_version = 1;
+inline constexpr std::uint8_t tree_snapshot_version = 2;
+/// Version 2 adds purges. A tree without any is written in version 1.
+inline std::uint8_t version_for(const folder::tree& tree) noexcept {
+    return tree.purges().empty() ? 1 : tree_snapshot_version;
+}
 
 /// The first byte of each record.
-enum class record_kind : std::uint8_t { file = 1, directory, symlink, chunked_file, session, end };
+enum class record_kind : std::uint8_t { file = 1, directory, symlink, chunked_file, session, end, purge };
 
 inline record_kind kind_of(const folder::entry& e) noexcept {
     if (!e.manifest.empty()) return record_kind::chunked_file;
@@ -65,9 +69,16 @@ inline std::size_t entry_tail_bytes(record_kind kind) noexcept {
 inline std::optional<std::size_t> record_bytes(byte_view bytes) {
     if (bytes.empty()) return std::nullopt;
     const auto kind = static_cast<record_kind>(bytes.front());
-    if (kind < record_kind::file || kind > record_kind::end) throw malformed{};
+    if (kind < record_kind::file || kind > record_kind::purge) throw malformed{};
     if (kind == record_kind::session) return 1 + 24;
     if (kind == record_kind::end) return 1 + 8;
+    if (kind == record_kind::purge) {
+        constexpr std::size_t head_bytes = 1 + 8 + 24 + 4;
+        if (bytes.size() < head_bytes) return std::nullopt;
+        const auto path = load_le<std::uint32_t>(bytes.data() + head_bytes - 4);
+        if (path > folder::path_bytes_max) throw malformed{};
+        return head_bytes + path;
+    }
     if (bytes.size() < entry_head_bytes) return std::nullopt;
     const auto name = load_le<std::uint32_t>(bytes.data() + entry_head_bytes - 4);
     if (name > folder::name_bytes_max) throw malformed{};  // fail now instead of waiting for more data
@@ -81,7 +92,7 @@ LOCKSTEP_DECL byte_buffer tree_encoder::next(std::size_t bytes_about) {
     if (done_) return bytes;
     constexpr std::size_t entry_bytes_max = codec::entry_head_bytes + folder::name_bytes_max + 100;
     bytes.reserve(std::min(bytes_about, tree_.size() * entry_bytes_max) + entry_bytes_max);
-    if (!std::exchange(begun_, true)) append_le(bytes, codec::tree_snapshot_version);
+    if (!std::exchange(begun_, true)) append_le(bytes, codec::version_for(tree_));
     codec::output_archive ar(bytes);
     bool full = false;
     tree_.for_each_after(last_, [&](const folder::entry& e) {
@@ -105,6 +116,10 @@ LOCKSTEP_DECL void tree_encoder::append_end(byte_buffer& to) const {
         ar.number(static_cast<std::uint8_t>(codec::record_kind::session));
         ar(node, state);
     });
+    for (folder::purge p : tree_.purges()) {
+        ar.number(static_cast<std::uint8_t>(codec::record_kind::purge));
+        ar(p.index, p.request, codec::text_field{p.path});
+    }
     ar.number(static_cast<std::uint8_t>(codec::record_kind::end));
     ar(tree_.digest());
 }
@@ -129,9 +144,9 @@ LOCKSTEP_DECL void tree_decoder::take(byte_view piece) {
     const shared_bytes all(std::exchange(held_, {}));
     std::size_t at = 0;
     if (stage_ == stage::version) {
-        const auto written = std::to_integer<std::uint8_t>(all.view()[at++]);
-        if (written > codec::tree_snapshot_version) throw codec::malformed{errc::newer_format};
-        if (written == 0) throw codec::malformed{};
+        version_ = std::to_integer<std::uint8_t>(all.view()[at++]);
+        if (version_ > codec::tree_snapshot_version) throw codec::malformed{errc::newer_format};
+        if (version_ == 0) throw codec::malformed{};
         stage_ = stage::entries;
     }
     while (at < all.size()) {
@@ -155,8 +170,13 @@ LOCKSTEP_DECL void tree_decoder::take_record(const shared_bytes& bytes) {
         node_id node;
         folder::session_state state;
         ar(node, state);
-        legal = builder_.add_session(node, state);
+        legal = stage_ != stage::purges && builder_.add_session(node, state);
         stage_ = stage::sessions;
+    } else if (kind == codec::record_kind::purge) {
+        folder::purge p;
+        ar(p.index, p.request, codec::text_field{p.path});
+        legal = builder_.add_purge(std::move(p));
+        stage_ = stage::purges;
     } else {
         folder::entry e;
         e.type = codec::type_of(kind);
@@ -170,7 +190,8 @@ LOCKSTEP_DECL result<folder::tree> tree_decoder::finish() {
     if (!failed_ && stage_ != stage::ended) failed_ = make_error_code(errc::truncated);
     if (failed_) return failed_;
     auto whole = builder_.finish();
-    if (whole && whole->digest() != digest_) return make_error_code(errc::corrupt);
+    if (whole && (whole->digest() != digest_ || codec::version_for(*whole) != version_))
+        return make_error_code(errc::corrupt);
     return whole;
 }
 

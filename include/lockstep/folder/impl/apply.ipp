@@ -6,6 +6,7 @@
 #include <lockstep/folder/path.hpp>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -61,6 +62,7 @@ inline bool well_filled(const command& c) noexcept {
 LOCKSTEP_DECL bool well_formed(const command& c) noexcept {
     if (c.session.node == no_node || c.session.number == 0) return false;
     if (c.what == operation::open_session) return c.sequence == 0;
+    if (c.what == operation::purge) return c.sequence == 0 && (c.path.empty() || valid_path(c.path));
     if (c.sequence == 0 || c.entry == root_entry || c.mode > 0777) return false;
     if (!c.path.empty() && !valid_path(c.path)) return false;
     if (detail::has_place(c.what) && !detail::well_placed(c)) return false;
@@ -73,7 +75,8 @@ LOCKSTEP_DECL bool well_formed(const command& c) noexcept {
         case operation::move:
         case operation::remove:
         case operation::set_attributes: return true;
-        case operation::open_session: break;
+        case operation::open_session:
+        case operation::purge: break;
     }
     return false;
 }
@@ -107,11 +110,15 @@ namespace detail {
 /// Applies one command to a tree.
 class application {
 public:
-    application(tree& t, log_index index, const command& c) : tree_(t), index_(index), command_(c) {}
+    /// `former` may be null.
+    application(tree& t, log_index index, const command& c, std::vector<entry>* former)
+        : tree_(t), index_(index), command_(c), former_(former) {}
 
     outcome run() {
         out_.entry = command_.entry;
-        out_.kind = command_.what == operation::open_session ? open_session() : apply_next();
+        if (command_.what == operation::purge) out_.kind = add_purge();
+        else out_.kind = command_.what == operation::open_session ? open_session() : apply_next();
+        if (former_) keep_first_states();
         std::sort(out_.touched.begin(), out_.touched.end());
         out_.touched.erase(std::unique(out_.touched.begin(), out_.touched.end()), out_.touched.end());
         return std::move(out_);
@@ -125,6 +132,14 @@ private:
         if (number == now.number) return outcome_kind::duplicate;
         if (number < now.number) return outcome_kind::fenced;
         tree_.set_session(node, {number, 0});
+        return outcome_kind::applied;
+    }
+
+    outcome_kind add_purge() {
+        if (!well_formed(command_)) return outcome_kind::invalid;
+        if (std::ranges::find(tree_.purges(), command_.entry, &purge::request) != tree_.purges().end())
+            return outcome_kind::duplicate;
+        tree_.add_purge({index_, command_.entry, command_.path});
         return outcome_kind::applied;
     }
 
@@ -151,7 +166,8 @@ private:
             case operation::remove: return remove();
             case operation::set_attributes: return set_attributes();
             case operation::replace: return replace();
-            case operation::open_session: break;
+            case operation::open_session:
+            case operation::purge: break;
         }
         return outcome_kind::invalid;
     }
@@ -464,17 +480,35 @@ private:
     }
 
     void put(const entry& e) {
-        out_.touched.push_back(e.id);
+        touch(e.id);
         tree_.put(e);
     }
     void erase(entry_id id) {
-        out_.touched.push_back(id);
+        touch(id);
         tree_.erase(id);
+    }
+
+    /// An entry that does not exist is noted without a version.
+    void touch(entry_id id) {
+        out_.touched.push_back(id);
+        if (!former_) return;
+        if (const entry* known = tree_.find(id)) former_->push_back(*known);
+        else former_->emplace_back().id = id;
+    }
+    /// A command may touch an entry twice.
+    void keep_first_states() {
+        if (former_->size() > 1) {
+            std::map<entry_id, entry> first;
+            for (entry& e : std::exchange(*former_, {})) first.try_emplace(entry_id(e.id), std::move(e));
+            for (auto& [id, e] : first) former_->push_back(std::move(e));
+        }
+        std::erase_if(*former_, [](const entry& e) { return e.content_version == version{}; });
     }
 
     tree& tree_;
     const log_index index_;
     const command& command_;
+    std::vector<entry>* former_;
     std::uint64_t made_ = 0;
     outcome out_;
 };
@@ -482,7 +516,12 @@ private:
 }  // namespace detail
 
 LOCKSTEP_DECL outcome apply(tree& t, log_index index, const command& c) {
-    return detail::application(t, index, c).run();
+    return detail::application(t, index, c, nullptr).run();
+}
+
+LOCKSTEP_DECL outcome apply(tree& t, log_index index, const command& c, std::vector<entry>& former) {
+    former.clear();
+    return detail::application(t, index, c, &former).run();
 }
 
 }  // namespace lockstep::folder

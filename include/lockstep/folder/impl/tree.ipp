@@ -46,6 +46,15 @@ inline byte_buffer digest_bytes(node_id node, const session_state& state) {
     return bytes;
 }
 
+inline byte_buffer digest_bytes(const purge& p) {
+    byte_buffer bytes;
+    append_le(bytes, std::uint8_t{'p'});
+    append_le(bytes, p.index.value);
+    append_id(bytes, p.request);
+    for (char c : p.path) bytes.push_back(static_cast<std::byte>(c));
+    return bytes;
+}
+
 inline void add_to_sum(std::uint64_t (&sum)[2], const byte_buffer& bytes, bool in) noexcept {
     for (std::uint64_t i = 0; i < 2; ++i) {
         const std::uint64_t hash = checksum(bytes, i + 1);
@@ -102,7 +111,9 @@ LOCKSTEP_DECL void tree::account(const entry& e, bool in) {
         files_ += one;
         bytes_ += in ? e.size : std::uint64_t{0} - e.size;
     }
+    const std::uint64_t before = sum_[0];
     detail::add_to_sum(sum_, detail::digest_bytes(e), in);
+    entries_sum_ += sum_[0] - before;
 }
 
 LOCKSTEP_DECL void tree::put(const entry& e) {
@@ -150,6 +161,17 @@ LOCKSTEP_DECL void tree::set_session(node_id node, session_state state) {
     sessions_.assign(node, state);
 }
 
+LOCKSTEP_DECL void tree::add_purge(purge newest) {
+    std::vector<purge> all(purges().begin(), purges().end());
+    if (all.size() == purges_max) {
+        detail::add_to_sum(sum_, detail::digest_bytes(all.front()), /*in=*/false);
+        all.erase(all.begin());
+    }
+    detail::add_to_sum(sum_, detail::digest_bytes(newest), /*in=*/true);
+    all.push_back(std::move(newest));
+    purges_ = std::make_shared<const std::vector<purge>>(std::move(all));
+}
+
 LOCKSTEP_DECL std::string_view find_fault(const entry& e) noexcept {
     const bool linked = e.type == entry_type::symlink;
     if (e.id == root_entry) return "the root must not be an entry";
@@ -179,6 +201,7 @@ LOCKSTEP_DECL std::optional<std::string> find_fault(const tree& t) {
     });
     if (fault) return fault;
     t.for_each_session([&](node_id node, const session_state& state) { rebuilt.set_session(node, state); });
+    for (const purge& p : t.purges()) rebuilt.add_purge(p);
     const bool counts = rebuilt.files() == t.files() && rebuilt.links() == t.links() && rebuilt.bytes() == t.bytes();
     if (!counts) return "wrong counts";
     if (rebuilt.digest() != t.digest()) return "wrong digest";

@@ -42,6 +42,13 @@ LOCKSTEP_DECL bool tree_builder::add_session(node_id node, session_state state) 
     return true;
 }
 
+LOCKSTEP_DECL bool tree_builder::add_purge(purge p) {
+    const log_index last = purges_.empty() ? log_index{} : purges_.back().index;
+    if (p.index <= last || purges_.size() == purges_max || !(p.path.empty() || valid_path(p.path))) return false;
+    purges_.push_back(std::move(p));
+    return true;
+}
+
 LOCKSTEP_DECL std::vector<std::size_t> tree_builder::by_place() const {
     std::vector<std::size_t> order(entries_.size());
     std::iota(order.begin(), order.end(), std::size_t{0});
@@ -80,6 +87,7 @@ LOCKSTEP_DECL result<tree> tree_builder::finish() {
     const auto whole = take();
     entries_.clear();
     sessions_.clear();
+    purges_.clear();
     return whole;
 }
 
@@ -88,6 +96,7 @@ LOCKSTEP_DECL result<tree> tree_builder::take() const {
     if (!shaped(order)) return make_error_code(errc::corrupt);
     tree t = tree::from_sorted(entries_, order);
     for (const auto& [node, state] : sessions_) t.set_session(node, state);
+    for (const purge& p : purges_) t.add_purge(p);
     return t;
 }
 
