@@ -245,3 +245,19 @@ TEST_CASE("a crash at any call of a collection loses no live chunk") {
         }
     }
 }
+
+TEST_CASE("a collection of everything rewrites each pack that holds any garbage") {
+    chunk_store_fixture f;
+    REQUIRE_FALSE(f.put_made(1, 9).code);
+    std::vector<content_hash> live;
+    for (const std::uint64_t n : {1u, 2u, 3u, 4u, 5u, 6u, 7u}) live.push_back(made_chunk(n).hash);
+    std::ranges::sort(live);
+    f.store().collect(
+        live, [&](storage::collection_report report, const storage_error&) { f.collected = report; },
+        storage::collecting::everything);
+    f.loop().run_until_idle();
+    CHECK(f.collected.packs_removed == 1);
+    CHECK_FALSE(f.collected.left_garbage);
+    CHECK_FALSE(f.has(8));
+    for (std::uint64_t n = 1; n <= 7; ++n) CHECK(f.reads(n));
+}

@@ -323,3 +323,23 @@ TEST_CASE("a log of version 1 is continued, with its first base in a segment of 
         CHECK(slurp(f.segment(4))[16] == 2);
     }
 }
+
+TEST_CASE("after begin_segment, dropped records leave the disk although they shared a segment with the log's end") {
+    wal_fixture f;
+    REQUIRE_FALSE(f.open().code);
+    REQUIRE_FALSE(f.append(one_record(1, "secret")).code);
+    const bool drops_first = GENERATE(false, true);
+    if (drops_first) f.log().drop_prefix({log_index(1), lockstep::term(1)});
+    std::optional<storage_error> begun;
+    f.log().begin_segment([&](storage_error error) { begun = std::move(error); });
+    f.loop().run_until_idle();
+    REQUIRE_FALSE(begun.value().code);
+    CHECK(f.log().has_older_segments() == !drops_first);
+    REQUIRE_FALSE(f.append(one_record(2, "later")).code);
+    f.log().drop_prefix({log_index(1), lockstep::term(1)});
+    f.loop().run_until_idle();
+    CHECK_FALSE(f.log().has_older_segments());
+    CHECK_FALSE(std::filesystem::exists(f.segment(1)));
+    REQUIRE_FALSE(f.reopen_and_open().code);
+    REQUIRE_FALSE(f.append(one_record(3, "more")).code);
+}

@@ -101,4 +101,12 @@ concept log_storage = requires(L& l, const L& cl, log_batch batch, log_index fro
     {l.close()};
 };
 
+/// Optional: a `log_storage` may make sure that dropped records leave its disk, as a purge of the history needs. After
+/// begin_segment() has succeeded, drop_prefix() of all records appended before it makes has_older_segments() false.
+template <class L>
+concept erases_records = requires(L& l, const L& cl, unique_function<void(storage_error)> done) {
+    {l.begin_segment(std::move(done))};
+    { cl.has_older_segments() } -> std::same_as<bool>;
+};
+
 }  // namespace lockstep

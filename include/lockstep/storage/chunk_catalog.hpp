@@ -67,10 +67,15 @@ public:
     }
 
     std::vector<located_chunks::item> locate(std::span<const content_hash> hashes) {
+        for (const content_hash& hash : hashes) use(hash);
+        return peek(hashes);
+    }
+    /// Like locate(), but a running garbage collection may still remove the chunks from the catalog.
+    std::vector<located_chunks::item> peek(std::span<const content_hash> hashes) const {
         std::vector<located_chunks::item> items;
         items.reserve(hashes.size());
         for (const content_hash& hash : hashes) {
-            const chunk_place* place = use(hash);
+            const chunk_place* place = table_.find(hash);
             if (place == nullptr) items.push_back({hash, {}, nullptr});
             else items.push_back({hash, *place, packs_.at(place->pack).pin});
         }
@@ -130,6 +135,7 @@ public:
             if (pack.pin.use_count() == 1) return number;
         return 0;
     }
+    bool has_marked_packs() const noexcept { return !marked_.empty(); }
     /// Call after trying to delete the files of a pack that removable() returned. If the deletion failed (`gone` is
     /// false), bytes() keeps counting the pack until the next start.
     void removed(std::uint32_t pack, bool gone) {

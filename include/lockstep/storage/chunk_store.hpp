@@ -125,6 +125,11 @@ public:
         return {state_directory_, works() ? catalog_.locate(hashes) : chunk_catalog().locate(hashes)};
     }
 
+    /// Like locate(), but does not protect the chunks from a running collection. The reader can read them all the same.
+    located_chunks peek(std::span<const content_hash> hashes) const {
+        return {state_directory_, works() ? catalog_.peek(hashes) : chunk_catalog().peek(hashes)};
+    }
+
     /// Call when a reader found the i-th chunk of `where` damaged. The chunk then counts as missing, unless a new copy
     /// has been stored meanwhile.
     void forget(const located_chunks& where, std::size_t i) {
@@ -155,7 +160,7 @@ public:
     /// Fails with busy if another collection is running. If the disk is full or a pack cannot be read, that pack is
     /// kept and the first such error is reported at the end. A pack that is still being read is removed by a later
     /// put or collection.
-    void collect(std::vector<content_hash> live, collected_handler done) {
+    void collect(std::vector<content_hash> live, collected_handler done, collecting how = collecting::what_pays) {
         LOCKSTEP_ASSERT(closed_ || failed_.code || writer_ != nullptr);
         storage_error refused;
         if (closed_ || failed_.code) refused = stopped();
@@ -168,6 +173,7 @@ public:
         collection_.emplace();
         collection_->live = std::make_shared<const std::vector<content_hash>>(std::move(live));
         collection_->done = std::move(done);
+        collection_->how = how;
         work();
     }
 
@@ -220,6 +226,7 @@ private:
     struct collection {
         live_chunks live;
         collected_handler done;
+        collecting how = collecting::what_pays;
         std::size_t next = 0;                   ///< index of the current pack in catalog_.candidates()
         std::optional<examined_pack> examined;  ///< the chunks of the current pack, once they are listed
         collection_report report;
@@ -363,7 +370,12 @@ private:
         std::vector<pack_entry> kept = survivors(pack);
         std::uint64_t bytes = 0;
         for (const pack_entry& entry : kept) bytes += pack_format::record_size(entry.length);
-        if (bytes * 2 >= catalog_.bytes_of(pack)) return next_pack();
+        const auto& all = c.examined->chunks;
+        const auto is_spared = [this](const examined_chunk& e) { return !e.live && catalog_.was_used(e.entry.hash); };
+        if (std::ranges::any_of(all, is_spared)) c.report.left_garbage = true;
+        const bool stays = c.how == collecting::everything ? !kept.empty() && kept.size() == all.size()
+                                                           : bytes * 2 >= catalog_.bytes_of(pack);
+        if (stays) return next_pack();
         if (!kept.empty()) return copy(pack, std::move(kept), bytes);
         drop(pack);
         next_pack();
@@ -461,6 +473,7 @@ private:
         tend_at_ = {};
         collection c = std::move(*collection_);
         collection_.reset();
+        if (catalog_.has_marked_packs()) c.report.left_garbage = true;
         rt_.post(alive_.guard([c = std::make_shared<collection>(std::move(c))] { c->done(c->report, c->error); }));
         work();
     }

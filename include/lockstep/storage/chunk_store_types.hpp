@@ -36,12 +36,19 @@ struct chunk_store_status {
     std::optional<std::uint64_t> free_bytes{};  ///< of the disk, as last measured; without the reserve
 };
 
+enum class collecting : std::uint8_t {
+    what_pays,   ///< rewrites the packs that are mostly garbage
+    everything,  ///< rewrites each pack that holds any garbage
+};
+
 struct collection_report {
     std::uint64_t dropped_bytes = 0;  ///< size of the packs that were removed, or will be once no reader needs them
     std::size_t packs_removed = 0;
     std::size_t chunks_copied = 0;
     /// Live chunks that could not be copied because they are damaged, and are now missing.
     std::size_t chunks_damaged = 0;
+    /// Chunks that are not live stay on the disk, because they were used during the collection.
+    bool left_garbage = false;
 };
 
 /// The result of recovery in open(), for reporting to the operator.

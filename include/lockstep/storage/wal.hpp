@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -103,6 +104,7 @@ public:
         if (closed_ || failed_.code) return answer(std::move(done));
         appended_ = at.index;
         drop_.reset();
+        released_.reset();
         waiting_.push_back({{{term, voted_for, {}}, at}, std::move(done)});
         work();
     }
@@ -112,9 +114,19 @@ public:
     void drop_prefix(log_position to) {
         if (closed_ || failed_.code || to.index <= base_ || to.index > last_index()) return;
         if (drop_ && drop_->index >= to.index) return;
-        drop_ = to;
+        drop_ = released_ = to;
         work();
     }
+
+    /// Begins a new segment, so that drop_prefix() can remove every record that is in the log now from the disk. Fails
+    /// if the disk is full. Preconditions: open() has succeeded, and no other call of it is pending.
+    void begin_segment(appended_handler done) {
+        if (closed_ || failed_.code) return answer(std::move(done));
+        segment_begun_ = std::move(done);
+        work();
+    }
+    /// Whether a segment from before the last begin_segment() is still on the disk.
+    bool has_older_segments() const noexcept { return first_segment_ < begun_segment_; }
 
     /// Fails with not_found if the log has no record at `from`.
     void read(log_index from, log_index to, std::size_t bytes_max, records_handler done) {
@@ -147,6 +159,7 @@ public:
         alive_.begin_anew();
         waiting_.clear();
         writing_.clear();
+        segment_begun_ = {};
         writer_.reset();
         reader_.reset();
     }
@@ -166,6 +179,7 @@ private:
     struct append_call {
         wal_append what;
         appended_handler done;
+        bool is_reset() const noexcept { return what.anew.has_value(); }
     };
     struct append_wait {
         log_index first;  ///< 0 if there are no records
@@ -237,6 +251,7 @@ private:
         wrote_last_ = false;
         if (drop_ && may_drop) drop();
         else if (remove_ && may_drop) run_maintenance([](log_writer& writer) { return writer.remove_first(); });
+        else if (segment_begun_ && may_drop) step_to_next_segment();
         else if (!waiting_.empty()) write();
         else if (prepare_) run_maintenance([](log_writer& writer) { return writer.prepare(); });
     }
@@ -285,6 +300,7 @@ private:
             if (group[i].anew) {
                 index_.clear();
                 base_ = group[i].anew->index;
+                released_ = group[i].anew;
             }
             if (group[i].count == 0) continue;
             LOCKSTEP_ASSERT(group[i].first > base_);
@@ -331,10 +347,31 @@ private:
         waiting_.clear();
     }
 
+    void step_to_next_segment() {
+        busy_ = true;
+        auto job = [writer = writer_] {
+            std::uint64_t begun = 0;
+            auto error = writer->step_to_next_segment(begun);
+            return std::tuple(std::move(error), begun, writer_state(*writer));
+        };
+        offload(rt_, lane::log, std::move(job),
+                alive_.guard([this](std::tuple<storage_error, std::uint64_t, writer_state> result) {
+                    const auto& [error, begun, writer] = result;
+                    update_state(writer);
+                    if (begun != 0) begun_segment_ = begun;
+                    // Records that were released earlier may have shared their segment with later ones.
+                    if (begun != 0 && !drop_ && !std::ranges::any_of(waiting_, &append_call::is_reset))
+                        drop_ = released_;
+                    if (begun != 0 || error.code)
+                        rt_.post(alive_.guard([done = std::exchange(segment_begun_, {}), why = error] { done(why); }));
+                    finish_maintenance(error.code == errc::no_space ? storage_error{} : error);
+                }));
+    }
+
     /// Removes the log up to `drop_`. Segments with later records are kept.
     void drop() {
         const log_position to = *std::exchange(drop_, std::nullopt);
-        if (to.index <= base_ || to.index > last_index()) return work();
+        if (to.index < base_ || to.index > last_index()) return work();
         busy_ = true;
         const std::uint64_t needed = to.index == last_index() ? 0 : index_[place_of(to.index + 1)].segment;
         auto job = [writer = writer_, to, needed] {
@@ -376,9 +413,12 @@ private:
     std::shared_ptr<log_writer> writer_;  ///< used only by jobs on the log lane
     std::shared_ptr<log_reader> reader_;  ///< used only by jobs on the reads lane
     log_index base_;
-    std::vector<record_location> index_;  ///< locations of the records, starting at log index base_ + 1
-    std::optional<log_position> drop_;    ///< a pending drop_prefix(): remove the log up to this position
-    std::optional<log_index> appended_;   ///< the last index, counting pending appends; empty before any append
+    std::vector<record_location> index_;    ///< locations of the records, starting at log index base_ + 1
+    std::optional<log_position> drop_;      ///< a pending drop_prefix(): remove the log up to this position
+    std::optional<log_position> released_;  ///< the newest position of drop_prefix() or of a durable reset()
+    appended_handler segment_begun_;        ///< the callback of a pending begin_segment()
+    std::uint64_t begun_segment_ = 0;       ///< the segment that the last begin_segment() began
+    std::optional<log_index> appended_;     ///< the last index, counting pending appends; empty before any append
     std::deque<append_call> waiting_;
     std::deque<append_wait> writing_;
     std::uint64_t bytes_ = 0;

@@ -129,6 +129,16 @@ public:
     /// is needed.
     storage_error prepare() { return ignore_full_disk(step()); }
 
+    /// Performs one step of preallocating the next segment. Once that exists, switches to it and sets `begun` to its
+    /// number. The writer stays usable after a full disk.
+    storage_error step_to_next_segment(std::uint64_t& begun) {
+        const bool is_prepared = current_ != last_segment();
+        const storage_error error = is_prepared ? advance(0) : step();
+        if (is_prepared && !error.code) begun = current_;
+        (void)ignore_full_disk(error);
+        return error;
+    }
+
 private:
     /// Bytes of zeros written and fsynced per preallocation step. The size is small, so that a step barely
     /// delays appends.
