@@ -25,7 +25,7 @@ bool is_ipv4(const std::string& host) {
 
 /// The milliseconds in a unit of time. 0 if there is no such unit.
 double milliseconds_in(std::string_view unit) {
-    return unit == "ms" ? 1 : unit == "s" ? 1e3 : unit == "m" ? 60e3 : unit == "h" ? 3600e3 : 0;
+    return unit == "ms" ? 1 : unit == "s" ? 1e3 : unit == "m" ? 60e3 : unit == "h" ? 3600e3 : unit == "d" ? 86400e3 : 0;
 }
 
 }  // namespace
@@ -73,7 +73,7 @@ bool is_loopback(const std::string& host) {
     return host == "localhost" || host == "::1" || (numbers && host.starts_with("127."));
 }
 
-bool parse_duration(const std::string& text, std::chrono::milliseconds& out) {
+bool parse_duration(const std::string& text, std::chrono::milliseconds& out, std::chrono::milliseconds most) {
     std::string_view rest = text;
     double total_ms = 0;
     do {
@@ -89,7 +89,7 @@ bool parse_duration(const std::string& text, std::chrono::milliseconds& out) {
         rest.remove_prefix(unit.size());
     } while (!rest.empty());
     out = std::chrono::milliseconds(static_cast<std::int64_t>(total_ms));
-    return out <= std::chrono::hours(24);
+    return out <= most;
 }
 
 bool parse_size(const std::string& text, std::uint64_t& out) {

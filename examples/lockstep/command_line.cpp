@@ -70,6 +70,12 @@ void add_run(CLI::App& app, command_line& line) {
     command.add_option("--kept-max", given.kept_max,
                        "disk space for old versions of files, which are kept while a program may have them open; "
                        "at this limit, unchanged ones are deleted unless /proc shows them open (default: 1G)");
+    command.add_option("--history-age", given.history_age,
+                       "how long replaced and removed files can be restored, such as 12h or 7d; with 0, only the "
+                       "records of the last hour stay (default: 30d)");
+    add_text(command, "--history-max", given.history_max,
+             "disk space for the history (default: the size of the directory, at least 1G, and at most half of the "
+             "free space)");
     command.add_option("--election-timeout", given.election_timeout,
                        "how long a leader may be silent before another is elected, such as 2s; it grows with the "
                        "round trip by itself (default: 500ms)");

@@ -33,7 +33,8 @@ bool parse_peer(const std::string& text, lockstep::node_id& id, address& where);
 bool is_loopback(const std::string& host);
 
 /// Parses "30s", "500ms", "1m30s", "1h" or a number of seconds. Returns false for anything else.
-bool parse_duration(const std::string& text, std::chrono::milliseconds& out);
+bool parse_duration(const std::string& text, std::chrono::milliseconds& out,
+                    std::chrono::milliseconds most = std::chrono::hours(24));
 
 /// Parses "64K", "16MiB", "1g", "1GB" (all in units of 1024) or a number of bytes. Returns false for anything else.
 bool parse_size(const std::string& text, std::uint64_t& out);

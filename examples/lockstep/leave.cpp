@@ -20,11 +20,11 @@ namespace program {
 namespace {
 
 /// The files of a node, in the order in which they move. A state directory may also hold files of its user.
-constexpr std::string_view node_files[] = {"rescued",  "identity",   "key",     "members",    "synced",
-                                           "proposed", "snapshot",   "boot",    "ignore",     "root",
-                                           "wal",      "chunks",     "reserve", "admin.sock", directory_record_name,
-                                           "staging",  "marks",      "place",   "former",     "unmarked",
-                                           "token",    "state-path", "marker"};
+constexpr std::string_view node_files[] = {"rescued",  "identity", "key",        "members",    "synced",
+                                           "proposed", "snapshot", "boot",       "ignore",     "root",
+                                           "wal",      "chunks",   "reserve",    "admin.sock", directory_record_name,
+                                           "staging",  "marks",    "place",      "former",     "unmarked",
+                                           "token",    "history",  "state-path", "marker"};
 
 std::string aside_name() {
     const std::time_t now = std::time(nullptr);

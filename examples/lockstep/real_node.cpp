@@ -74,6 +74,8 @@ void real_node::change_members(const lockstep::member_change& change, lockstep::
 
 void real_node::hand_over(lockstep::unique_function<void()> done) { parts_->node.hand_over(std::move(done)); }
 
+lockstep::history::reader& real_node::history() { return parts_->node.history(); }
+
 void real_node::ask_peers() { parts_->node.ask_peers(); }
 
 lockstep::node_status real_node::status() const { return parts_->node.status(); }

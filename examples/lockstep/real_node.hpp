@@ -3,6 +3,7 @@
 
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/history/reader.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/status.hpp>
@@ -37,6 +38,7 @@ public:
     void change_members(const lockstep::member_change& change, lockstep::duration timeout,
                         lockstep::unique_function<void(lockstep::change_result)> done);
     void hand_over(lockstep::unique_function<void()> done);
+    lockstep::history::reader& history();
     void ask_peers();
     lockstep::node_status status() const;
     lockstep::error_code failure() const;

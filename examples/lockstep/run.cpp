@@ -46,6 +46,7 @@ void stop_on_hangup(boost::asio::signal_set& signals) {
 lockstep::admin_hooks hooks_of(real_node& node, const std::string& directory, bool insecure) {
     lockstep::admin_hooks hooks;
     hooks.directory = directory;
+    hooks.history = &node.history();
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status
         return node.status();

@@ -137,6 +137,15 @@ std::string check_election_timeout(const run_arguments& given, run_settings& out
     return {};
 }
 
+std::string check_history(const run_arguments& given, run_settings& out) {
+    std::chrono::milliseconds age{};
+    if (!parse_duration(given.history_age, age, std::chrono::days(36500)))
+        return "--history-age " + given.history_age + ": expected a time such as 12h or 30d, or 0";
+    out.node.history.age = age;
+    if (!given.history_max) return {};
+    return read_size("--history-max", *given.history_max, 0, 1ull << 60, out.node.history.bytes_max.emplace());
+}
+
 std::string check_tuning(const run_arguments& given, run_settings& out) {
     const std::map<std::string, lockstep::watcher_choice> watchers{{"auto", lockstep::watcher_choice::automatic},
                                                                    {"inotify", lockstep::watcher_choice::inotify},
@@ -164,7 +173,8 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_tuning})
+    for (const auto check :
+         {check_addresses, check_peers, check_group, check_election_timeout, check_history, check_tuning})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");

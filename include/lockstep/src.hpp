@@ -22,6 +22,13 @@
 #include <lockstep/folder/impl/ignore_rules.ipp>
 #include <lockstep/folder/impl/tree.ipp>
 #include <lockstep/folder/impl/tree_builder.ipp>
+#include <lockstep/history/impl/archive.ipp>
+#include <lockstep/history/impl/record_format.ipp>
+#include <lockstep/history/impl/recorder.ipp>
+#include <lockstep/history/impl/retention.ipp>
+#include <lockstep/history/impl/service.ipp>
+#include <lockstep/history/impl/stored_record.ipp>
+#include <lockstep/history/impl/survey.ipp>
 #include <lockstep/machine/impl/machine_state.ipp>
 #include <lockstep/member/impl/grant.ipp>
 #include <lockstep/member/impl/next_move.ipp>

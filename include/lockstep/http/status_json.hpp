@@ -136,6 +136,7 @@ inline std::string to_json(const node_status& s) {
         {"log_bytes", s.log_bytes},
         {"snapshot", s.snapshot.value},
         {"chunk_bytes", s.chunk_bytes},
+        {"history_bytes", s.history_bytes},
         {"tree_bytes", s.tree_bytes},
         {"kept_files", s.kept_files},
         {"kept_bytes", s.kept_bytes},

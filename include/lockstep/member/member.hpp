@@ -207,6 +207,7 @@ public:
     }
     log_index log_durable() const { return replica_ ? replica_->core().durable_index() : recovery_.log().last_index; }
     std::uint64_t log_bytes() const { return log_.bytes(); }
+    typename P::log_storage& log_storage() noexcept { return log_; }
 
     // --- the other members -------------------------------------------------------------------------------------------
 

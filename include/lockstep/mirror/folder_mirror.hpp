@@ -167,6 +167,13 @@ public:
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const { return writer_.first_behind(); }
+    /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.
+    std::optional<log_index> first_awaited(std::set<entry_id>& passed) const { return writer_.first_awaited(passed); }
+    /// Calls f(const displaced_item&) for each replaced file that stays because a program may have it open.
+    template <class F>
+    void for_each_kept(F f) const {
+        displaced_.kept().for_each(f);
+    }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return writer_.unwritable_at(index); }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written.

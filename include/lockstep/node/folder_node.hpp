@@ -52,7 +52,8 @@ public:
           watcher_(rt, fs, kernel, options_.watcher), session_(member_, rt, fs, tree_.committed(),
                                                                {.resend_after = options_.resend_after,
                                                                 .resend_lost_after = options_.formation_interval,
-                                                                .log_format = options_.log_format}),
+                                                                .log_format = options_.log_format,
+                                                                .stamps = options_.history.enabled}),
           recovery_(rt, fs, state_path(options_), options_.retry_after, callbacks_for_recovery()),
           renewal_(member_, rt), enrolment_(member_, rt, fs, streams, observer),
           barriers_(options_.id, options_.formation_interval, callbacks_for_barriers()) {}
@@ -111,6 +112,9 @@ public:
     void give_up_changes(std::uint64_t number) {
         if (feed_) feed_->queue().give_up(number);
     }
+
+    /// The past of the directory, as far as this node keeps it.
+    lockstep::history::reader& history() noexcept { return tree_.history(); }
 
     /// Resolves files that are missing on this node without evidence that a user removed them. Depending on `choice`,
     /// removes them from the cluster or restores them here. Applies at and below `path`, or everywhere if `path` is
@@ -230,6 +234,8 @@ private:
             if (mirror_) mirror_->content_damaged();
         };
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
+        callbacks.history.arrived = [this] { return condition().arrived(); };
+        callbacks.history.kept_files = [this] { return condition().kept_files(); };
         return callbacks;
     }
 
@@ -462,7 +468,10 @@ private:
     // --- messages of other members -----------------------------------------------------------------------------------
 
     void handle(node_id from, const synced_report& r) {
-        if (!peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
+        if (!tree_.handle_purge(from, r) && !peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
+    }
+    void handle(node_id from, const synced_query& q) {
+        if (!tree_.handle_purge(from, q)) barriers_.handle(from, q);
     }
     /// Passes a message to the part that can handle it.
     template <class Message>
@@ -490,6 +499,7 @@ private:
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
         if (!member_.core()) return barriers_.expire(condition().waiting_for());
         renewal_.turn(now);
+        tree_.history().turn(mirror_running_ && mirror_->disk_trouble() == errc::no_space);
         // Do not resend commands while fetching a snapshot: the node cannot see whether they are already committed. The
         // duplicates would fill the leader's log and trigger a compaction. This node would then have to start over with
         // the newer snapshot.

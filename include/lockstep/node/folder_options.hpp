@@ -44,6 +44,8 @@ inline replicated_tree_options tree_options_of(const node_options& o) {
     t.piece_bytes = o.piece_bytes;
     t.cache_bytes = o.content_cache_bytes;
     t.pulls = o.pulls;
+    t.history = o.history;
+    t.root = o.directory;
     t.compaction = {o.log_bytes_max, o.log_tail_bytes, o.retry_after, o.hurry_pause};
     t.collection = {o.collect_after_bytes, o.piece_bytes, o.collect_again_after, o.hurry_pause, o.collect_first_after};
     t.collection.unused_bytes_max = o.unused_bytes_max;

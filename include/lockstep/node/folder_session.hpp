@@ -33,6 +33,7 @@ struct folder_session_options {
     duration resend_after{};       ///< time before undecided commands are sent again
     duration resend_lost_after{};  ///< replaces resend_after once a command is known to be lost
     std::uint8_t log_format = 0;   ///< the newest log format that this node writes
+    bool stamps = false;           ///< whether commands get the time
 };
 
 /// `Member` is a lockstep::member. Runs on the event loop.
@@ -64,7 +65,8 @@ public:
     }
 
     /// Proposes a command. Commands of one turn of the loop are sent together, in order.
-    void submit(const folder::command& command) {
+    void submit(folder::command command) {
+        if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
         timer_.proposed(command.sequence, rt_.now());
         if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
         rt_.post(alive_.guard([this] { propose(outbox_.take_leaving()); }));
@@ -72,6 +74,7 @@ public:
 
     /// Call after a command was applied. Returns what it means for this session.
     command_standing applied(const folder::command& command, folder::outcome_kind outcome) {
+        if (command.what == folder::operation::purge) return command_standing::foreign;
         const bool opens = command.what == folder::operation::open_session;
         if (command.session != id_) {
             const bool is_later =
@@ -134,7 +137,7 @@ private:
         folder::command command;
         command.session = id_;
         command.what = folder::operation::open_session;
-        submit(command);
+        submit(std::move(command));
     }
 
     /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,

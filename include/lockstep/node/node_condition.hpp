@@ -3,11 +3,15 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/ids.hpp>
+#include <lockstep/folder/path.hpp>
+#include <lockstep/history/host.hpp>
+#include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/folder_options.hpp>
 
 #include <string>
+#include <vector>
 
 namespace lockstep {
 
@@ -72,6 +76,25 @@ struct node_condition {
         const log_index applied = member.applied_index();
         const auto first = mirror->first_behind();
         return first && *first <= applied ? *first - 1 : applied;
+    }
+
+    /// Like synced_index(), but passes over the entries that wait for a person.
+    history::arrivals arrived() const {
+        if (!mirror) return {};
+        history::arrivals out{member.applied_index()};
+        if (const auto first = mirror->first_awaited(out.unwritten); first && *first <= out.index)
+            out.index = *first - 1;
+        return out;
+    }
+
+    std::vector<history::kept_file> kept_files() const {
+        std::vector<history::kept_file> files;
+        if (!mirror) return files;
+        mirror->for_each_kept([&](const auto& item) {
+            const std::string staging = folder::join(sync::control_directory, sync::staging_name);
+            files.push_back({item.expected.hash, folder::join(folder::join(item.volume, staging), item.staged)});
+        });
+        return files;
     }
 
     /// Names the paths that this node cannot write without a user's help, for edits up to log index `index`. Empty if

@@ -6,6 +6,7 @@
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/content/pull_options.hpp>
+#include <lockstep/history/options.hpp>
 #include <lockstep/raft/options.hpp>
 
 #include <string>
@@ -94,6 +95,8 @@ struct node_options {
     /// In place of `peers`: all founders, the same list on every node. It counts only for an empty state directory. A
     /// node that it omits waits to be added.
     std::vector<peer_address> founders{};
+
+    lockstep::history::options history{};  ///< how much of the past this node keeps
 };
 
 }  // namespace lockstep

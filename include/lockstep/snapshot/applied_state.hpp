@@ -26,8 +26,8 @@ public:
 
     /// Call for each committed log entry, in order. If the entry holds a command, call apply() next.
     void advance(log_position at) { this->set_applied(at); }
-    folder::outcome apply(log_index index, const folder::command& command) {
-        return folder::apply(committed_, index, command);
+    folder::outcome apply(log_index index, const folder::command& command, std::vector<folder::entry>& former) {
+        return folder::apply(committed_, index, command, former);
     }
 
     /// Replaces the committed tree with the newest snapshot. Returns the files and directories that changed.

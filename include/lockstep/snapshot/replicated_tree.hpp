@@ -7,6 +7,7 @@
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/snapshot/applied_state.hpp>
 #include <lockstep/snapshot/snapshot_keeper.hpp>
+#include <lockstep/snapshot/tree_history.hpp>
 #include <lockstep/snapshot/tree_snapshots.hpp>
 #include <lockstep/transfer/blocked_leader.hpp>
 #include <lockstep/transfer/committed_contents.hpp>
@@ -24,6 +25,8 @@ namespace lockstep {
 struct replicated_tree_options : snapshot_keeper_options {
     std::uint8_t log_format = newest_log_format;
     std::size_t cache_bytes = 64 << 20;
+    lockstep::history::options history;
+    std::string root;  ///< the replicated directory
 };
 
 /// `Member` is a lockstep::member. Runs on the event loop.
@@ -49,25 +52,34 @@ public:
         /// Called when damaged chunks were found. It is not known which files they belong to.
         unique_function<void()> damaged;
         unique_function<void(report)> observe;
+        tree_history_callbacks history;
     };
 
     replicated_tree(Member& member, Runtime& rt, FileSystem& fs, const replicated_tree_options& options,
                     callbacks_type callbacks)
         : member_(member), rt_(rt), options_(options), callbacks_(std::move(callbacks)), state_(member, rt),
           keeper_(member, state_, rt, fs, options,
-                  {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); }}, callbacks_for_keeper()),
+                  {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); },
+                   [this](const tree_snapshot* coming, unique_function<void()> done) {
+                       coming ? history_.prepare_for(*coming, std::move(done)) : history_.save(std::move(done));
+                   }},
+                  callbacks_for_keeper()),
           gate_(exchange(), [this](raft::message m) { member_.step(std::move(m)); }),
           blocked_leader_(member, exchange()), audit_(member, exchange()),
-          contents_(member, state_, exchange(), options.cache_bytes) {}
+          contents_(member, state_, exchange(), options.cache_bytes),
+          history_(member, state_, rt, fs, keeper_, options.history, options.root, std::move(callbacks_.history)) {}
     replicated_tree(const replicated_tree&) = delete;
     replicated_tree& operator=(const replicated_tree&) = delete;
 
     /// See snapshot_keeper::open().
     void open(const snapshot_record& snapshot, snapshot_record_writer write, unique_function<void()> opened) {
-        keeper_.open(snapshot, std::move(write), std::move(opened));
+        keeper_.open(snapshot, std::move(write), [this, then = std::move(opened)]() mutable {
+            history().start(member_.log_end(), std::move(then));
+        });
     }
     void close() {
         alive_.end();
+        history_.close();
         keeper_.close();
     }
 
@@ -79,12 +91,14 @@ public:
     /// Call for each committed log entry, in order, with the size of its data. If the entry holds a command, call
     /// apply() next.
     void advance(log_position at, std::size_t bytes) {
+        history().recording().advance(at.index);
         state_.advance(at);
         keeper_.applied(at.index, bytes);
     }
     folder::outcome apply(log_index index, const folder::command& command) {
         const std::uint64_t offered = committed().bytes() + (command.content.empty() ? 0 : command.size);
-        const folder::outcome outcome = state_.apply(index, command);
+        const folder::outcome outcome = state_.apply(index, command, former_);
+        if (!outcome.touched.empty()) history().recording().applied(command, outcome, former_);
         keeper_.released(offered - std::min(offered, committed().bytes()));
         if (command.chunked) exchange().applied(command.content);
         else if (!command.content.empty()) contents_.put(index, command.content);
@@ -116,6 +130,11 @@ public:
     void handle(node_id from, const chunk_query& q) {
         keeper_.snapshots().logged().keep_asked_for(q.chunks, [this, from, q] { keeper_.handle(from, q); });
     }
+    /// Returns false if the message is not about purges.
+    template <class Message>
+    bool handle_purge(node_id from, const Message& m) {
+        return history_.handle(from, m);
+    }
     void handle(node_id from, const chunk_answer& a) { keeper_.handle(from, a); }
     void handle(node_id from, const prepare_query& q) { exchange().handle(from, q); }
     void handle(node_id from, const prepare_answer& a) { exchange().handle(from, a); }
@@ -136,7 +155,7 @@ public:
         }
         blocked_leader_.turn(now);
         audit_.turn(now);
-        keeper_.turn(committed().bytes() + committed().size() * entry_bytes);
+        keeper_.turn(committed().bytes() + committed().size() * entry_bytes + history().chunk_bytes());
     }
 
     // --- status ------------------------------------------------------------------------------------------------------
@@ -151,6 +170,8 @@ public:
     exchange_type& exchange() noexcept { return keeper_.exchange(); }
     const exchange_type& exchange() const noexcept { return keeper_.exchange(); }
     const auto& chunks() const noexcept { return keeper_.chunks(); }
+    lockstep::history::service& history() noexcept { return history_.service(); }
+    const lockstep::history::service& history() const noexcept { return history_.service(); }
     const gate_type& gate() const noexcept { return gate_; }
     const content_cache& cache() const noexcept { return contents_.cache(); }
 
@@ -165,12 +186,21 @@ private:
         callbacks.add_roots = [this](content_roots& roots) { add_roots(roots); };
         callbacks.logged_manifest = &logged_manifest;
         callbacks.damaged = [this] { damaged(); };
+        if (options_.history.enabled)
+            callbacks.choose_old = [this](auto needed, auto done) {
+                history().retaining().choose(std::move(needed), std::move(done));
+            };
         return callbacks;
     }
 
     /// Replaces the committed tree with the fetched snapshot, unless the node has meanwhile caught up through the log.
     void install(log_position at) {
-        if (at.index <= state_.applied().index) return keeper_.overtaken(at);
+        history::recorder& records = history().recording();
+        if (at.index <= state_.applied().index) {
+            if (records.is_open()) records.save([] {});
+            return keeper_.overtaken(at);
+        }
+        records.installing(at.index, state_.newest_snapshot().tree);
         std::vector<entry_id> changed = state_.install_newest();
         keeper_.installed(state_.newest_snapshot());
         sometimes(probe::snapshot_installed_while_append_waits, gate_.waiting() != 0);
@@ -214,6 +244,8 @@ private:
     blocked_leader<Member, exchange_type> blocked_leader_;
     content_audit<Member, exchange_type> audit_;
     committed_contents<Member, applied_type, exchange_type> contents_;
+    tree_history<Member, applied_type, Runtime, FileSystem, keeper_type> history_;
+    std::vector<folder::entry> former_;  ///< scratch for apply()
     time_point yield_again_at_{};
     lifetime alive_;
 };

@@ -38,6 +38,7 @@ struct snapshot_keeper_callbacks {
     unique_function<void(content_roots&)> add_roots;
     manifest_finder logged_manifest;
     unique_function<void()> damaged;  ///< damaged chunks were found
+    decltype(collection_callbacks::choose_old) choose_old;
 };
 
 template <class Member, runtime Runtime, file_system FileSystem>
@@ -154,6 +155,11 @@ public:
     };
     counters count() const noexcept { return {compaction_.count(), installs_, collections_}; }
 
+    /// Size of the applied entries in the log.
+    std::uint64_t log_bytes() const noexcept { return compaction_.log_bytes(); }
+    bool is_cutting_log() const noexcept { return compaction_.is_releasing(); }
+
+    auto& collector() noexcept { return collection_; }
     Snapshots& snapshots() noexcept { return snapshots_; }
     exchange_type& exchange() noexcept { return exchange_; }
     const exchange_type& exchange() const noexcept { return exchange_; }
@@ -185,6 +191,7 @@ private:
         callbacks.failed = [this](const storage_error& error) { store_failed(error); };
         if (!callbacks_.logged_manifest) return callbacks;
         callbacks.logged_manifest = std::move(callbacks_.logged_manifest);
+        callbacks.choose_old = std::move(callbacks_.choose_old);
         callbacks.cut_log = [this](log_index index) { cut_log(index, [this] { collection_.log_was_cut(); }); };
         return callbacks;
     }

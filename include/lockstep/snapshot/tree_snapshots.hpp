@@ -23,6 +23,8 @@ struct tree_snapshots_options {
     content::chunking cuts;
     std::size_t piece_bytes = 4 << 20;
     std::function<sync::root_location()> root;  ///< the replicated directory; not called before the member has started
+    /// Saves what the history needs before the log is dropped. `coming` is null, or the snapshot of another node.
+    std::function<void(const tree_snapshot* coming, unique_function<void()> done)> save_history;
 };
 
 /// `Member` is a lockstep::member, `State` an applied_state and `Exchange` a content_exchange. Runs on the event loop.
@@ -45,19 +47,8 @@ public:
 
     void save(tree_snapshot& into, unique_function<void(std::string failure)> done) {
         into = {state_.applied(), {}, state_.committed()};
-        const tree_snapshot& before = state_.newest_snapshot();
-        std::set<content_hash> wanted;
-        diff(before.tree, into.tree, [&](entry_id, const folder::entry*, const folder::entry* now) {
-            if (!now) return;
-            for_each_inline_content(*now, [&](const content::chunk_ref& ref) {
-                if (!exchange_.has(ref.hash)) wanted.insert(ref.hash);
-            });
-        });
-        logged_.keep(std::move(wanted), before.at.index + 1, into.at.index,
-                     [this, &into, then = std::move(done)](const std::set<content_hash>& missing) mutable {
-                         if (!missing.empty()) return then("a file's content cannot be read back from the log");
-                         write(into, std::move(then));
-                     });
+        options_.save_history(
+            nullptr, [this, &into, then = std::move(done)]() mutable { save_contents(into, std::move(then)); });
     }
 
     void load(tree_snapshot stored, unique_function<void(tree_snapshot, const storage_error&)> done) {
@@ -77,11 +68,13 @@ public:
                 if (!exchange_.has(ref.hash)) wanted.insert(ref.hash);
             });
         });
-        logged_.keep(
-            std::move(wanted), state_.newest_snapshot().at.index + 1, member_.log_end(),
-            [this, tree = snapshot.tree, then = std::move(done)](const std::set<content_hash>& missing) mutable {
-                read_files(tree, missing, std::move(then));
-            });
+        logged_.keep(std::move(wanted), state_.newest_snapshot().at.index + 1, member_.log_end(),
+                     [this, snapshot, then = std::move(done)](const std::set<content_hash>& missing) mutable {
+                         options_.save_history(&snapshot,
+                                               [this, tree = snapshot.tree, missing, last = std::move(then)]() mutable {
+                                                   read_files(tree, missing, std::move(last));
+                                               });
+                     });
     }
 
     void add_roots(std::vector<content_hash>& chunks) const { trees_.add_roots(chunks); }
@@ -95,6 +88,22 @@ private:
         missing_contents missing;
         gathered_handler done;
     };
+
+    void save_contents(tree_snapshot& into, unique_function<void(std::string failure)> done) {
+        const tree_snapshot& before = state_.newest_snapshot();
+        std::set<content_hash> wanted;
+        diff(before.tree, into.tree, [&](entry_id, const folder::entry*, const folder::entry* now) {
+            if (!now) return;
+            for_each_inline_content(*now, [&](const content::chunk_ref& ref) {
+                if (!exchange_.has(ref.hash)) wanted.insert(ref.hash);
+            });
+        });
+        logged_.keep(std::move(wanted), before.at.index + 1, into.at.index,
+                     [this, &into, then = std::move(done)](const std::set<content_hash>& missing) mutable {
+                         if (!missing.empty()) return then("a file's content cannot be read back from the log");
+                         write(into, std::move(then));
+                     });
+    }
 
     void write(tree_snapshot& into, unique_function<void(std::string)> done) {
         trees_.write(into.tree, [&into, then = std::move(done)](std::optional<shared_bytes> manifest) {

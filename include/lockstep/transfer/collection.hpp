@@ -4,6 +4,8 @@
 //
 // A needed chunk that is missing was lost to damage, and is fetched from other members. While a needed chunk list is
 // missing, nothing is removed, because the chunks that it references are unknown. A full disk is the exception.
+//
+// The history then chooses old contents to keep as well. These are never fetched, and a missing one stops nothing.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -19,6 +21,7 @@
 #include <lockstep/transfer/unused_chunks.hpp>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -53,6 +56,10 @@ struct collection_callbacks {
     /// call log_was_cut().
     unique_function<void(log_index)> cut_log{};
     manifest_finder logged_manifest{};  ///< if empty, the log references no chunks and is not read
+    /// Optional. Gets the sorted chunks that are needed now. Answers with the sorted ones to keep besides, or with
+    /// nothing if the collection must wait.
+    unique_function<void(std::vector<content_hash>, unique_function<void(std::optional<std::vector<content_hash>>)>)>
+        choose_old{};
 };
 
 /// `Member` is a lockstep::member, `Exchange` a content_exchange and `Store` its chunk store. Runs on the event loop.
@@ -77,9 +84,19 @@ public:
     void hurry() noexcept { hurried_ = true; }
     /// Call when the compaction has ended that `cut_log` requested. The next collection begins without a pause.
     void log_was_cut() noexcept { log_was_cut_ = true; }
+    /// Requests a collection that leaves no garbage on the disk. `done` gets its report, or nothing if it failed.
+    /// Precondition: no other call of it is pending.
+    void scrub(unique_function<void(std::optional<storage::collection_report>)> done) { scrub_next_ = std::move(done); }
     /// Tell this object about the changes of the committed tree.
     unused_chunks& unused() noexcept { return unused_; }
     bool under_way() const noexcept { return now_ != stage::idle; }
+
+    /// A node with a full disk accepts committed entries without their manifests, and has no room to fetch them. It
+    /// must collect all the same. A majority has stored the chunks of those entries.
+    bool lacks_room() const {
+        return (exchange_.is_full() && exchange_.why_full() == errc::no_space) ||
+               unused_.is_disk_nearly_full(store_.status());
+    }
 
 private:
     enum class stage : std::uint8_t {
@@ -91,7 +108,7 @@ private:
 
     bool is_due() const {
         if (!store_.works()) return false;
-        if (has_much_unused()) return true;
+        if (scrub_next_ || has_much_unused()) return true;
         return rt_.now() >= not_before_ && (hurried_ || (has_grown() && !has_just_started()));
     }
     bool has_just_started() const { return rt_.now() < *first_turn_ + options_.first_after; }
@@ -118,7 +135,8 @@ private:
     /// The store removes only sealed packs. So the open pack is sealed first, if it is large.
     void seal_and_begin() {
         const auto status = store_.status();
-        if (!unused_.is_worth_freeing(status.open_pack_bytes, status)) return begin();
+        if (scrub_next_) scrubbed_ = std::exchange(scrub_next_, {});
+        else if (!unused_.is_worth_freeing(status.open_pack_bytes, status)) return begin();
         now_ = stage::working;
         store_.seal(alive_.guard([this](const storage_error& error) {
             now_ = stage::idle;
@@ -180,7 +198,7 @@ private:
     }
 
     void read_manifests(std::size_t at) {
-        if (at == roots_.manifests.size()) return collect();
+        if (at == roots_.manifests.size()) return choose_old();
         const std::size_t end = std::min(at + manifests_at_once, roots_.manifests.size());
         std::vector<content_hash> some(roots_.manifests.begin() + static_cast<std::ptrdiff_t>(at),
                                        roots_.manifests.begin() + static_cast<std::ptrdiff_t>(end));
@@ -284,15 +302,19 @@ private:
         callbacks_.cut_log(last);
     }
 
-    /// A node with a full disk accepts committed entries without their manifests, and has no room to fetch them. It
-    /// must collect all the same. A majority has stored the chunks of those entries.
-    bool lacks_room() const {
-        return (exchange_.is_full() && exchange_.why_full() == errc::no_space) ||
-               unused_.is_disk_nearly_full(store_.status());
+    void choose_old() {
+        content_roots::merge(roots_.past_chunks, roots_.chunks);
+        if (!callbacks_.choose_old) return collect({});
+        std::vector<content_hash> needed;
+        std::ranges::set_difference(roots_.chunks, roots_.past_chunks, std::back_inserter(needed));
+        std::ranges::set_difference(roots_.manifests, roots_.past_manifests, std::back_inserter(needed));
+        content_roots::tidy(needed);
+        callbacks_.choose_old(std::move(needed),
+                              alive_.guard([this](const auto& old) { old ? collect(*old) : give_up(); }));
     }
 
-    void collect() {
-        content_roots::merge(roots_.past_chunks, roots_.chunks);
+    void collect(const std::vector<content_hash>& old) {
+        std::erase_if(roots_.past_chunks, [&](const auto& name) { return std::ranges::binary_search(old, name); });
         weigh_past();
         past_ = {};
         mend();
@@ -301,9 +323,10 @@ private:
         if (!knows_all && !lacks_room()) return give_up();
         auto live = std::move(roots_.chunks);
         live.insert(live.end(), roots_.manifests.begin(), roots_.manifests.end());
+        live.insert(live.end(), old.begin(), old.end());
         content_roots::tidy(live);
         roots_ = {};
-        store_.collect(std::move(live), alive_.guard([this](auto report, const storage_error& error) {
+        auto ended = alive_.guard([this](auto report, const storage_error& error) {
             if (error.code && store_.works()) return give_up();
             now_ = stage::idle;
             if (error.code) {
@@ -312,7 +335,10 @@ private:
             }
             bytes_after_ = store_.status().bytes;
             callbacks_.collected(report);
-        }));
+            if (const auto done = std::exchange(scrubbed_, {})) done(report);
+        });
+        store_.collect(std::move(live), std::move(ended),
+                       scrubbed_ ? storage::collecting::everything : storage::collecting::what_pays);
     }
 
     /// Abandons the collection after a failed read, and schedules a retry. No chunk is removed until then.
@@ -323,6 +349,7 @@ private:
         roots_ = {};
         lost_ = {};
         now_ = stage::idle;
+        if (const auto done = std::exchange(scrubbed_, {})) done(std::nullopt);
     }
 
     Member& member_;
@@ -342,6 +369,8 @@ private:
         std::set<content_hash> current_pieces;        ///< parts of chunk lists that are not only of the past
     };
     unused_chunks unused_;
+    unique_function<void(std::optional<storage::collection_report>)> scrub_next_;  ///< of a scrub() that has not begun
+    unique_function<void(std::optional<storage::collection_report>)> scrubbed_;    ///< of the running one
     past past_;
     stage now_ = stage::idle;
     content_roots roots_;

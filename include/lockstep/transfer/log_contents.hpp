@@ -50,6 +50,16 @@ public:
         resume(std::move(p));
     }
 
+    /// Copies all contents of the log entries up to `to` to the store, for the history. Ends early on a full disk.
+    void keep_all(log_index to, unique_function<void()> done) {
+        auto p = std::make_shared<pass>();
+        p->takes_all = true;
+        p->from = member_.log_base() + 1;
+        p->to = to;
+        p->done = [then = std::move(done)](const std::set<content_hash>&) { then(); };
+        resume(std::move(p));
+    }
+
     /// Call when a peer requests these chunks. Copies any that exist only in the log to the store, and then calls
     /// `done`. Finding them compares the committed tree with the newest snapshot, which may be slow. To spend at most
     /// 10% of the time on this, each search is followed by a pause of nine times its duration. During the pause `done`
@@ -106,7 +116,7 @@ private:
             for (const auto& e : entries) {
                 if (e.kind != raft::entry_kind::command || is_chunked_command(e.data.view())) continue;
                 const auto command = decode_command(e.data);
-                if (!command || command->content.empty() || !wanted.contains(command->hash)) continue;
+                if (!command || command->content.empty() || !(takes_all || wanted.contains(command->hash))) continue;
                 if (sha256(command->content.view()) != command->hash) continue;
                 wanted.erase(command->hash);
                 found.push_back({command->hash, command->content});
@@ -114,22 +124,31 @@ private:
             return found;
         }
         std::set<content_hash> wanted;
+        bool takes_all = false;
         log_index from;
         log_index to;
         done_handler done;
     };
 
     void resume(std::shared_ptr<pass> p) {
-        if (p->wanted.empty() || p->from > p->to) return p->done(std::move(p->wanted));
+        const bool goes_on = p->takes_all ? !exchange_.is_full() : !p->wanted.empty();
+        if (!goes_on || p->from > p->to) return p->done(std::move(p->wanted));
         member_.read_log(p->from, p->to, piece_bytes_, alive_.guard([this, p](std::vector<raft::entry> entries) {
             if (entries.empty()) return p->done(std::move(p->wanted));
             p->from = entries.back().index + 1;
             offload(
                 rt_, lane::reads, [p, entries = std::move(entries)] { return p->take(entries); },
-                alive_.guard([this, p](std::vector<content::named_chunk> found) {
-                    exchange_.store_for_snapshot(std::move(found), alive_.guard([this, p] { resume(p); }));
-                }));
+                alive_.guard([this, p](std::vector<content::named_chunk> found) { store(p, std::move(found)); }));
         }));
+    }
+
+    void store(const std::shared_ptr<pass>& p, std::vector<content::named_chunk> found) {
+        auto stored = alive_.guard([this, p] { resume(p); });
+        if (!p->takes_all) return exchange_.store_for_snapshot(std::move(found), std::move(stored));
+        exchange_.store(std::move(found), std::move(stored), [this, p] {  // asked only if the disk is full
+            rt_.post(alive_.guard([p] { p->done({}); }));
+            return false;
+        });
     }
 
     Member& member_;

@@ -135,6 +135,7 @@ public:
         kept_.ask(generation, rt_.now());
     }
 
+    const sync::kept_files& kept() const noexcept { return kept_; }
     time_point next_due() const { return std::min(files_.next_due(), kept_.next_due()); }
     /// The oldest barrier generation that must still wait for a displaced file, if any.
     std::optional<std::uint64_t> oldest_generation() const {

@@ -123,6 +123,10 @@ public:
     std::optional<std::uint64_t> oldest_generation() const {
         return waited_for_.empty() ? std::nullopt : std::optional(waited_for_.begin()->first);
     }
+    template <class F>
+    void for_each(F f) const {
+        for (const auto& [name, kept] : files_) f(kept.item);
+    }
     std::size_t size() const noexcept { return files_.size(); }
     std::uint64_t bytes() const noexcept { return bytes_; }
 

@@ -126,6 +126,17 @@ public:
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const { return obstacles_.first_behind(); }
+    /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`. Nothing is
+    /// passed over while the whole disk is in trouble.
+    std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
+        std::optional<log_index> first;
+        (void)backlog_.any_up_to(log_index(~std::uint64_t{0}), [&](entry_id id) {
+            if (!unwritable_.disk() && obstacles_.arrival_of(id) != sync::arrival::expected) passed.insert(id);
+            else first = backlog_.since(id);
+            return first.has_value();
+        });
+        return first;
+    }
     /// The paths of edits up to `index` that this node cannot write until a user acts. Empty if there are none.
     std::string unwritable_at(log_index index) const { return obstacles_.paths_at(index); }
     /// Like unwritable_at(), but empty while other edits up to `index` are still being written. A full or failing disk

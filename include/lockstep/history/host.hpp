@@ -1,0 +1,85 @@
+// What a history needs of its node. All functions run on the event loop, and no callback runs inside its call.
+#pragma once
+
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder/tree.hpp>
+#include <lockstep/storage/chunk_store_types.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace lockstep::history {
+
+/// How far the node's directory has come.
+struct arrivals {
+    log_index index{};               ///< all edits up to here are written, except for `unwritten`
+    std::set<entry_id> unwritten{};  ///< entries that wait for a person
+};
+
+/// A replaced file that the node keeps, because a program may have it open.
+struct kept_file {
+    content_hash hash;
+    std::string path;
+};
+
+class host {
+public:
+    using chunks_handler = unique_function<void(std::vector<std::optional<shared_bytes>>)>;
+    using scrubbed_handler = unique_function<void(std::optional<storage::collection_report>)>;
+
+    // --- the runtime ---
+    virtual time_point now() const = 0;
+    virtual std::int64_t wall_ms() const = 0;
+    virtual std::uint64_t random() = 0;
+    virtual void post(task f) = 0;
+    virtual void offload(lane on, task job, task done) = 0;
+    virtual void turn_soon() = 0;
+    virtual void observe(report r) = 0;
+
+    // --- the tree and the log ---
+    virtual const folder::tree& committed() const = 0;
+    virtual log_index applied() const = 0;
+    virtual log_index snapshot() const = 0;
+    virtual log_index log_base() const = 0;
+    /// The inline content of the log entry at `index`, unchecked.
+    virtual void read_logged(log_index index, unique_function<void(std::optional<shared_bytes>)> done) = 0;
+    /// Saves a snapshot and drops the log up to `index`. Does nothing while another cut is under way.
+    virtual void cut_log(log_index index) = 0;
+    /// See the concept erases_records.
+    virtual void begin_log_segment(unique_function<void(bool)> done) = 0;
+    virtual bool has_older_log_segments() const = 0;
+
+    // --- the chunk store ---
+    virtual std::uint64_t store_bytes() const = 0;
+    /// 0 if the store lacks the chunk.
+    virtual std::uint64_t bytes_of(const content_hash& chunk) const = 0;
+    /// Neither protects the chunks from a collection, nor fetches missing ones.
+    virtual void peek(const std::vector<content_hash>& chunks, chunks_handler done) = 0;
+    virtual void collect_soon() = 0;
+    virtual void scrub(scrubbed_handler done) = 0;
+    virtual bool lacks_room() const = 0;
+
+    // --- the directory ---
+    virtual arrivals arrived() const = 0;
+    virtual std::vector<kept_file> kept_files() const = 0;
+
+    // --- the other members ---
+    virtual node_id self() const = 0;
+    virtual std::set<node_id> peers() const = 0;
+    virtual std::set<node_id> reachable() const = 0;
+    /// Why the cluster cannot take a purge; empty if it can.
+    virtual std::string why_no_purge() const = 0;
+    virtual void propose(shared_bytes command) = 0;
+    /// The answer comes to service::peer_purged().
+    virtual void ask_purged(node_id peer) = 0;
+
+protected:
+    ~host() = default;
+};
+
+}  // namespace lockstep::history

@@ -1,0 +1,310 @@
+#pragma once
+
+#include <lockstep/history/archive.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+
+namespace lockstep::history {
+namespace detail {
+
+inline constexpr std::string_view purged_prefix = "purged-";
+inline constexpr const char* unfinished_name = "new";
+inline constexpr const char* prepared_name = "gap";
+
+/// Sorts like the number.
+inline std::string segment_name(log_index first) {
+    constexpr std::size_t digits = 20;
+    const std::string number = std::to_string(first.value);
+    return std::string(digits - number.size(), '0') + number;
+}
+
+inline std::optional<log_index> index_in(std::string_view text) {
+    log_index index;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), index.value);
+    return error == std::errc{} && end == text.data() + text.size() ? std::optional(index) : std::nullopt;
+}
+
+inline std::size_t weight_of(const stored_record& r) noexcept { return std::max<std::size_t>(r.edits.size(), 1); }
+
+/// A gap has the time of its installation, and a clock may have been ahead for a while. Later records know better.
+inline std::vector<stored_record> with_rising_times(std::vector<stored_record> records) {
+    for (std::size_t i = records.size(); i-- > 1;)
+        records[i - 1].at.time_ms = std::min(records[i - 1].at.time_ms, records[i].at.time_ms);
+    return records;
+}
+
+}  // namespace detail
+
+// --- starting -------------------------------------------------------------------------------------------------------
+
+LOCKSTEP_DECL archive::opened archive::open(const point& snapshot, const folder::tree& tree, log_index log_end) {
+    const log_index purged = find_files();
+    adopt_prepared_gap(snapshot.index);
+    const log_index last = std::max(snapshot.index, log_end);
+    auto found = continue_from(snapshot, tree, last);
+    if (!found) {
+        if (!stored_.empty())
+            trouble_ =
+                "does not fit this node's snapshot, and begins anew at index " + std::to_string(snapshot.index.value);
+        begin_anew(snapshot);
+        found = opened{snapshot, tree};
+    }
+    // A note beyond the log is from another log.
+    if (purged <= last) found->purged = purged;
+    return std::move(*found);
+}
+
+/// Reads the heads, and returns the index that note_purged() was given. A file without a head leaves a break in the
+/// chain, which reading finds.
+LOCKSTEP_DECL log_index archive::find_files() {
+    auto names = files_->list();
+    if (!names) return {};
+    std::ranges::sort(*names);
+    log_index purged;
+    for (const std::string& name : *names) {
+        if (name.starts_with(detail::purged_prefix)) {
+            if (!purged_name_.empty()) (void)files_->remove(purged_name_);
+            purged_name_ = name;
+            purged = detail::index_in(name.substr(detail::purged_prefix.size())).value_or(log_index{});
+        } else if (detail::index_in(name) || name == detail::unfinished_name) {
+            const auto read = files_->read(name, segment::head_bytes);
+            const auto found = read && name != detail::unfinished_name ? segment::open(read->bytes) : std::nullopt;
+            if (found) stored_.push_back({name, found->head(), read->file_bytes});
+            else (void)files_->remove(name);
+        }
+    }
+    return purged;
+}
+
+LOCKSTEP_DECL void archive::adopt_prepared_gap(log_index snapshot) {
+    const auto read = files_->read(detail::prepared_name, segment::head_bytes);
+    if (!read) return;
+    const auto found = segment::open(read->bytes);
+    if (!found || found->head().gap_to != snapshot) return forget_prepared_gap();
+    const log_index from = found->head().start.index;
+    for (; !stored_.empty() && stored_.back().head.start.index >= from; stored_.pop_back())
+        (void)files_->remove(stored_.back().name);
+    const std::string name = detail::segment_name(from + 1);
+    if (files_->rename(detail::prepared_name, name)) stored_.push_back({name, found->head(), read->file_bytes});
+}
+
+LOCKSTEP_DECL std::optional<archive::opened> archive::continue_from(const point& snapshot, const folder::tree& tree,
+                                                                    log_index last) {
+    std::size_t number = 0;
+    while (number + 1 < stored_.size() && stored_[number + 1].head.start.index < snapshot.index) ++number;
+    if (stored_.empty() || stored_[number].head.start.index > snapshot.index) return std::nullopt;
+    opened found{stored_[number].head.start, tree};
+    for (; number < stored_.size() && stored_[number].head.start == found.end; ++number) {
+        if (stored_[number].head.gap_to > snapshot.index) break;
+        const auto read = load(number, last);
+        if (!read) break;
+        for (const stored_record& r : read->records) {
+            if (r.at.index > snapshot.index) {
+                if (found.end.digest != found.tree.entries_digest()) return std::nullopt;
+                redo(r, found.tree);
+            }
+            found.end = r.at;
+            if (r.node != no_node) found.last_edit_ms = r.at.time_ms;
+        }
+        open_ = read->whole;
+    }
+    if (!open_ || found.end.index < snapshot.index || found.end.digest != found.tree.entries_digest())
+        return std::nullopt;
+    for (; stored_.size() > number; stored_.pop_back()) (void)files_->remove(stored_.back().name);
+    stored_.back().bytes = open_->bytes();
+    (void)files_->write_from(stored_.back().name, open_->bytes(), {});
+    written_ = found.end;
+    return found;
+}
+
+LOCKSTEP_DECL void archive::begin_anew(const point& at) {
+    drop_segments(stored_.size());
+    tail_.clear();
+    unwritten_ = 0;
+    written_ = at;
+    (void)begin_segment(nullptr);
+}
+
+// --- writing --------------------------------------------------------------------------------------------------------
+
+LOCKSTEP_DECL void archive::append(std::vector<stored_record> records) {
+    unwritten_ += records.size();
+    std::ranges::move(records, std::back_inserter(tail_));
+    if (unwritten_ == 0) return;
+    auto written = write_unwritten();
+    if (written.error() == errc::not_found || written.error() == errc::truncated) {
+        lose_segments(stored_.size());
+        written = write_unwritten();
+    }
+    if (!written && !writes_fail_) trouble_ = "cannot be written: " + written.error().message();
+    writes_fail_ = !written;
+
+    std::size_t weight = 0;
+    for (const stored_record& r : tail_) weight += detail::weight_of(r);
+    for (; weight > tail_weight_max && tail_.size() > unwritten_; tail_.pop_front())
+        weight -= detail::weight_of(tail_.front());
+    if (weight <= unwritten_weight_max) return;
+    const point last = tail_.back().at;
+    trouble_ = "cannot be written, and begins anew at index " + std::to_string(last.index.value);
+    begin_anew(last);
+}
+
+LOCKSTEP_DECL result<> archive::write_unwritten() {
+    while (unwritten_ != 0) {
+        std::size_t next = tail_.size() - unwritten_;
+        if (!open_ || tail_[next].gap_from || (!open_->is_empty() && open_->bytes() >= segment_bytes_))
+            LOCKSTEP_TRY(begin_segment(&tail_[next]));
+        segment longer = *open_;
+        byte_buffer bytes;
+        do longer.add(tail_[next++], bytes);
+        while (next < tail_.size() && !tail_[next].gap_from && longer.bytes() < segment_bytes_);
+        LOCKSTEP_TRY(files_->write_from(stored_.back().name, open_->bytes(), bytes));
+        if (stored_.size() == 1 && open_->is_empty()) first_time_ms_ = tail_[tail_.size() - unwritten_].at.time_ms;
+        open_ = longer;
+        stored_.back().bytes = longer.bytes();
+        written_ = longer.end();
+        unwritten_ = tail_.size() - next;
+    }
+    return {};
+}
+
+/// An empty segment is replaced, since the new one gets its name.
+LOCKSTEP_DECL result<> archive::begin_segment(const stored_record* first) {
+    segment_head head{written_};
+    if (first && first->gap_from) head = {written_, first->gap_from, first->at.index};
+    const bool replaces = open_ && open_->is_empty();
+    if (open_ && !replaces) sync();
+    const std::string name = replaces ? stored_.back().name : detail::segment_name(written_.index + 1);
+    byte_buffer bytes;
+    const segment fresh(head, bytes);
+    LOCKSTEP_TRY(files_->write_from(name, 0, bytes));
+    if (replaces) stored_.pop_back();
+    stored_.push_back({name, head, fresh.bytes()});
+    open_ = fresh;
+    return {};
+}
+
+/// If it fails, the next start or read finds out what is missing.
+LOCKSTEP_DECL void archive::sync() {
+    if (open_) (void)files_->sync(stored_.back().name);
+}
+
+LOCKSTEP_DECL void archive::prepare_gap(const point& from, const stored_record& gap) {
+    byte_buffer bytes;
+    segment({from, gap.gap_from, gap.at.index}, bytes).add(gap, bytes);
+    const std::string name = detail::prepared_name;
+    if (!files_->write_from(name, 0, bytes) || !files_->sync(name)) forget_prepared_gap();
+}
+
+LOCKSTEP_DECL void archive::forget_prepared_gap() { (void)files_->remove(detail::prepared_name); }
+
+LOCKSTEP_DECL void archive::note_purged(log_index index) {
+    const std::string name = std::string(detail::purged_prefix) + detail::segment_name(index);
+    if (name == purged_name_ || !files_->write_from(name, 0, {})) return;
+    if (!purged_name_.empty()) (void)files_->remove(purged_name_);
+    purged_name_ = name;
+}
+
+// --- reading --------------------------------------------------------------------------------------------------------
+
+LOCKSTEP_DECL result<archive::loaded> archive::load(std::size_t number, log_index last) {
+    const auto read = files_->read(stored_[number].name, stored_[number].bytes);
+    if (!read) return read.error();
+    const auto found = segment::open(read->bytes);
+    if (!found || found->head().start != stored_[number].head.start) return make_error_code(errc::corrupt);
+    loaded out{*found};
+    while (auto r = out.whole.next(read->bytes, last)) out.records.push_back(std::move(*r));
+    if (number == 0 && !out.records.empty()) first_time_ms_ = out.records.front().at.time_ms;
+    return out;
+}
+
+/// Reads the segment that covers this index. Precondition: start() < `inside` <= `written_`.
+LOCKSTEP_DECL result<std::vector<stored_record>> archive::read_segment(log_index inside) {
+    std::size_t number = stored_.size() - 1;
+    while (stored_[number].head.start.index >= inside) --number;
+    const point& last = number + 1 < stored_.size() ? stored_[number + 1].head.start : written_;
+    auto read = load(number, last.index);
+    if (read && read->whole.end() == last) return std::move(read->records);
+    if (!read && read.error() != errc::corrupt && read.error() != errc::not_found) return read.error();
+    lose_segments(number + 1);
+    return make_error_code(errc::not_found);
+}
+
+LOCKSTEP_DECL result<std::vector<stored_record>> archive::read_after(log_index after) {
+    if (after < start().index) return make_error_code(errc::not_found);
+    const auto is_earlier = [after](const stored_record& r) { return r.at.index <= after; };
+    if (after >= (tail_.empty() ? written_.index : tail_.front().previous))
+        return detail::with_rising_times({std::ranges::partition_point(tail_, is_earlier), tail_.end()});
+    auto records = read_segment(after + 1);
+    if (!records) return records;
+    std::erase_if(*records, is_earlier);
+    return detail::with_rising_times(std::move(*records));
+}
+
+LOCKSTEP_DECL result<std::vector<stored_record>> archive::read_up_to(log_index last) {
+    std::vector<stored_record> records;
+    if (!tail_.empty() && last >= tail_.front().at.index) records.assign(tail_.begin(), tail_.end());
+    else last = std::min(last, written_.index);
+    // If the first record of a segment is beyond `last`, the one before it ends the preceding segment.
+    for (log_index inside = last; records.empty() && inside > start().index;) {
+        auto read = read_segment(inside);
+        if (!read) return read;
+        inside = read->front().previous;
+        if (read->front().at.index <= last) records = std::move(*read);
+    }
+    records = detail::with_rising_times(std::move(records));
+    std::erase_if(records, [&](const stored_record& r) { return r.at.index > last || r.at.index <= start().index; });
+    return records;
+}
+
+LOCKSTEP_DECL extent archive::range() const {
+    extent out{start().index, std::min(start().time_ms, first_time_ms_.value_or(start().time_ms))};
+    for (const stored& s : stored_) {
+        out.bytes += s.bytes;
+        if (s.head.gap_from && s.head.gap_to <= written_.index) out.gaps.push_back({*s.head.gap_from, s.head.gap_to});
+    }
+    for (std::size_t i = tail_.size() - unwritten_; i < tail_.size(); ++i)
+        if (const auto from = tail_[i].gap_from) out.gaps.push_back({*from, tail_[i].at.index});
+    return out;
+}
+
+// --- dropping -------------------------------------------------------------------------------------------------------
+
+LOCKSTEP_DECL void archive::drop_up_to(log_index last) {
+    while (stored_.size() > 1 && stored_[1].head.start.index <= last) drop_segments(1);
+    if (stored_.empty() || last <= start().index) return;
+    const auto read = load(0, stored_.size() > 1 ? stored_[1].head.start.index : written_.index);
+    if (!read) return;
+    const auto& records = read->records;
+    const auto kept = std::ranges::partition_point(records, [last](const auto& r) { return r.at.index <= last; });
+    if (kept == records.begin() || (stored_.size() == 1 && read->whole.end() != written_)) return;
+
+    byte_buffer bytes;
+    segment shorter({std::prev(kept)->at}, bytes);
+    for (auto r = kept; r != records.end(); ++r) shorter.add(*r, bytes);
+    const std::string unfinished = detail::unfinished_name;
+    if (!files_->write_from(unfinished, 0, bytes) || !files_->sync(unfinished) ||
+        !files_->rename(unfinished, stored_.front().name)) {
+        (void)files_->remove(unfinished);
+        return;
+    }
+    stored_.front().head = shorter.head();
+    stored_.front().bytes = shorter.bytes();
+    first_time_ms_.reset();
+    if (stored_.size() == 1) open_ = shorter;
+}
+
+LOCKSTEP_DECL void archive::drop_segments(std::size_t count) {
+    for (; count != 0; --count, stored_.pop_front()) (void)files_->remove(stored_.front().name);
+    if (stored_.empty()) open_.reset();
+    first_time_ms_.reset();
+}
+
+LOCKSTEP_DECL void archive::lose_segments(std::size_t count) {
+    drop_segments(count);
+    trouble_ = "is damaged, and now begins at index " + std::to_string(start().index.value);
+}
+
+}  // namespace lockstep::history

@@ -1,0 +1,150 @@
+#pragma once
+
+#include <lockstep/history/recorder.hpp>
+
+namespace lockstep::history {
+
+LOCKSTEP_DECL void recorder::open(log_index log_end, unique_function<void(log_index)> done) {
+    started_ = host_.now();
+    auto job = [at = point_now(), tree = host_.committed(), log_end](archive& a) { return a.open(at, tree, log_end); };
+    run(std::move(job), [this, then = std::move(done)](archive::opened found) {
+        is_open_ = true;
+        end_ = found.end;
+        ahead_ = std::move(found.tree);
+        last_edit_ms_ = found.last_edit_ms;
+        started_ = host_.now();
+        age_clock_at_start_ms_ =
+            end_.age_clock_ms + std::clamp<std::int64_t>(host_.wall_ms() - end_.time_ms, 0, downtime_ms_max);
+        then(found.purged);
+    });
+}
+
+LOCKSTEP_DECL void recorder::advance(log_index index) {
+    if (!ahead_ || index <= end_.index) return;
+    ahead_.reset();
+    if (end_.digest == host_.committed().entries_digest()) return;
+    begin_anew(point_now());
+    take({range_, "does not fit this node's log, and begins anew at index " + std::to_string(end_.index.value)});
+}
+
+LOCKSTEP_DECL void recorder::applied(const folder::command& command, const folder::outcome& outcome,
+                                     const std::vector<folder::entry>& former) {
+    if (!is_open_ || host_.applied() <= end_.index) return;
+    const folder::tree& tree = host_.committed();
+    stored_record r = next_record({host_.applied(), time_of(command), age_clock_ms(), tree.entries_digest()}, tree);
+    r.node = command.session.node;
+    r.edits = edits_of(command, outcome, former, tree);
+    bytes_recorded_ += bytes_of(r);
+    if (queued_.empty()) write_at_ = host_.now() + write_after;
+    queued_.push_back(std::move(r));
+    if (queued_.size() >= queued_max) write_queued();
+}
+
+LOCKSTEP_DECL void recorder::prepare_for(log_index index, const folder::tree& tree, unique_function<void()> done) {
+    if (index <= newest() || newest() == log_index{}) return done();
+    auto job = [from = end_, gap = gap_to(index, tree), old = newest_tree(), tree](archive& a) mutable {
+        gap.edits = edits_between(old, tree);
+        a.prepare_gap(from, gap);
+    };
+    run(std::move(job), std::move(done));
+}
+
+LOCKSTEP_DECL void recorder::installing(log_index index, const folder::tree& tree) {
+    if (!is_open_ || index <= end_.index) return;
+    advance(host_.applied() + 1);
+    stored_record gap = gap_to(index, tree);
+    const point at = gap.at;
+    if (newest() == log_index{}) return begin_anew(at);  // a new node has no past to lead back to
+    auto job = [one = std::vector{std::move(gap)}, old = newest_tree(), tree](archive& a) mutable {
+        one.front().edits = edits_between(old, tree);
+        a.append(std::move(one));
+        a.sync();
+        a.forget_prepared_gap();
+    };
+    end_ = at;
+    ahead_.reset();
+    run(std::move(job), [this] { host_.turn_soon(); });
+}
+
+LOCKSTEP_DECL void recorder::save(unique_function<void()> done) {
+    if (host_.applied() > end_.index) {
+        point unchanged = end_;
+        unchanged.index = host_.applied();
+        queued_.push_back(next_record(unchanged, host_.committed()));
+    }
+    run([](archive& a) { a.sync(); }, std::move(done));
+}
+
+LOCKSTEP_DECL void recorder::turn() {
+    if (!queued_.empty() && host_.now() >= write_at_) write_queued();
+}
+
+struct recorder::visit_state {
+    unique_function<void(const stored_record&)> visit;
+    unique_function<void(bool)> done;
+    log_index after{};
+    log_index last{};
+};
+
+LOCKSTEP_DECL void recorder::for_each(unique_function<void(const stored_record&)> visit,
+                                      unique_function<void(bool)> done) {
+    visit_on(std::make_shared<visit_state>(visit_state{std::move(visit), std::move(done), {}, end_.index}));
+}
+
+/// Each job reads one segment, so that other work on the lane gets its turn.
+LOCKSTEP_DECL void recorder::visit_on(const std::shared_ptr<visit_state>& state) {
+    auto job = [state](archive& a) -> result<> {
+        state->after = std::max(state->after, a.start().index);
+        const auto records = a.read_after(state->after);
+        if (!records) return records.error() == errc::not_found ? result<>() : result<>(records.error());
+        for (const stored_record& r : *records) state->visit(r);
+        state->after = records->empty() ? state->last : records->back().at.index;
+        return {};
+    };
+    run(std::move(job), [this, state](const result<>& read) {
+        if (read && state->after < state->last) visit_on(state);
+        else state->done(read.has_value());
+    });
+}
+
+LOCKSTEP_DECL point recorder::point_now() const {
+    return {host_.applied(), host_.wall_ms(), age_clock_ms(), host_.committed().entries_digest()};
+}
+
+/// Times do not decrease, unless the last one came from a clock that has since been set back.
+LOCKSTEP_DECL std::int64_t recorder::time_of(const folder::command& command) {
+    const std::int64_t now = host_.wall_ms();
+    const auto is_credible = [now](std::int64_t time) { return time > 0 && time <= now + ahead_ms_max; };
+    const std::int64_t time = is_credible(command.stamp_ms) ? command.stamp_ms : now;
+    last_edit_ms_ = is_credible(last_edit_ms_) ? std::max(time, last_edit_ms_) : time;
+    return last_edit_ms_;
+}
+
+LOCKSTEP_DECL stored_record recorder::next_record(point at, const folder::tree& tree) {
+    const log_index previous = std::exchange(end_, at).index;
+    return {.at = at, .previous = previous, .tree_bytes = tree.bytes(), .tree_entries = tree.size()};
+}
+
+LOCKSTEP_DECL void recorder::take(job_report news) {
+    range_ = std::move(news.range);
+    if (!news.trouble.empty()) host_.observe({report::level::warning, "the history " + news.trouble});
+}
+
+LOCKSTEP_DECL void recorder::write_queued() {
+    run([](archive&) {}, [] {});
+}
+
+/// Without its edits, which take time to find.
+LOCKSTEP_DECL stored_record recorder::gap_to(log_index index, const folder::tree& tree) const {
+    const point at{index, host_.wall_ms(), age_clock_ms(), tree.entries_digest()};
+    return {at, end_.index, no_node, newest(), tree.bytes(), tree.size()};
+}
+
+LOCKSTEP_DECL void recorder::begin_anew(const point& at) {
+    end_ = at;
+    ahead_.reset();
+    range_ = {at.index, at.time_ms};
+    run([at](archive& a) { a.begin_anew(at); }, [] {});
+}
+
+}  // namespace lockstep::history

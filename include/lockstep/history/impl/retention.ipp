@@ -1,0 +1,109 @@
+#pragma once
+
+#include <lockstep/history/retention.hpp>
+
+#include <algorithm>
+
+namespace lockstep::history {
+
+struct retention::choice {
+    std::vector<content_hash> needed;
+    chosen_handler done;
+    survey found;  // while a job runs, only that job may access it and `contents`
+    std::vector<old_content> contents{};
+    std::size_t next = 0;
+    std::uint64_t bytes_max = 0;  ///< for chunks
+    std::uint64_t bytes = 0;
+    std::set<content_hash> kept{};
+};
+
+LOCKSTEP_DECL void retention::choose(std::vector<content_hash> needed, chosen_handler done) {
+    looked_at_ms_ = records_.age_clock_ms();
+    recorded_ = records_.bytes_recorded();
+    const auto c = std::make_shared<choice>(
+        choice{std::move(needed), std::move(done), survey(limits_, *looked_at_ms_, host_.committed().purges())});
+    records_.for_each([c](const stored_record& r) { c->found.add(r); },
+                      [this, c](bool is_read) {
+                          if (is_read) drop_records(c);
+                          else c->done(std::nullopt);
+                      });
+}
+
+/// Records may take half of the limit. Those that the log still has stay, since a start would add them again.
+LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
+    std::uint64_t spare = host_.store_bytes() + records_.range().bytes;
+    for (const content_hash& chunk : c->needed) spare -= std::min(spare, host_.bytes_of(chunk));
+    auto job = [c, spare, given = limits_.bytes_max, snapshot = host_.snapshot(), is_full = gives_way()](archive& a) {
+        std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
+        const auto free = a.place().free_bytes();
+        if (free && (!given || is_full)) limit = std::min(limit, (*free + spare) / 2);
+        const log_index last = c->found.last_to_drop(limit / 2);
+        a.drop_up_to(std::min(last, snapshot));
+        c->bytes_max = is_full ? 0 : limit - std::min(limit, a.range().bytes);
+        c->contents = c->found.take_contents();
+        std::erase_if(c->contents, [&](const old_content& old) { return old.record <= a.start().index; });
+        return last;
+    };
+    records_.run(std::move(job), [this, c](log_index last) {
+        next_expiry_ms_ = c->found.next_expiry_ms();
+        if (last > host_.snapshot() && last <= host_.applied()) {
+            host_.cut_log(last);
+            next_expiry_ms_ = 0;
+        }
+        choose_on(c);
+    });
+}
+
+LOCKSTEP_DECL void retention::choose_on(const std::shared_ptr<choice>& c) {
+    for (std::size_t count = 0; c->next < c->contents.size() && c->bytes < c->bytes_max; ++count) {
+        if (count == contents_at_once) return host_.post(alive_.guard([this, c] { choose_on(c); }));
+        const old_content& old = c->contents[c->next++];
+        if (old.ended <= forgotten_) continue;
+        if (old.manifest.empty()) keep_if_it_fits(*c, {old.hash});
+        else if (host_.bytes_of(old.manifest) != 0 && !std::ranges::binary_search(c->needed, old.manifest))
+            return list_chunks(host_, old.manifest, alive_.guard([this, c](std::optional<chunk_list> list) {
+                if (list) {
+                    for (const content::chunk_ref& chunk : list->data) list->lists.push_back(chunk.hash);
+                    keep_if_it_fits(*c, list->lists);
+                }
+                choose_on(c);
+            }));
+    }
+    chunk_bytes_ = c->bytes;
+    c->done(std::vector(c->kept.begin(), c->kept.end()));
+}
+
+/// A content that is too large leaves its room to later ones.
+LOCKSTEP_DECL void retention::keep_if_it_fits(choice& c, const std::vector<content_hash>& chunks) const {
+    std::set<content_hash> more;
+    std::uint64_t bytes = c.bytes;
+    for (const content_hash& chunk : chunks) {
+        const std::uint64_t size = host_.bytes_of(chunk);
+        if (size == 0 || c.kept.contains(chunk) || std::ranges::binary_search(c.needed, chunk)) continue;
+        if (more.insert(chunk).second) bytes += size;
+    }
+    if (bytes > c.bytes_max || c.kept.size() + more.size() > c.found.chunks_max()) return;
+    c.bytes = bytes;
+    c.kept.merge(more);
+}
+
+/// The least time between two collections for the sake of age.
+LOCKSTEP_DECL std::int64_t retention::pause_ms() const {
+    using namespace std::chrono;
+    const duration wanted = limits_.age == duration::zero() ? hours(1) : limits_.age / 4;
+    return floor<milliseconds>(std::clamp<duration>(wanted, seconds(10), hours(1))).count();
+}
+
+LOCKSTEP_DECL void retention::turn(bool is_directory_full) {
+    const bool became_full = !std::exchange(is_directory_full_, is_directory_full) && is_directory_full;
+    const std::int64_t now = records_.age_clock_ms();
+    if (!looked_at_ms_) looked_at_ms_ = now;
+    const std::uint64_t recorded = records_.bytes_recorded() - recorded_;
+    const bool may_expire = now - *looked_at_ms_ >= pause_ms() && (recorded != 0 || now >= next_expiry_ms_);
+    if (!became_full && !may_expire && recorded < records_between_max) return;
+    looked_at_ms_ = now;
+    recorded_ = records_.bytes_recorded();
+    host_.collect_soon();
+}
+
+}  // namespace lockstep::history

@@ -1,0 +1,87 @@
+#pragma once
+
+#include <lockstep/history/service.hpp>
+
+namespace lockstep::history {
+
+LOCKSTEP_DECL service::service(host& node, std::unique_ptr<files> place, const options& limits, std::string directory)
+    : host_(node), is_enabled_(limits.enabled), directory_(std::move(directory)),
+      records_(node, std::make_shared<archive>(std::move(place), limits.segment_bytes)),
+      retention_(node, records_, limits), trees_(node, records_), contents_(node), pages_(node, records_),
+      eraser_(node, [this](log_index index) { erased(index); }), purges_(node, records_) {}
+
+LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> done) {
+    if (!is_enabled_) return done();
+    records_.open(log_end, [this, then = std::move(done)](log_index purged_before) {
+        eraser_.begin(purged_before);
+        purges_.purged(host_.self(), purged_before);
+        records_.run([directory = directory_](archive& a) { return a.place().is_on_disk_of(directory); },
+                     [this](bool is_shared) { shares_disk_ = is_shared; });
+        then();
+    });
+}
+
+LOCKSTEP_DECL void service::close() {
+    alive_.end();
+    records_.close();
+    retention_.close();
+    contents_.close();
+    eraser_.close();
+    purges_.close();
+}
+
+LOCKSTEP_DECL void service::turn(bool is_directory_full) {
+    // The tree has forgotten purges that this node may not have carried out. They may have named any path.
+    if (const auto known = host_.committed().purges(); known.size() == folder::purges_max && purged() < known[0].index)
+        retention_.forget_up_to(known[0].index);
+    eraser_.turn();
+    purges_.turn();
+    if (!records_.is_open()) return;
+    records_.turn();
+    retention_.turn(is_directory_full && shares_disk_);
+    trees_.turn();
+    pages_.turn();
+}
+
+LOCKSTEP_DECL void service::erased(log_index index) {
+    purges_.purged(host_.self(), index);
+    if (records_.is_open()) records_.run([index](archive& a) { a.note_purged(index); }, [] {});
+}
+
+LOCKSTEP_DECL extent service::range() const {
+    extent out = records_.range();
+    out.newest = records_.newest();
+    out.bytes += retention_.chunk_bytes();
+    if (!records_.is_open()) out.oldest = out.newest;
+    return out;
+}
+
+LOCKSTEP_DECL void service::records(record_query query, unique_function<void(record_page)> done) {
+    if (records_.is_open()) pages_.read(std::move(query), {}, std::move(done));
+    else refuse(std::move(done));
+}
+
+LOCKSTEP_DECL unique_function<void()> service::follow(log_index after, std::string path, duration patience,
+                                                      unique_function<void(record_page)> done) {
+    if (records_.is_open()) return pages_.follow(after, std::move(path), patience, std::move(done));
+    refuse(std::move(done));
+    return [] {};
+}
+
+LOCKSTEP_DECL void service::tree_at(moment at, unique_function<void(past_tree)> done) {
+    if (!records_.is_open()) return refuse(std::move(done));
+    host_.post(alive_.guard([this, at, then = std::move(done)]() mutable { trees_.find(at, std::move(then)); }));
+}
+
+LOCKSTEP_DECL void service::open(const folder::entry& file, unique_function<void(past_content)> done) {
+    if (!records_.is_open()) return refuse(std::move(done));
+    host_.post(alive_.guard([this, file, then = std::move(done)]() mutable { contents_.open(file, std::move(then)); }));
+}
+
+LOCKSTEP_DECL void service::trim(unique_function<void()> done) { eraser_.trim(std::move(done)); }
+
+LOCKSTEP_DECL void service::purge(std::string path, duration timeout, unique_function<void(purge_result)> done) {
+    purges_.add(std::move(path), timeout, std::move(done));
+}
+
+}  // namespace lockstep::history

@@ -1,0 +1,23 @@
+// The limits of a node's history. See docs/history.md.
+#pragma once
+
+#include <lockstep/base/time.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+namespace lockstep::history {
+
+struct options {
+    /// Without it, the node keeps no records and no old contents, and puts no time into its commands.
+    bool enabled = true;
+    /// How long old contents stay. Records stay as long, and at least for an hour.
+    duration age = std::chrono::days(30);
+    /// The limit of records and old contents together. If empty: the size of the largest tree in the history, at least
+    /// 1 GiB, and at most half of the space that the disk would have without them.
+    std::optional<std::uint64_t> bytes_max{};
+    std::uint64_t segment_bytes = 4 << 20;  ///< size of a file of records
+};
+
+}  // namespace lockstep::history

@@ -1,0 +1,66 @@
+// Applies the limits of a history in each garbage collection: drops old records, and chooses the old chunks that stay.
+// Asks for a collection when something is due to expire. Runs on the event loop.
+#pragma once
+
+#include <lockstep/history/chunk_lists.hpp>
+#include <lockstep/history/recorder.hpp>
+#include <lockstep/history/survey.hpp>
+
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace lockstep::history {
+
+class retention {
+public:
+    using chosen_handler = unique_function<void(std::optional<std::vector<content_hash>>)>;
+
+    retention(host& node, recorder& records, const options& limits) : host_(node), records_(records), limits_(limits) {}
+    void close() { alive_.end(); }
+
+    /// `needed` are the sorted chunks that stay anyway. `done` gets the sorted others to keep, or nothing if the
+    /// records cannot be read now.
+    LOCKSTEP_DECL void choose(std::vector<content_hash> needed, chosen_handler done);
+    /// Call regularly. `is_directory_full`: the replicated directory lacks room, and is on the history's disk.
+    LOCKSTEP_DECL void turn(bool is_directory_full);
+    /// Call when purges are unknown. The next choice keeps no content that ended before this index.
+    void forget_up_to(log_index index) noexcept { forgotten_ = std::max(forgotten_, index); }
+
+    bool keeps_contents() const { return limits_.age != duration::zero() && limits_.bytes_max != 0u && !gives_way(); }
+    /// The size of the chunks of the last choice.
+    std::uint64_t chunk_bytes() const noexcept { return chunk_bytes_; }
+
+private:
+    static constexpr std::uint64_t default_bytes_min = 1 << 30;
+    /// New records of this size lead to a collection, since they may keep many small chunks.
+    static constexpr std::uint64_t records_between_max = 64 << 20;
+    static constexpr std::size_t contents_at_once = 4096;
+
+    struct choice;
+
+    bool gives_way() const { return is_directory_full_ || host_.lacks_room(); }
+    LOCKSTEP_DECL std::int64_t pause_ms() const;
+    LOCKSTEP_DECL void drop_records(const std::shared_ptr<choice>& c);
+    LOCKSTEP_DECL void choose_on(const std::shared_ptr<choice>& c);
+    LOCKSTEP_DECL void keep_if_it_fits(choice& c, const std::vector<content_hash>& chunks) const;
+
+    host& host_;
+    recorder& records_;
+    options limits_;
+    bool is_directory_full_ = false;
+    log_index forgotten_;
+    std::uint64_t chunk_bytes_ = 0;
+    // As of the last choice, or of the last request for one:
+    std::optional<std::int64_t> looked_at_ms_;
+    std::uint64_t recorded_ = 0;
+    std::int64_t next_expiry_ms_ = 0;
+    lifetime alive_;
+};
+
+}  // namespace lockstep::history
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/history/impl/retention.ipp>
+#endif

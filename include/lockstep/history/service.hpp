@@ -1,0 +1,79 @@
+// The history of a node: connects its parts, and answers its readers. Runs on the event loop.
+//
+//   applied commands ──► recorder ──► archive ──► past_trees, record_pages
+//   collection ──► retention ──► survey          purge_calls ──► the log ──► eraser
+#pragma once
+
+#include <lockstep/history/eraser.hpp>
+#include <lockstep/history/past_contents.hpp>
+#include <lockstep/history/past_trees.hpp>
+#include <lockstep/history/purge_calls.hpp>
+#include <lockstep/history/record_pages.hpp>
+#include <lockstep/history/retention.hpp>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::history {
+
+class service final : public reader {
+public:
+    /// `directory` is the replicated one.
+    LOCKSTEP_DECL service(host& node, std::unique_ptr<files> place, const options& limits, std::string directory);
+    service(const service&) = delete;
+    service& operator=(const service&) = delete;
+    ~service() = default;
+
+    /// Call once the snapshot is loaded and the log is open. `done` may run inside the call.
+    LOCKSTEP_DECL void start(log_index log_end, unique_function<void()> done);
+    LOCKSTEP_DECL void close();
+    /// `is_directory_full`: the replicated directory lacks room.
+    LOCKSTEP_DECL void turn(bool is_directory_full);
+
+    recorder& recording() noexcept { return records_; }
+    retention& retaining() noexcept { return retention_; }
+    /// The size of the old chunks that are kept.
+    std::uint64_t chunk_bytes() const noexcept { return retention_.chunk_bytes(); }
+
+    /// Up to which index this node has carried out the purges.
+    log_index purged() const noexcept { return eraser_.purged(); }
+    void peer_purged(node_id peer, log_index index) { purges_.purged(peer, index); }
+
+    LOCKSTEP_DECL extent range() const override;
+    LOCKSTEP_DECL void records(record_query query, unique_function<void(record_page)> done) override;
+    LOCKSTEP_DECL unique_function<void()> follow(log_index after, std::string path, duration patience,
+                                                 unique_function<void(record_page)> done) override;
+    LOCKSTEP_DECL void tree_at(moment at, unique_function<void(past_tree)> done) override;
+    LOCKSTEP_DECL void open(const folder::entry& file, unique_function<void(past_content)> done) override;
+    LOCKSTEP_DECL void trim(unique_function<void()> done) override;
+    LOCKSTEP_DECL void purge(std::string path, duration timeout, unique_function<void(purge_result)> done) override;
+
+private:
+    template <class Answer>
+    void refuse(unique_function<void(Answer)> done) {
+        const refusal why = is_enabled_ ? refusal::busy : refusal::too_old;
+        host_.post(alive_.guard([then = std::move(done), why] { then(Answer{why}); }));
+    }
+    LOCKSTEP_DECL void erased(log_index index);
+
+    host& host_;
+    const bool is_enabled_;
+    const std::string directory_;
+    bool shares_disk_ = false;  ///< with the replicated directory
+    recorder records_;
+    retention retention_;
+    past_trees trees_;
+    past_contents contents_;
+    record_pages pages_;
+    eraser eraser_;
+    purge_calls purges_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep::history
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/history/impl/service.ipp>
+#endif

@@ -1,0 +1,156 @@
+// Connects the history to the committed tree, the log, the chunk store and the other members.
+#pragma once
+
+#include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/log_storage.hpp>
+#include <lockstep/concepts/transport.hpp>
+#include <lockstep/history/service.hpp>
+#include <lockstep/transfer/tree_store.hpp>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+struct tree_history_callbacks {
+    unique_function<history::arrivals()> arrived;
+    unique_function<std::vector<history::kept_file>()> kept_files;
+};
+
+/// `Member` is a lockstep::member, `State` an applied_state and `Keeper` its snapshot_keeper. Runs on the event loop.
+template <class Member, class State, runtime Runtime, file_system FileSystem, class Keeper>
+class tree_history final : history::host {
+public:
+    /// The id of a synced_query that asks up to which index a node has carried out the purges.
+    static constexpr std::uint64_t purged_query = ~std::uint64_t{1};
+
+    tree_history(Member& member, State& state, Runtime& rt, FileSystem& fs, Keeper& keeper,
+                 const history::options& limits, const std::string& directory, tree_history_callbacks callbacks)
+        : member_(member), state_(state), rt_(rt), fs_(fs), keeper_(keeper), callbacks_(std::move(callbacks)),
+          service_(*this, std::make_unique<history::files_on<FileSystem>>(fs, member.options().directory), limits,
+                   directory) {}
+    tree_history(const tree_history&) = delete;
+    tree_history& operator=(const tree_history&) = delete;
+    ~tree_history() = default;
+
+    history::service& service() noexcept { return service_; }
+    const history::service& service() const noexcept { return service_; }
+    void close() {
+        alive_.end();
+        service_.close();
+    }
+
+    /// Syncs the records, and copies the small contents from the log to the store. `done` may run inside the call.
+    void save(unique_function<void()> done) {
+        if (!service_.recording().is_open()) return done();
+        service_.recording().save([this, to = service_.recording().newest(), then = std::move(done)]() mutable {
+            const auto free = keeper_.chunks().status().free_bytes;
+            const bool has_room = !free || *free / 4 > keeper_.log_bytes();
+            if (!has_room || !service_.retaining().keeps_contents()) return then();
+            keeper_.snapshots().logged().keep_all(to, std::move(then));
+        });
+    }
+
+    /// Like save(), before another node's snapshot is installed.
+    void prepare_for(const tree_snapshot& coming, unique_function<void()> done) {
+        if (!service_.recording().is_open()) return done();
+        save([this, coming, then = std::move(done)]() mutable {
+            service_.recording().prepare_for(coming.at.index, coming.tree, std::move(then));
+        });
+    }
+
+    /// Returns false if the message is not about purges.
+    bool handle(node_id from, const synced_query& q) {
+        if (q.id == purged_query) member_.send(from, synced_report{q.id, service_.purged(), {}}, channel::urgent);
+        return q.id == purged_query;
+    }
+    bool handle(node_id from, const synced_report& r) {
+        if (r.id == purged_query) service_.peer_purged(from, r.synced);
+        return r.id == purged_query;
+    }
+
+private:
+    static constexpr bool erases =
+        erases_records<std::remove_reference_t<decltype(std::declval<Member&>().log_storage())>>;
+
+    time_point now() const override { return rt_.now(); }
+    std::int64_t wall_ms() const override { return fs_.clock_ns() / 1'000'000; }
+    std::uint64_t random() override { return rt_.random(); }
+    void post(task f) override { rt_.post(std::move(f)); }
+    void offload(lane on, task job, task done) override { rt_.offload(on, std::move(job), std::move(done)); }
+    void turn_soon() override { member_.turn_soon(); }
+    void observe(report r) override { member_.observe(r.severity, std::move(r.text)); }
+
+    const folder::tree& committed() const override { return state_.committed(); }
+    log_index applied() const override { return state_.applied().index; }
+    log_index snapshot() const override { return state_.newest_snapshot().at.index; }
+    log_index log_base() const override { return member_.log_base(); }
+
+    void read_logged(log_index index, unique_function<void(std::optional<shared_bytes>)> done) override {
+        if (!member_.core()) return rt_.post(alive_.guard([then = std::move(done)] { then(std::nullopt); }));
+        member_.read_log(index, index, 0, [then = std::move(done)](const std::vector<raft::entry>& entries) {
+            if (entries.empty() || entries.front().kind != raft::entry_kind::command) return then(std::nullopt);
+            const auto command = decode_command(entries.front().data);
+            then(command ? std::optional(command->content) : std::nullopt);
+        });
+    }
+    void cut_log(log_index index) override {
+        if (keeper_.is_cutting_log()) return;
+        keeper_.cut_log(index, [this] { member_.turn_soon(); });
+        member_.turn_soon();
+    }
+    void begin_log_segment(unique_function<void(bool)> done) override {
+        if constexpr (erases)
+            member_.log_storage().begin_segment([then = std::move(done)](const storage_error& e) { then(!e.code); });
+        else rt_.post([then = std::move(done)] { then(true); });
+    }
+    bool has_older_log_segments() const override {
+        if constexpr (erases) return member_.log_storage().has_older_segments();
+        else return false;
+    }
+
+    std::uint64_t store_bytes() const override { return keeper_.chunks().bytes(); }
+    std::uint64_t bytes_of(const content_hash& chunk) const override { return keeper_.chunks().bytes_of(chunk); }
+    void peek(const std::vector<content_hash>& chunks, chunks_handler done) override {
+        auto job = [&fs = fs_, where = keeper_.chunks().peek(chunks)] {
+            typename Keeper::store_type::reader from(fs, where);
+            std::vector<std::optional<shared_bytes>> read(where.items.size());
+            for (std::size_t i = 0; i < read.size(); ++i)
+                if (auto bytes = from.read(i)) read[i] = std::move(*bytes);
+            return read;
+        };
+        lockstep::offload(rt_, lane::reads, std::move(job), alive_.guard(std::move(done)));
+    }
+    void collect_soon() override { keeper_.collector().hurry(); }
+    void scrub(scrubbed_handler done) override { keeper_.collector().scrub(std::move(done)); }
+    bool lacks_room() const override { return keeper_.collector().lacks_room(); }
+
+    history::arrivals arrived() const override { return callbacks_.arrived(); }
+    std::vector<history::kept_file> kept_files() const override { return callbacks_.kept_files(); }
+
+    node_id self() const override { return member_.id(); }
+    std::set<node_id> peers() const override { return member_.peers(); }
+    std::set<node_id> reachable() const override { return member_.reachable(); }
+    std::string why_no_purge() const override {
+        if (!member_.core()) return "this node waits for " + member_.waiting_for();
+        std::set<node_id> older = member_.peers();
+        std::erase_if(older, [this](node_id peer) { return member_.members().reads_configurations(peer); });
+        if (member_.options().log_format < newest_command_version) older.insert(member_.id());
+        return older.empty() ? std::string() : "a purge needs " + nodes_text(older) + " to be upgraded and connected";
+    }
+    void propose(shared_bytes command) override { member_.propose({std::move(command)}); }
+    void ask_purged(node_id peer) override { member_.send(peer, synced_query{purged_query, {}}, channel::urgent); }
+
+    Member& member_;
+    State& state_;
+    Runtime& rt_;
+    FileSystem& fs_;
+    Keeper& keeper_;
+    tree_history_callbacks callbacks_;
+    history::service service_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep

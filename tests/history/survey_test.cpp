@@ -1,0 +1,102 @@
+#include <tests/catch.hpp>
+
+#include <lockstep/history/survey.hpp>
+
+#include <map>
+
+using namespace lockstep;
+using namespace lockstep::history;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// Files that are saved and removed at given times. A content is its name.
+class saved_files {
+public:
+    using time = std::chrono::milliseconds;
+
+    void save(time at, const std::string& path, const std::string& content) {
+        folder::entry e{.size = content.size()};
+        e.hash = sha256(as_bytes(content));
+        e.content_version = last() + 1;
+        names_[e.hash] = content;
+        add(at, path, placed_entry{e, path});
+    }
+    void remove(time at, const std::string& path) { add(at, path, std::nullopt); }
+    log_index last() const { return log_index(records_.size()); }
+
+    survey survey_at(time now, const options& limits = {}, const std::vector<folder::purge>& purges = {}) const {
+        survey found(limits, now.count(), purges);
+        for (const stored_record& r : records_) found.add(r);
+        return found;
+    }
+    /// In the order in which they give way.
+    std::string kept(survey found) const {
+        std::string all;
+        for (const old_content& c : found.take_contents()) all.insert(0, names_.at(c.hash) + " ");
+        return all;
+    }
+
+private:
+    void add(time at, const std::string& path, const std::optional<placed_entry>& now) {
+        records_.push_back({.at = {last() + 1, at.count(), at.count()},
+                            .previous = last(),
+                            .edits = {{std::exchange(files_[path], now), now}}});
+    }
+
+    std::map<std::string, std::optional<placed_entry>> files_;
+    std::map<content_hash, std::string> names_;
+    std::vector<stored_record> records_;
+};
+
+}  // namespace
+
+TEST_CASE("old contents thin out with age, and the briefest give way first") {
+    saved_files f;
+    f.save(59min + 10s, "a", "hour");
+    f.save(60min + 10s, "a", "minute");
+    f.save(61min + 10s, "b", "removed");
+    f.remove(61min + 11s, "b");
+    f.save(61min + 12s, "a", "older");
+    f.save(61min + 13s, "a", "newer");
+    f.save(61min + 14s, "a", "current");
+    CHECK(f.kept(f.survey_at(62min)) == "older newer removed minute hour ");
+    CHECK(f.kept(f.survey_at(3h)) == "minute hour ");
+    CHECK(f.kept(f.survey_at(26h)) == "hour ");
+    CHECK(f.survey_at(26h).next_expiry_ms() == std::chrono::milliseconds(30 * 24h + 59min + 10s).count());
+    CHECK(f.kept(f.survey_at(31 * 24h)).empty());
+    CHECK(f.survey_at(29 * 24h).last_to_drop(1 << 20) == log_index{});
+    CHECK(f.survey_at(31 * 24h).last_to_drop(1 << 20) == f.last());
+}
+
+TEST_CASE("with an age of 0 only records stay, for an hour") {
+    saved_files f;
+    f.save(1s, "a", "old");
+    f.save(2s, "a", "new");
+    CHECK(f.kept(f.survey_at(2s, {.age = {}})).empty());
+    CHECK(f.survey_at(1h, {.age = {}}).last_to_drop(1 << 20) == log_index{});
+    CHECK(f.survey_at(1h + 1s, {.age = {}}).last_to_drop(1 << 20) == log_index(1));
+}
+
+TEST_CASE("a purge drops the former contents of a path under every name, but not what ends later") {
+    saved_files f;
+    f.save(1s, "keys/a", "secret");
+    f.save(2s, "copy", "secret");
+    f.save(3s, "keys/b", "current");
+    f.save(4s, "keys2", "neighbour");
+    for (const char* path : {"keys/a", "copy", "keys2"}) f.remove(5s, path);
+    const folder::purge purge{f.last(), {}, "keys"};
+    f.remove(6s, "keys/b");
+    CHECK(f.kept(f.survey_at(7s)) == "secret neighbour current ");
+    CHECK(f.kept(f.survey_at(7s, {}, {purge})) == "neighbour current ");
+}
+
+TEST_CASE("the oldest records go when all of them exceed their limit") {
+    saved_files f;
+    for (int i = 0; i < 1000; ++i) f.save(1s, "a", std::to_string(i));
+    const survey found = f.survey_at(2s);
+    const std::uint64_t kept = f.last() - found.last_to_drop(100'000);
+    CHECK(kept <= 100'000 / 440);
+    CHECK(kept >= 90'000 / 450);
+    CHECK(found.last_to_drop(0) == f.last());
+}
