@@ -51,6 +51,8 @@ void for_each_feature(const tunables& t, F f) {
     f("state-apart", on(t.state_apart));
     f("races", t.races_one_in);
     f("barriers", on(t.barrier_pause_max != duration::zero()));
+    f("history", on(t.node.history.enabled));
+    f("purges", on(t.erases));
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 

@@ -66,6 +66,8 @@ struct run_result {
     std::uint64_t races = 0;           ///< edits of a path that the node was working on
     std::uint64_t barriers = 0;        ///< barriers that passed
     std::uint64_t barriers_late = 0;   ///< barriers that did not pass in time, or whose node stopped
+    std::uint64_t past_trees = 0;      ///< trees that a history gave, and that were checked
+    std::uint64_t past_contents = 0;   ///< the same for contents
     std::uint64_t log_lines = 0;       ///< lines written by log writers
     std::uint64_t logs_open = 0;       ///< log writers' files that stayed open to the end
     std::uint64_t log_states = 0;      ///< states of log writers' files observed on disks

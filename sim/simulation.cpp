@@ -8,6 +8,7 @@
 #include <sim/checkers/final_tree.hpp>
 #include <sim/checkers/folder_checkers.hpp>
 #include <sim/checkers/log_file_checker.hpp>
+#include <sim/checkers/past_states.hpp>
 #include <sim/checkers/stood_somewhere.hpp>
 #include <sim/checkers/taken_names.hpp>
 #include <sim/checkers/trees_equal.hpp>
@@ -180,6 +181,7 @@ private:
     void begin_workload() override {
         begin_upgrades();
         look_after_held();
+        if (what_.tuned.node.history.enabled) past_.start();
         for (auto& u : users_) u->asker.start();
         for (auto& u : users_) u->user.start(what_.edits);
         for (auto& u : users_)
@@ -190,6 +192,7 @@ private:
     void end_workload() override {
         workload_ended_ = w_.now();
         admin_.calm();
+        past_.stop();
         for (auto& u : users_) u->asker.stop();
         for (auto& u : users_) u->user.stop();
         for (auto& u : users_) u->racer.stop();
@@ -217,12 +220,14 @@ private:
             o.state_directory = state_path();
             o.state_check_interval = node_options{}.state_check_interval;
         }
+        if (what_.tuned.history_bytes_max != 0) o.history.bytes_max = what_.tuned.history_bytes_max;
         if (what_.tuned.polling) o.watcher = watcher_choice::polling;
         if (w_.now() < upgrades_.at(id)) o.log_format = first_log_format;
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
         admin_.configure(o);
         const bool is_mistaken = mistakes_.spoil(m, o);
+        past_.started(id);
         folders_.started(id, faults_->atlas().is_damaged(id));
         const auto tell = [this, &m, who = s.who](const report& r) { reported(m, who, r); };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
@@ -232,6 +237,10 @@ private:
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
             applied(id, e, tree.digest());
             folders_.applied(id, e, tree);
+            if (what_.tuned.node.history.enabled) {
+                past_.applied(id, e.index, tree);
+                past_.saved(id, program_of(id)->core()->base().index);
+            }
             contents_.applied(e);
             whole_.applied(e);
             with_chunks_.applied(id, e);
@@ -322,6 +331,11 @@ private:
     node_type* node_of(const machine& m) const {
         folder_program* p = program_of(m.id());
         return p ? &p->node : nullptr;
+    }
+
+    history::reader* history_of(node_id id) const {
+        folder_program* p = program_of(id);
+        return p && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
     }
 
     std::vector<content_view> content_views() {
@@ -472,6 +486,8 @@ private:
         r.denials_named = denials_named_;
         r.roots_missed = roots_missed_;
         r.absent_looks = absent_.looks();
+        r.past_trees = past_.trees();
+        r.past_contents = past_.contents();
         r.log_states = log_files_->states();
         for (auto& m : machines()) {
             if (node_type* node = node_of(*m)) {
@@ -517,6 +533,7 @@ private:
     directory_faults directories_{w_, root_path};
     mount_faults mounts_{w_, root_path};
     absent_files absent_{w_, history_};
+    past_states past_{w_, past_states::settings_of(what_), [this](node_id id) { return history_of(id); }};
     restore_faults restores_{w_, root_path};
     wrong_options mistakes_;
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine

@@ -22,6 +22,7 @@ struct tunables {
         node.barrier_files_max = 0;                    // checking every file would hide bugs in event handling
         node.reserve_bytes = 0;                        // a reserve of the real size would slow every run down
         node.state_check_interval = duration::zero();  // needed only where users remove `.lockstep`
+        node.history.enabled = false;                  // drawn for most seeds; a scenario asks for it
     }
 
     node_options node;  ///< common to all nodes, except for the id and addresses
@@ -58,6 +59,8 @@ struct tunables {
     std::uint64_t mounts = 0;           ///< the first N machines have two nested mounts below the replicated directory
     std::uint64_t sessions_max = 4096;  ///< for the machine workload
     bool state_apart = false;  ///< nodes keep their state outside the replicated directory, and check their files
+    std::uint64_t history_bytes_max = 0;  ///< 0: the node's default
+    bool erases = false;                  ///< users purge and trim the history
 };
 
 /// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
@@ -229,6 +232,11 @@ void for_each_tunable(T& t, F f) {
     time("invitation-lifetime", t.node.invitation_lifetime, seconds(2), std::chrono::hours(1));
     number("sessions-max", t.sessions_max, 1, 4096);
     time("round-trip", t.links.round_trip, duration::zero(), seconds(2));
+    flag("history", t.node.history.enabled);
+    time("history-age", t.node.history.age, duration::zero(), std::chrono::days(30));
+    number("history-max", t.history_bytes_max, 0, 1 << 20);
+    number("history-segment", t.node.history.segment_bytes, 512, 4 << 20);
+    flag("erases", t.erases);
 }
 
 /// Disables random faults.

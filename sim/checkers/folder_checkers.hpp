@@ -73,7 +73,7 @@ public:
         digest = tree.digest();
         if (e.kind != raft::entry_kind::command) return;
         const auto command = decode_command(e.data);
-        if (!command || !folder::well_formed(*command)) return;
+        if (!command || !folder::well_formed(*command) || command->what == folder::operation::purge) return;
         if (!command->hash.empty()) committed_[edit_history::key(command->hash)].insert(command->entry);
         const bool opens = command->what == folder::operation::open_session;
         const auto kept = tree.session(command->session.node).value_or(folder::session_state{});

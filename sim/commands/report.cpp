@@ -63,6 +63,8 @@ void for_each_count(Result& r, F f) {
     f("races", r.races);
     f("barriers", r.barriers);
     f("barriers_late", r.barriers_late);
+    f("past_trees", r.past_trees);
+    f("past_contents", r.past_contents);
     f("log_lines", r.log_lines);
     f("log_states", r.log_states);
     f("logs_open", r.logs_open);
@@ -217,6 +219,8 @@ std::string details_of(const totals& all, double seconds) {
             add(s.content_looks, "content checks");
         add(s.configurations, "configurations");
         add(s.barriers, "barriers passed"), add(s.barriers_late, "barriers not in time");
+        add(s.past_trees, "past trees");
+        add(s.past_contents, "past contents");
     });
     out += "faults: " + counts([&](auto add) {
                for (std::size_t k = 0; k < fault_kind_count; ++k) add(s.faults[k], fault_grammars[k].name);

@@ -92,8 +92,20 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "state-apart",
                                           "invitation-lifetime",
                                           "sessions-max",
+                                          "history",
+                                          "history-segment",
+                                          "erases",
                                           "round-trip"};
     return std::ranges::find(apart, name) != std::end(apart);
+}
+
+/// Most runs keep a history, in segments so small that there are several.
+inline void draw_history(const world& w, const drawing& how, tunables& t) {
+    random_generator random = w.fork("history");
+    if (how.workload != workload_kind::folder || random.one_in(4)) return;
+    t.node.history.enabled = true;
+    t.node.history.segment_bytes = draw_between<std::uint64_t>(random, 2 << 10, 64 << 10);
+    t.erases = how.swarm && random.one_in(3);
 }
 
 /// Lowers a threshold between two code paths in some runs, so that small contents exercise both paths.
@@ -382,6 +394,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
         std::max<duration>(s.tuned.user.pause_max, s.nodes * s.nodes * std::chrono::milliseconds(2));
     detail::draw_passes(w, how, s.tuned);
     detail::draw_limits(w, s.tuned);
+    detail::draw_history(w, how, s.tuned);
     if (s.keys) s.tuned.upgraded_max = duration::zero();  // the released programs have no keys
     make_legal(s.tuned);
     s.tuned.user.pause_max =

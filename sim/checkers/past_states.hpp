@@ -1,0 +1,158 @@
+// Reads the history of random nodes at random times. A node's tree at an index must equal the committed tree of that
+// index, or be refused. An old content must have its hash, or be refused. Without a limit or a fault of the disk, only what
+// the node has never seen may be refused. In some runs it also purges and trims.
+// Source: docs/history.md.
+#pragma once
+
+#include <sim/scenario.hpp>
+#include <sim/world.hpp>
+
+#include <lockstep/base/sha256.hpp>
+#include <lockstep/history/reader.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::sim {
+
+/// Lifetime: outlives the events of the world.
+class past_states {
+public:
+    struct settings {
+        std::uint64_t nodes = 0;
+        bool erases = false;     ///< whether to purge and to trim
+        bool keeps_all = false;  ///< nothing in this run drops a record or a content
+    };
+    static settings settings_of(const scenario& s) {
+        const tunables& t = s.tuned;
+        const auto is_harmless = [](const fault& f) {
+            const bool harms_state =
+                f.kind >= fault_kind::rot && f.kind != fault_kind::slow_disk && f.kind != fault_kind::stall_disk;
+            return !harms_state && f.kind != fault_kind::full && f.kind != fault_kind::root_gone &&
+                   f.kind != fault_kind::step_clock && f.kind != fault_kind::stall_clock;
+        };
+        const bool is_limited = t.history_bytes_max != 0 || t.node.history.age < std::chrono::hours(1);
+        return {s.nodes, t.erases, !t.erases && !is_limited && !s.keys && std::ranges::all_of(s.faults, is_harmless)};
+    }
+
+    /// Returns null if no node runs on that machine.
+    using find_reader = std::function<history::reader*(node_id)>;
+
+    past_states(world& w, settings how, find_reader find)
+        : world_(w), how_(how), find_(std::move(find)), random_(w.fork("past states")) {}
+
+    /// Call with the committed tree after each entry that a node applies.
+    void applied(node_id node, log_index index, const folder::tree& tree) {
+        trees_.try_emplace(index, tree);
+        seen_[node].insert(index);
+    }
+    /// Call with the index at which a node's log begins. The records up to there survive a crash.
+    void saved(node_id node, log_index index) { durable_[node] = std::max(durable_[node], index); }
+    /// Call when a node's process starts.
+    void started(node_id node) {
+        auto& seen = seen_[node];
+        seen.erase(seen.upper_bound(durable_[node]), seen.end());
+    }
+
+    void start() {
+        goes_on_ = true;
+        come_again();
+    }
+    void stop() noexcept { goes_on_ = false; }
+
+    std::uint64_t trees() const noexcept { return trees_checked_; }
+    std::uint64_t contents() const noexcept { return contents_checked_; }
+
+private:
+    static constexpr duration pause_max = std::chrono::milliseconds(600);
+    static constexpr duration purge_timeout = std::chrono::seconds(5);
+
+    void come_again() {
+        world_.after(draw(random_, duration(1000), pause_max), trace_kind::user, nullptr, 0, [this] {
+            if (!goes_on_) return;
+            const node_id node(random_.between(1, how_.nodes));
+            if (history::reader* const reader = find_(node)) ask(node, *reader);
+            come_again();
+        });
+    }
+
+    void ask(node_id node, history::reader& reader) {
+        const history::extent range = reader.range();
+        if (range.newest == log_index{}) return;
+        const log_index index(random_.between(random_.one_in(4) ? 1 : std::max<std::uint64_t>(range.oldest.value, 1),
+                                              range.newest.value));
+        reader.tree_at({index}, [this, node, &reader, index](const history::past_tree& past) {
+            if (past.refused == history::refusal::none) check(node, reader, index, past.tree);
+            else if (how_.keeps_all && seen_[node].contains(index)) wrong(node, "refuses its tree", index);
+        });
+    }
+
+    void check(node_id node, history::reader& reader, log_index index, const folder::tree& tree) {
+        ++trees_checked_;
+        diff(trees_.at(index), tree, [&](entry_id, const folder::entry* committed, const folder::entry* told) {
+            wrong(node, "differs from the committed tree in " + (committed ? committed : told)->where.name, index);
+        });
+        std::vector<folder::entry> files;
+        tree.for_each([&](const folder::entry& e) {
+            if (e.type != folder::entry_type::directory) files.push_back(e);
+        });
+        if (files.empty()) return;
+        const folder::entry file = files[random_.below(files.size())];
+        if (how_.erases && goes_on_ && random_.one_in(12)) erase(reader, *tree.path_of(file.id));
+        reader.open(file, [this, node, index, file](history::past_content content) {
+            if (content.refused == history::refusal::none)
+                read_on(std::make_shared<reading>(reading{node, index, file, std::move(content.next)}));
+            else if (how_.keeps_all && seen_[node].contains(index))
+                wrong(node, "lacks the content of " + file.where.name, index);
+        });
+    }
+
+    void erase(history::reader& reader, std::string path) {
+        if (random_.one_in(2)) reader.trim([] {});
+        else reader.purge(std::move(path), purge_timeout, [](const history::purge_result&) {});
+    }
+
+    struct reading {
+        node_id node;
+        log_index index;
+        folder::entry file;
+        history::content_pieces next;
+        byte_buffer bytes{};
+    };
+
+    void read_on(const std::shared_ptr<reading>& r) {
+        r->next([this, r](const std::optional<shared_bytes>& piece) {
+            if (!piece) return;
+            r->bytes.insert(r->bytes.end(), piece->view().begin(), piece->view().end());
+            if (!piece->empty()) return read_on(r);
+            ++contents_checked_;
+            if (sha256(byte_view(r->bytes)) != r->file.hash)
+                wrong(r->node, "has other bytes for " + r->file.where.name, r->index);
+        });
+    }
+
+    void wrong(node_id node, const std::string& what, log_index index) {
+        world_.fail(exit_class::correctness, "the history of node " + std::to_string(node.value) + " " + what +
+                                                 " at index " + std::to_string(index.value));
+    }
+
+    world& world_;
+    settings how_;
+    find_reader find_;
+    random_generator random_;
+    std::map<log_index, folder::tree> trees_;
+    std::map<node_id, std::set<log_index>> seen_;
+    std::map<node_id, log_index> durable_;
+    bool goes_on_ = false;
+    std::uint64_t trees_checked_ = 0;
+    std::uint64_t contents_checked_ = 0;
+};
+
+}  // namespace lockstep::sim
