@@ -186,6 +186,9 @@ void add_history_commands(CLI::App& app, command_line& line) {
     add_operand(purge, "PATH", "a file, or a directory with all below it");
     purge.footer("There is no way back. Backups and free blocks of the disks may still hold a secret: change it.");
 
+    CLI::App& why = add_listing(app, "why", "say whether a path is in sync, ignored or missing, and why", line);
+    add_operand(why, "PATH", "a file or directory; it need not exist");
+
     add_listing(app, "conflicts", "list the conflict copies", line);
     CLI::App& resolve = add_listing(app, "resolve", "keep a conflict copy or its original, and remove the other", line);
     add_operand(resolve, "COPY", "the conflict copy");

@@ -28,6 +28,7 @@ constexpr history_command all_history_commands[] = {
     {"history trim", trim_history},
     {"history purge", purge_history, "PATH"},
     {"watch", watch_changes},
+    {"why", print_why, "PATH"},
     {"conflicts", print_conflicts},
     {"resolve", resolve_conflict, "COPY"},
 };

@@ -31,6 +31,7 @@ int print_log(node_connection& node, const history_request& asked);
 int print_tree(node_connection& node, const history_request& asked);
 int print_file(node_connection& node, const history_request& asked);
 int follow_file(node_connection& node, const history_request& asked);
+int print_why(node_connection& node, const history_request& asked);
 int print_conflicts(node_connection& node, const history_request& asked);
 int print_history(node_connection& node, const history_request& asked);
 int trim_history(node_connection& node, const history_request& asked);

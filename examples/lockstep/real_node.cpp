@@ -76,6 +76,9 @@ void real_node::hand_over(lockstep::unique_function<void()> done) { parts_->node
 
 lockstep::history::reader& real_node::history() { return parts_->node.history(); }
 
+void real_node::why(std::string path, lockstep::unique_function<void(lockstep::path_explanation)> done) {
+    parts_->node.why(std::move(path), std::move(done));
+}
 void real_node::ask_peers() { parts_->node.ask_peers(); }
 
 lockstep::node_status real_node::status() const { return parts_->node.status(); }

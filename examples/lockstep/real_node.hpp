@@ -6,6 +6,7 @@
 #include <lockstep/history/reader.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/node/path_explanation.hpp>
 #include <lockstep/node/status.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 
@@ -39,6 +40,7 @@ public:
                         lockstep::unique_function<void(lockstep::change_result)> done);
     void hand_over(lockstep::unique_function<void()> done);
     lockstep::history::reader& history();
+    void why(std::string path, lockstep::unique_function<void(lockstep::path_explanation)> done);
     void ask_peers();
     lockstep::node_status status() const;
     lockstep::error_code failure() const;

@@ -47,6 +47,7 @@ lockstep::admin_hooks hooks_of(real_node& node, const std::string& directory, bo
     lockstep::admin_hooks hooks;
     hooks.directory = directory;
     hooks.history = &node.history();
+    hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
     hooks.status = [&node] {
         node.ask_peers();  // the peers' answers appear in the next status
         return node.status();

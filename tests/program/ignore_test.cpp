@@ -3,6 +3,8 @@
 
 #include <boost/json/parse.hpp>
 
+#include <sys/stat.h>
+
 using namespace program_test;
 namespace fs = std::filesystem;
 
@@ -72,4 +74,37 @@ TEST_CASE("rules that cannot be used fail barriers, and the last good ones outla
     nodes.write(1, ".lockstepignore", "");
     nodes.settle();
     CHECK(text_of(nodes.dir[2] / "main.o") == "object");
+}
+
+TEST_CASE("why tells ignored, replicated, skipped, removed and unknown paths apart") {
+    with_rules nodes;
+    nodes.write(1, "app/main.o", "object");
+    nodes.write(1, "gone", "text");
+    REQUIRE(::mkfifo((nodes.dir[1] / "pipe").c_str(), 0600) == 0);
+    nodes.pass_barriers();
+    fs::remove(nodes.dir[1] / "gone");
+    nodes.pass_barriers();
+    const auto why = [&](const std::string& path) {
+        const outcome said = run(nodes.host, {"-C", nodes.dir[1].string(), "why", path, "--json"});
+        INFO(said.err);
+        REQUIRE(said.code == 0);
+        return boost::json::parse(said.out).as_object();
+    };
+    CHECK(why("app/main.o").at("state") == "ignored");
+    CHECK(why("cache/not/there").at("rule") == boost::json::parse(R"({"line":2,"pattern":"cache/"})"));
+    CHECK(why("app/main.c").at("state") == "in_sync");
+    CHECK(why("pipe").at("state") == "skipped");
+    CHECK(why("gone").at("state") == "removed");
+    CHECK(why("gone").at("last").at("node") == 1);
+    CHECK(why("never").at("state") == "unknown");
+    CHECK(run(nodes.host, {"-C", (nodes.dir[1] / "app").string(), "why", "main.o"}).out ==
+          "app/main.o: ignored: it matches `*.o` in line 1 of .lockstepignore\n");
+    check_refused(run(nodes.host, {"-C", nodes.dir[1].string(), "why"}), {"PATH is required"});
+
+    REQUIRE(nodes.node[3]->end(SIGTERM).code == 0);
+    nodes.write(1, "app/main.c", "edited");
+    CHECK(within(seconds(30), [&] {
+        const auto about = why("app/main.c");
+        return about.at("state") == "in_sync" && about.at("behind") == boost::json::parse("[3]");
+    }));
 }

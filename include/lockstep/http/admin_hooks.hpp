@@ -4,6 +4,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/history/reader.hpp>
+#include <lockstep/node/path_explanation.hpp>
 #include <lockstep/node/status.hpp>
 
 #include <cstddef>
@@ -30,6 +31,8 @@ struct admin_hooks {
     /// Without it, requests for history, contents and events are refused. It must outlive the server.
     history::reader* history = nullptr;
     std::string directory{};  ///< the absolute path of the replicated directory, for GET /history
+    /// Without it, GET /why is refused.
+    unique_function<void(std::string path, unique_function<void(path_explanation)>)> why{};
 };
 
 }  // namespace lockstep

@@ -11,6 +11,7 @@
 #include <lockstep/http/request_parameters.hpp>
 #include <lockstep/http/status_json.hpp>
 #include <lockstep/http/tree_routes.hpp>
+#include <lockstep/http/why_route.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -41,6 +42,7 @@ public:
         add(history_routes(history_));
         add(tree_routes(history_));
         add(event_routes(history_));
+        routes_.push_back(why_route(hooks_));
     }
 
     /// Answers that are under way no longer use the node.

@@ -17,6 +17,7 @@
 #include <lockstep/node/folder_session.hpp>
 #include <lockstep/node/identity_renewal.hpp>
 #include <lockstep/node/node_condition.hpp>
+#include <lockstep/node/path_explainer.hpp>
 #include <lockstep/node/state_directory.hpp>
 #include <lockstep/node/state_guard.hpp>
 #include <lockstep/node/status_parts.hpp>
@@ -126,6 +127,11 @@ public:
                     "as requested, the held files" + (path.empty() ? "" : " at " + path) + " are " +
                         (choice == removal_choice::accept ? "removed from all nodes" : "restored on this node"));
         return paths;
+    }
+
+    /// Calls `done` with how `path` stands on this node, and why. `path` is relative to the replicated directory.
+    void why(std::string path, unique_function<void(path_explanation)> done) {
+        explainer_.explain(std::move(path), alive_.guard(std::move(done)));
     }
 
     /// Gives an invitation for one new node of a cluster with keys. With `replaces`, the newcomer takes the place of that
@@ -302,6 +308,26 @@ private:
             if (!lacked_marker) return;
             observe(report::level::info, options_.directory + "/.lockstep was removed or replaced, and is made again");
             if (mirror_running_) mirror_->root_repaired();
+        };
+        return callbacks;
+    }
+
+    path_explainer_callbacks callbacks_for_explainer() {
+        path_explainer_callbacks callbacks;
+        callbacks.standing = [this](const std::string& path, unique_function<void(path_standing)> done) {
+            if (mirror_running_) return mirror_->standing_of(path, alive_.guard(std::move(done)));
+            rt_.post(alive_.guard([this, answer = std::move(done)] {
+                const std::string waits = condition().waiting_for();
+                answer({.reason = waits.empty() ? "this node is still starting" : "this node waits for " + waits});
+            }));
+        };
+        callbacks.records = [this](lockstep::history::record_query query, auto done) {
+            history().records(std::move(query), std::move(done));
+        };
+        callbacks.ask_peers = [this] { ask_peers(); };
+        callbacks.status = [this] { return status(); };
+        callbacks.after = [this](duration pause, unique_function<void()> f) {
+            rt_.schedule(rt_.now() + pause, alive_.guard(std::move(f)));
         };
         return callbacks;
     }
@@ -539,6 +565,7 @@ private:
 
     conflict_copies conflict_copies_;
     peer_disks peer_disks_;
+    path_explainer explainer_{callbacks_for_explainer()};
     std::uint64_t commands_ = 0;
     std::uint64_t conflicts_ = 0;
     std::uint64_t leader_changes_ = 0;
