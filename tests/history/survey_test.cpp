@@ -16,7 +16,8 @@ public:
     using time = std::chrono::milliseconds;
 
     void save(time at, const std::string& path, const std::string& content) {
-        folder::entry e{.size = content.size()};
+        folder::entry e;
+        e.size = content.size();
         e.hash = sha256(as_bytes(content));
         e.content_version = last() + 1;
         names_[e.hash] = content;
