@@ -52,7 +52,8 @@ target_link_libraries(lockstep_program
 # The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
 set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 set_source_files_properties(lockstep/printable.cpp lockstep/run_log.cpp lockstep/status_text.cpp
-    lockstep/members_text.cpp lockstep/first_copy.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    lockstep/members_text.cpp lockstep/first_copy.cpp lockstep/when.cpp lockstep/removal_run.cpp
+    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_executable(lockstep_main ${main_sources})
 set_target_properties(lockstep_main PROPERTIES OUTPUT_NAME lockstep RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

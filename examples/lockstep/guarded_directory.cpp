@@ -226,10 +226,7 @@ lockstep::result<> guarded_directory::append(std::string_view bytes) {
 
 lockstep::result<> guarded_directory::seal() {
     if (staged_hash_.finish().to_string() != staged_item_.sha256) return make_error_code(errc::corrupt);
-    if (!staged_file_) {
-        LOCKSTEP_TRY(files_.make_symlink(staging_->control, staged_name_, staged_target_));
-        return files_.set_symlink_mtime(staging_->control, staged_name_, staged_item_.mtime_ns);
-    }
+    if (!staged_file_) return files_.make_symlink(staging_->control, staged_name_, staged_target_);
     LOCKSTEP_TRY(files_.set_mode(*staged_file_, staged_item_.mode));
     LOCKSTEP_TRY(files_.set_mtime(*staged_file_, staged_item_.mtime_ns));
     staged_file_.reset();

@@ -73,10 +73,6 @@ std::string record_text(const lockstep::history::record& record) {
     return text;
 }
 
-bool is_within(std::string_view path, std::string_view top) {
-    return top.empty() || (path.starts_with(top) && (path.size() == top.size() || path[top.size()] == '/'));
-}
-
 answer read_listing(node_connection& node, const std::string& target,
                     const std::function<void(std::string_view, const boost::json::object&)>& take) {
     answer got = node.open(target);

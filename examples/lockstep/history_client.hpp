@@ -35,7 +35,9 @@ lockstep::history::record record_of(const boost::json::object& line);
 std::string record_text(const lockstep::history::record& record);
 
 /// Whether `path` is `top` or lies below it.
-bool is_within(std::string_view path, std::string_view top);
+inline bool is_within(std::string_view path, std::string_view top) {
+    return top.empty() || (path.starts_with(top) && (path.size() == top.size() || path[top.size()] == '/'));
+}
 
 /// Visits the entries of a map of paths that lie strictly below `top`.
 template <class Map, class Visit>

@@ -51,7 +51,7 @@ int print_tree(node_connection& node, const history_request& asked) {
         const tree_item item = item_of(line);
         const bool is_directory = item.is_directory();
         std::printf("%s %14s  %19s  %s%s\n", mode_text(item).c_str(), is_directory ? "" : grouped(item.size).c_str(),
-                    is_directory ? "" : local_time_text(item.mtime_ns / 1'000'000).c_str(),
+                    item.mtime_ns == 0 ? "" : local_time_text(item.mtime_ns / 1'000'000).c_str(),
                     printable(lockstep::detail::get_path(line, "path")).c_str(), is_directory ? "/" : "");
     };
     return status_of_answer(read_listing(node, with_query("/tree", {{"path", asked.path}, {"at", asked.at}}), print));

@@ -36,14 +36,18 @@ struct node_connection::wire {
         return error;
     }
 
+    bool send(const std::string& request) const {
+        return ::send(socket.get(), request.data(), request.size(), MSG_NOSIGNAL) ==
+               static_cast<::ssize_t>(request.size());
+    }
+
     /// Sends a request, and reads the header of its answer.
     reading exchange(const std::string& request, std::chrono::milliseconds patience) {
         parser.emplace();
         parser->eager(true);
         parser->skip(request.starts_with("HEAD"));
         parser->body_limit(UINT64_MAX);
-        const auto sent = ::send(socket.get(), request.data(), request.size(), MSG_NOSIGNAL);
-        reading state = sent == static_cast<::ssize_t>(request.size()) ? reading::more : reading::broken;
+        reading state = std::exchange(is_sent, false) || send(request) ? reading::more : reading::broken;
         while (state == reading::more && !parser->is_header_done()) state = receive(patience);
         return state;
     }
@@ -65,7 +69,12 @@ struct node_connection::wire {
 
     bool is_reusable() const { return socket && parser && parser->is_done() && parser->keep_alive(); }
 
+    static std::string request_text(const char* method, const std::string& target) {
+        return method + (" " + target) + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    }
+
     lockstep::os::descriptor socket;
+    bool is_sent = false;  ///< the request of the next exchange
     boost::beast::flat_buffer received;
     std::optional<boost::beast::http::response_parser<body>> parser;
 };
@@ -101,10 +110,14 @@ answer node_connection::open(const std::string& target) {
     return got.status == 200 ? got : finish(std::move(got));
 }
 
+void node_connection::send_ahead(const std::string& target) {
+    wire_->is_sent = wire_->is_reusable() && wire_->send(wire::request_text("GET", target));
+}
+
 std::string node_connection::header(std::string_view name) const { return std::string(wire_->parser->get()[name]); }
 
 answer node_connection::begin(const char* method, const std::string& target, std::chrono::milliseconds patience) {
-    const std::string request = method + (" " + target) + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    const std::string request = wire::request_text(method, target);
     answer got;
     // The node closes idle connections. Every request may be repeated.
     reading state = wire_->is_reusable() ? wire_->exchange(request, patience) : reading::broken;
@@ -125,6 +138,7 @@ answer node_connection::finish(answer got) {
     reading state = reading::more;
     while (state == reading::more) state = read(got.text);
     if (state != reading::end) got.problem = "the answer of the node is incomplete";
+    if (header("Content-Type") != "application/json") return got;
     lockstep::error_code error;
     if (auto body = boost::json::parse(got.text, error); body.is_object()) got.body = std::move(body.get_object());
     return got;

@@ -47,6 +47,9 @@ public:
 
     /// Sends a GET. With status 200, it reads only the header, and leaves the body to the functions below.
     answer open(const std::string& target);
+    /// Sends a GET without waiting, if the connection is open and free. The next call must be get() or open() with this
+    /// target.
+    void send_ahead(const std::string& target);
     /// A header of the last answer. Empty if it is missing.
     std::string header(std::string_view name) const;
 

@@ -24,7 +24,7 @@ void handle_stopping_signals(void (*handler)(int)) {
 }  // namespace
 
 restorer::restorer(node_connection& node, const history_request& asked, guarded_directory& disk, tree_items current)
-    : node_(node), asked_(asked), disk_(disk), current_(std::move(current)) {
+    : node_(node), asked_(asked), disk_(disk), current_(std::move(current)), ahead_(node.node()) {
     // Directories must get their modes back. A second signal does not wait for that.
     handle_stopping_signals([](int number) {
         is_interrupted = 1;
@@ -35,7 +35,10 @@ restorer::restorer(node_connection& node, const history_request& asked, guarded_
 
 void restorer::restore(const restore_plan& plan) {
     std::set<std::string, std::less<>> missing;  // paths that could not be made; only the topmost are named
+    auto unread = plan.wanted.begin();
     for (const auto& [path, wanted] : plan.wanted) {
+        if (!asked_.is_dry && unread != plan.wanted.end() && unread->first == path)
+            unread = ahead_.read(unread, plan.wanted.end(), current_);
         if (is_stopped()) return;
         if (missing.contains(lockstep::folder::split_last(path).first) || !place(path, wanted)) missing.insert(path);
     }
@@ -104,6 +107,8 @@ bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
     const std::string at = std::to_string(wanted.index);
     lockstep::result<> written;
     if (!asked_.is_dry && !check(path, disk_.stage(path, wanted.item))) return false;
+    if (const std::string* const bytes = ahead_.find(wanted.item))
+        return check(path, disk_.append(*bytes)) && check(path, disk_.seal());
     const answer got = asked_.is_dry ? node_.head(with_query("/file", {{"path", path}, {"at", at}}))
                                      : read_content(node_, path, at, [&](std::string_view piece) {
                                            if (written) written = disk_.append(piece);

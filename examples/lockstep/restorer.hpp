@@ -4,6 +4,7 @@
 
 #include "guarded_directory.hpp"
 #include "restore_plan.hpp"
+#include "small_contents.hpp"
 
 #include <cstdint>
 #include <string>
@@ -48,6 +49,7 @@ private:
     const history_request& asked_;
     guarded_directory& disk_;
     tree_items current_;
+    small_contents ahead_;
     tally tally_;
     bool is_hopeless_ = false;  ///< the node is gone, or the disk is full
 };

@@ -1,0 +1,206 @@
+// The commands for the history, on one real node: log, show, cat, restore, watch, conflicts and resolve.
+#include <tests/catch.hpp>
+#include <tests/program/cluster.hpp>
+
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <fstream>
+
+using namespace program_test;
+namespace fs = std::filesystem;
+using namespace std::string_literals;
+
+namespace {
+
+struct undoing {
+    undoing() { index(); }
+
+    arguments in_directory(arguments words) const {
+        words.insert(words.begin(), {"-C", dir.string()});
+        return words;
+    }
+    outcome ask(const arguments& words) const { return run(host, in_directory(words)); }
+    std::string said(const arguments& words) const {
+        const outcome got = ask(words);
+        INFO(got.err);
+        REQUIRE(got.code == 0);
+        return got.out;
+    }
+
+    /// In one step, so that it is one edit.
+    void save(const std::string& path, const std::string& text) const {
+        std::ofstream(host.path / "draft", std::ios::binary) << text;
+        fs::create_directories((dir / path).parent_path());
+        fs::rename(host.path / "draft", dir / path);
+    }
+
+    /// An index that covers all edits so far.
+    std::string index() const {
+        REQUIRE(node.barrier().code == 0);
+        const std::string text = said({"history", "--json"});
+        return std::to_string(std::stoull(text.substr(text.find("\"newest\":") + 9)));
+    }
+
+    scratch host;
+    fs::path dir = host.make("node");
+    single node{host, dir.string()};
+};
+
+bool has(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+
+}  // namespace
+
+TEST_CASE("restore undoes a removal, with odd names, modes and times, and overwrites nothing") {
+    const undoing u;
+    for (const char* name : {"line\nbreak", "-n", "latin\xe9", "a+b c%41", "locked/file"}) u.save("p/"s + name, name);
+    u.save("p/large", std::string(300'000, '\0') + "x" + std::string(200'000, '\0'));
+    u.save("p/again", "old");
+    fs::create_symlink("nowhere", u.dir / "p/link");
+    fs::create_directory(u.dir / "p/empty");
+    ::chmod((u.dir / "p/-n").c_str(), 0400);
+    ::chmod((u.dir / "p/locked").c_str(), 0750);
+    u.index();
+    auto wanted = tree_of(u.dir);
+    const auto time = fs::last_write_time(u.dir / "p/-n");
+    fs::remove_all(u.dir / "p");
+    u.index();
+    u.save("p/again", "new");
+    wanted["p/again"] = tree_of(u.dir)["p/again"];
+
+    CHECK(has(u.said({"restore", "p", "--dry-run"}), "would restore p/line\\x0abreak\n"));
+    CHECK(tree_of(u.dir).size() == 2);
+    CHECK(has(u.said({"restore", "p"}), "to undo: lockstep -C "));
+    CHECK(bool(tree_of(u.dir) == wanted));
+    CHECK(bool(fs::last_write_time(u.dir / "p/-n") == time));
+    CHECK(has(u.said({"log", "p/latin\xe9", "-n", "1"}), "node 1  created     p/latin\\xe9\n"));
+}
+
+TEST_CASE("restore goes back over changed types, follows no link, and can be undone") {
+    const undoing u;
+    const fs::path outside = u.host.make("outside");
+    for (const char* path : {"p/was_file", "p/was_directory/a", "p/now_link/b", "p/locked/c"}) u.save(path, "first");
+    ::chmod((u.dir / "p/locked").c_str(), 0555);
+    const std::string first = u.index();
+    const auto first_tree = tree_of(u.dir);
+    for (const char* path : {"p/was_file", "p/was_directory", "p/now_link"}) fs::remove_all(u.dir / path);
+    ::chmod((u.dir / "p/locked").c_str(), 0755);
+    for (const char* path : {"p/was_file/new", "p/was_directory", "p/locked/c", "p/locked/d"}) u.save(path, "second");
+    fs::create_symlink(outside, u.dir / "p/now_link");
+    const std::string second = u.index();
+    const auto second_tree = tree_of(u.dir);
+
+    check_refused(u.ask({"restore", "p/now_link/b", "--at", first}), {"p/now_link", "no directory"});
+    check_refused(u.ask({"restore", "p", "--at", first}), {"p/was_file", "--delete"});
+    CHECK(text_of(u.dir / "p/was_file/new") == "second");
+    CHECK(text_of(u.dir / "p/locked/d") == "second");
+    u.said({"restore", "p", "--at", first, "--delete"});
+    CHECK(tree_of(u.dir) == first_tree);
+    CHECK(fs::is_empty(outside));
+    CHECK(u.said({"cat", "p/locked/c", "--at", second}) == "second");
+    u.said({"restore", "p", "--at", second, "--delete"});
+    CHECK(tree_of(u.dir) == second_tree);
+}
+
+TEST_CASE("restore leaves what no history has") {
+    const undoing u;
+    u.save("p/pipe", "a file");
+    u.save("p/file", "first");
+    const std::string first = u.index();
+    fs::remove(u.dir / "p/pipe");
+    u.save("p/new/file", "newer");
+    for (const char* path : {"p/pipe", "p/new/pipe"}) REQUIRE(::mkfifo((u.dir / path).c_str(), 0600) == 0);
+    CHECK(u.ask({"restore", "p", "--at", first, "--delete"}).code == 1);
+    CHECK(fs::is_fifo(u.dir / "p/pipe"));
+    CHECK(fs::is_fifo(u.dir / "p/new/pipe"));
+    CHECK(!fs::exists(u.dir / "p/new/file"));
+
+    const fs::path copy = u.host.path / "copy";
+    u.said({"restore", "p/file", "--at", first, "--to", copy});
+    CHECK(text_of(copy / "p/file") == "first");
+    CHECK(!fs::exists(copy / ".lockstep"));
+    std::ofstream(copy / "p/file") << "mine";
+    check_refused(u.ask({"restore", "p/file", "--at", first, "--to", copy}), {"copy/p/file", "stays"});
+    CHECK(text_of(copy / "p/file") == "mine");
+}
+
+TEST_CASE("a purged version gives status 3, and nothing in its place") {
+    const undoing u;
+    u.save("key", "secret");
+    const std::string leaked = u.index();
+    u.save("key", "changed");
+    u.said({"history", "purge", "key"});
+    for (const char* command : {"cat", "restore"}) CHECK(u.ask({command, "key", "--at", leaked}).code == 3);
+    CHECK(text_of(u.dir / "key") == "changed");
+}
+
+TEST_CASE("commands for the history refuse wrong input") {
+    const undoing u;
+    for (const arguments& words : std::vector<arguments>{{"restore"},
+                                                         {"restore", ""},
+                                                         {"restore", "../x"},
+                                                         {"restore", "a", "--delete"},
+                                                         {"cat", ".lockstep/token"},
+                                                         {"show", "--at", "yesterday"},
+                                                         {"log", "-n", "x"},
+                                                         {"history", "purge", "."},
+                                                         {"watch", "a", "b"},
+                                                         {"watch", "--"},
+                                                         {"resolve", "a", "--keep", "both"}}) {
+        const outcome got = u.ask(words);
+        check_refused(got, {});
+        CHECK(got.code == 2);
+    }
+    for (const char* command : {"log", "show", "cat", "restore"}) {
+        const outcome got = u.ask({command, "none"});
+        check_refused(got, {"none"});
+        CHECK(got.code == 1);
+    }
+}
+
+TEST_CASE("watch repeats a program that fails, and moves its cursor only after success") {
+    const undoing u;
+    const std::string start = u.index(), work = u.host.make("work");
+    u.save("site/$(x) y", "text");
+    u.save("other", "text");
+    u.index();
+    const char* const script = R"(cat >"$0/input"; test -e "$0/cursor" && touch "$0/early"
+                                  test -e "$0/failed" || { touch "$0/failed"; exit 1; }
+                                  echo "$LOCKSTEP_INDEX" >"$0/index")";
+    const process watch(u.host, u.in_directory({"watch", "site/$(x) y", "--own", "--after", start, "--cursor",
+                                                work + "/cursor", "--", "sh", "-c", script, work}));
+    REQUIRE(within(seconds(30), [&] { return fs::exists(work + "/cursor"); }));
+    CHECK(text_of(work + "/input") == "./site/$(x) y\0"s);
+    CHECK(std::stoull(text_of(work + "/cursor")) >= std::stoull(text_of(work + "/index")));
+    CHECK(!fs::exists(work + "/early"));
+}
+
+TEST_CASE("cat --follow prints what is appended, and starts again after a rewrite") {
+    const undoing u;
+    u.save("log", "1\n");
+    u.index();
+    const process follow(u.host, u.in_directory({"cat", "--follow", "log"}));
+    const auto prints = [&](const char* text) { return within(seconds(30), [&] { return follow.said() == text; }); };
+    REQUIRE(prints("1\n"));
+    u.save("log", "1\n2\n");
+    REQUIRE(prints("1\n2\n"));
+    CHECK(follow.complained().empty());
+    u.save("log", "3\n4\n5\n");
+    CHECK(prints("1\n2\n3\n4\n5\n"));
+    CHECK(has(follow.complained(), "rewritten"));
+}
+
+TEST_CASE("resolve keeps one version, and leaves the other in the history") {
+    const undoing u;
+    for (const char* path : {"a.txt", "b", "c/inner"}) u.save(path, "original");
+    for (const char* path : {"a.conflict-n2-5.txt", "b.conflict-n2-6", "c.conflict-n2-7"}) u.save(path, "copy");
+    const std::string before = u.index();
+    CHECK(has(u.said({"conflicts"}), "a.conflict-n2-5.txt  (an edit of a.txt on node 2, index 5)\n"));
+    check_refused(u.ask({"resolve", "a.txt", "--keep", "copy"}), {"no conflict copy"});
+    u.said({"resolve", "a.conflict-n2-5.txt", "--keep", "copy"});
+    u.said({"resolve", "b.conflict-n2-6", "--keep", "original"});
+    u.said({"resolve", "c.conflict-n2-7", "--keep", "copy"});
+    CHECK(text_of(u.dir / "a.txt") + text_of(u.dir / "b") + text_of(u.dir / "c") == "copyoriginalcopy");
+    CHECK(u.said({"conflicts"}).empty());
+    CHECK(u.said({"cat", "c/inner", "--at", before}) == "original");
+}
