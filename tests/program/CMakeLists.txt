@@ -17,6 +17,14 @@ LOCKSTEP_DEMO_RAFT_PORT=8050;LOCKSTEP_DEMO_ADMIN_PORT=9050;LOCKSTEP_DEMO_ELECTIO
 add_to_suites(long live_replication NEEDS lockstep_main)
 add_to_suites(thorough live_transfers NEEDS lockstep_main)
 
+# The page in a browser, and the metrics with the tools of Prometheus.
+set(python python3 -B -u)
+add_test(NAME web_page COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/page_test.py ${PROJECT_BINARY_DIR}/screenshots)
+add_test(NAME web_metrics COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/web/metrics_test.py)
+set_tests_properties(web_page web_metrics PROPERTIES TIMEOUT 600 LABELS program
+    ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+add_to_suites(long web_page web_metrics NEEDS lockstep_main)
+
 # The same on other file systems; skipped where they cannot be mounted.
 set(port 8060)
 foreach(kind tmpfs btrfs xfs overlay)

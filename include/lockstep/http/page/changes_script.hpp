@@ -97,7 +97,7 @@ async function stream(signal, heard) {
   }
 }
 
-/** Follows the node for ever. A hidden tab gives its stream back, since a browser has only six connections to a node. */
+/** Never ends. A hidden tab gives its stream back, since a browser has only six connections to a node. */
 export async function followChanges() {
   for (; ; await pause(RETRY_MS)) {
     if (!hasToken() || document.hidden) continue;

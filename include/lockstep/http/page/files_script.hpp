@@ -119,8 +119,13 @@ const localTime = (time) => new Date(time.getTime() - time.getTimezoneOffset() *
 /** @type {(signal: AbortSignal) => Promise<void>} */
 async function showMoment(signal) {
   const { moment } = view;
-  if (moment === null) return redraw("moment", ["As they are now"]);
-  if (moment instanceof Date) return redraw("moment", [`As they were at ${timeText(moment)}`]);
+  if (moment === null) return redraw("moment", ["The latest state"]);
+  if (moment instanceof Date) {
+    redraw("moment", [`As they were at ${timeText(moment)}`]);
+    const answer = await getWithToken(`/tree?${query("")}&depth=0`, signal).catch(() => null);
+    if (!signal.aborted) slider.value = answer?.headers.get("Lockstep-Index") ?? slider.min;
+    return;
+  }
   /** @type {LogRecord[]} */
   const [record] = await objectsOf(`/log?before=${moment + 1}&limit=1`, 1, signal).catch(() => []);
   if (signal.aborted) return;
@@ -147,7 +152,7 @@ async function load() {
     rows = listing(await objectsOf(`/tree?${query(path)}&depth=1`, ENTRIES_MAX + 2, signal));
   } catch (error) {
     if (signal.aborted) return;
-    if (!(error instanceof Refusal)) readAt = -1;
+    if (moment === null || !(error instanceof Refusal)) readAt = -1;
     rows = [note(capitalised(reasonOf(error)))];
     restore = [];
   }

@@ -48,6 +48,7 @@ async function settledOverview() {
 function draw() {
   const showsHistory = hasToken() && directory !== "";
   byId("history").hidden = !showsHistory;
+  byId("live").hidden = absentSince !== null;
   byId("locked").hidden = showsHistory || absentSince !== null || (hasToken() && refusal === "");
   redraw("refusal", hasToken() ? [visible(capitalised(refusal))] : []);
   if (absentSince) {

@@ -1,0 +1,108 @@
+"""Nodes of the real program, for tests that talk to them over HTTP."""
+import contextlib
+import http.client
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+PATIENCE_S = 60
+
+
+def tool(name: str) -> str:
+    """The path of a program. Without it the test is skipped, as by tests/skip.sh."""
+    if path := shutil.which(name):
+        return path
+    print(f"skipped: {name} is not installed")
+    sys.exit("LOCKSTEP_NO_SKIPS=1 forbids that" if os.environ.get("LOCKSTEP_NO_SKIPS") == "1" else 77)
+
+
+def until(what: str, condition: Callable[[], Any]) -> Any:
+    deadline = time.monotonic() + PATIENCE_S
+    while not (value := condition()):
+        assert time.monotonic() < deadline, f"waited in vain until {what}"
+        time.sleep(0.1)
+    return value
+
+
+def request(address: str, target: str, method: str = "GET", **headers: str) -> tuple[int, str]:
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE_S)) as connection:
+        connection.request(method, target, headers=headers)
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+
+
+class Node:
+    def __init__(self, root: Path, number: int, *options: str) -> None:
+        self.number = number
+        self.directory = root / f"node{number}" / "shared"
+        self.directory.mkdir(parents=True)
+        self.log = self.directory.with_name("log")
+        self.options = list(options)
+        self.process: subprocess.Popen | None = None
+
+    def start(self) -> None:
+        state = self.directory.with_name("state")
+        with open(self.log, "wb") as log:
+            command = [os.environ["LOCKSTEP"], "run", self.directory, "--state", state, *self.options]
+            self.process = subprocess.Popen(command, stdout=log, stderr=log)
+        until("the node serves", lambda: b"serving " in self.log.read_bytes() or self.process.poll() is not None)
+        assert self.process.poll() is None, self.log.read_text()
+
+    def kill(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def ask(self, *words: str) -> str:
+        done = subprocess.run([os.environ["LOCKSTEP"], *words], cwd=self.directory, capture_output=True, text=True)
+        assert done.returncode == 0, f"{words}: {done.stderr}"
+        return done.stdout
+
+    def save(self, path: str, content: str = "text\n") -> None:
+        """In one step, so that it is exactly one edit."""
+        draft = self.directory.with_name("draft")
+        draft.write_text(content)
+        (self.directory / path).parent.mkdir(parents=True, exist_ok=True)
+        draft.rename(self.directory / path)
+
+    def barrier(self) -> None:
+        self.ask("barrier", "--timeout", f"{PATIENCE_S}s")
+
+
+class Cluster:
+    def __init__(self, root: Path, cleanup: contextlib.ExitStack) -> None:
+        self.root = root
+        self.cleanup = cleanup
+        self.nodes: list[Node] = []
+
+    def free_address(self) -> str:
+        """The port stays bound and unused, so that no other test gets it while its node is down."""
+        holder = self.cleanup.enter_context(socket.socket())
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{holder.getsockname()[1]}"
+
+    def add(self, *options: str) -> Node:
+        """Starts a node with keys, and waits until it votes or learns."""
+        node = Node(self.root, len(self.nodes) + 1, "--listen", self.free_address(), *options)
+        self.cleanup.callback(node.kill)
+        if self.nodes:
+            node.options += ["--join", self.nodes[0].ask("invite").split()[-1]]
+        node.start()
+        node.barrier()
+        self.nodes.append(node)
+        until("the node has joined", lambda: '"joining":true' not in self.nodes[0].ask("status", "--json"))
+        return node
+
+
+@contextlib.contextmanager
+def cluster() -> Iterator[Cluster]:
+    with tempfile.TemporaryDirectory(prefix="lockstep-web-") as root, contextlib.ExitStack() as cleanup:
+        yield Cluster(Path(root), cleanup)

@@ -1,0 +1,197 @@
+"""Uses the page of a real cluster in Chromium. Leaves screenshots in the directory that its argument names."""
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from browser import Browser
+from nodes import cluster, request, tool, until
+
+CHROMIUM = tool("chromium")
+SHOTS = Path(sys.argv[1])
+MARKUP = "<img src=x onerror=alert(1)>"
+
+# Each text whose contrast with the colour behind it is below 4.5, the limit of WCAG AA.
+FAINT_TEXTS = """{
+  const canvas = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true });
+  const light = (colour) => {
+    canvas.fillStyle = colour;
+    canvas.fillRect(0, 0, 1, 1);
+    const linear = (v) => (v <= 10 ? v / 3294.6 : ((v / 255 + 0.055) / 1.055) ** 2.4);
+    const [r, g, b] = Array.from(canvas.getImageData(0, 0, 1, 1).data, linear);
+    return 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
+  };
+  const behind = (e) => {
+    const colour = getComputedStyle(e).backgroundColor;
+    return colour === "rgba(0, 0, 0, 0)" ? behind(e.parentElement) : colour;
+  };
+  [...document.querySelectorAll("body *")]
+    .filter((e) => e.checkVisibility() && [...e.childNodes].some((n) => n instanceof Text && n.data.trim()))
+    .filter((e) => Math.abs(Math.log(light(getComputedStyle(e).color) / light(behind(e)))) < Math.log(4.5))
+    .map((e) => e.innerText);
+}"""
+
+
+def shows(selector: str, text: str) -> None:
+    try:
+        until(f"{selector} shows {text!r}", lambda: text in browser.text(selector))
+    except AssertionError:
+        print(browser.text("body"), browser.complaints)
+        raise
+
+
+def agrees_with_status(beginning: str) -> None:
+    def agrees() -> bool:
+        line = viewed.ask("status").splitlines()[0]
+        return line.startswith(beginning) and f"{browser.text('h1')}: {browser.text('#detail')}".lower() == line.lower()
+
+    until(f"the page and `lockstep status` say {beginning!r}", agrees)
+
+
+def inspect(name: str) -> None:
+    for look, width, scheme in (("dark", 1200, "dark"), ("phone", 360, "light"), ("light", 1200, "light")):
+        browser.look_like(width, scheme)
+        browser.screenshot(SHOTS / f"{name}-{look}.png")
+        assert browser.value("document.documentElement.scrollWidth") <= width, f"{name}-{look} is too wide"
+        assert not (faint := browser.value(FAINT_TEXTS)), f"{name}-{look}: {faint}"
+
+
+def run_copied_command(selector: str, text: str) -> None:
+    browser.value("navigator.clipboard.writeText('')")
+    browser.press(f"{selector} button", text)
+    command = until("the command is copied", lambda: browser.value("navigator.clipboard.readText()"))
+    script = f'lockstep() {{ "$LOCKSTEP" "$@"; }}; {command}'
+    subprocess.run(["bash", "-c", script], cwd=viewed.directory, check=True)
+
+
+def download(name: str) -> str:
+    shutil.rmtree(browser.downloads, ignore_errors=True)
+    browser.downloads.mkdir()
+    browser.press("#files button", f"Download {name}")
+    file = browser.downloads / name
+    return until("the file is downloaded", lambda: file.exists() and file.read_text())
+
+
+def choose(selector: str, value: str) -> None:
+    events = "for (const name of ['input', 'change']) input.dispatchEvent(new Event(name))"
+    browser.value(f"{{ const input = document.querySelector('{selector}'); input.value = '{value}'; {events} }}")
+
+
+SHOTS.mkdir(parents=True, exist_ok=True)
+with cluster() as nodes:
+    admin = nodes.free_address()
+    viewed, second, third = nodes.add("--admin", admin), nodes.add(), nodes.add()
+    until("three nodes vote", lambda: json.loads(viewed.ask("status", "--json"))["may_fail"] == 1)
+    second.save("site/index.html", "first\n")
+    second.barrier()
+    browser = Browser(CHROMIUM, nodes.root)
+    nodes.cleanup.callback(browser.close)
+
+    print("`lockstep page` opens one port on a node without --admin, and that port changes nothing")
+    address = third.ask("page").strip()
+    assert third.ask("page").strip() == address
+    port = address.split("/")[2]
+    assert port.startswith("127.0.0.1:")
+    assert request(port, "/accept-removals", "POST")[0] == 403
+    assert request(port, "/status", Host="other.invalid")[0] == 403
+    assert request(port, "/log")[0] == 401
+    assert request(admin, "/open-page", "POST")[0] == 403
+    browser.call("Page.navigate", url=address)
+    shows("#files", "site")
+
+    print("with a wrong token, the page shows the status and no history")
+    browser.call("Page.navigate", url=f"http://{admin}/#token=0123")
+    shows("#locked", "lockstep page")
+    agrees_with_status("In sync")
+    assert "site" not in browser.text("body")
+    inspect("locked")
+
+    print("the token leaves the address, and changes appear as they happen")
+    address = viewed.ask("page").strip()
+    assert address.startswith(f"http://{admin}/#token=")
+    browser.call("Page.navigate", url=address)
+    shows("#live", "Live")
+    assert browser.value("location.hash + document.cookie") == ""
+    second.save("site/index.html", "second\n")
+    shows("#changes", "site/index.html\nChanged on node 2")
+    agrees_with_status("In sync")
+    inspect("in-sync")
+
+    print("a removed file can be downloaded as it was, and the copied command brings it back")
+    (third.directory / "site/index.html").unlink()
+    shows("#changes", "Removed on node 3")
+    browser.press("#changes button", "Removed on node 3")
+    shows("#files", "index.html")
+    assert download("index.html") == "second\n"
+    browser.press("#changes button", "site/index.html\nCreated")
+    shows("#files", "6 bytes")
+    assert download("index.html") == "first\n"
+    inspect("past")
+    run_copied_command("#restore", "restore")
+    assert (viewed.directory / "site/index.html").read_text() == "first\n"
+
+    print("the slider and the clock choose a moment")
+    choose("#index", browser.value("document.querySelector('#index').min"))
+    shows("#files", "does not exist at index")
+    choose("#time", "2001-01-01T00:00")
+    shows("#files", "history of this node begins")
+    browser.press("#now")
+    shows("#files", "index.html")
+    browser.press("#crumbs button", "shared")
+
+    print("while the leader is killed, names arrive and stay text")
+    viewed.ask("transfer", "3")
+    shows("#nodes li:nth-child(3)", "Leader")
+    third.kill()
+    for name in (MARKUP, "photo\u202egnp.exe", "two\nlines", os.fsdecode(b"caf\xe9")):
+        second.save(name)
+    for text in (MARKUP, r"photo\u{202e}gnp.exe", r"two\x0alines", r"caf\xe9"):
+        shows("#changes", text)
+        shows("#files", text)
+    assert browser.value("document.querySelectorAll('main img').length") == 0
+    agrees_with_status("Not in sync: node 3 is unreachable")
+    shows("#nodes li:nth-child(3)", "Unreachable")
+    shows("#nodes li:nth-child(-n + 2)", "Leader")
+
+    print("a conflict needs a person, and the copied command resolves it whatever the name")
+    name = "-n it's $(touch made)\t1.txt"
+    second.save(name, "of node 2\n")
+    second.barrier()
+    third.save(name, "of node 3\n")
+    third.start()
+    shows("#attention", "the edit of node 3")
+    third.kill()
+    agrees_with_status("Not in sync: node 3 is unreachable")
+    inspect("trouble")
+    run_copied_command("#attention", "--keep copy")
+    assert (viewed.directory / name).read_text() == "of node 3\n"
+    assert not (viewed.directory / "made").exists()
+    until("nothing needs a person", lambda: browser.text("#attention") == "")
+    third.start()
+
+    print("the page says that its node is gone, and recovers by itself")
+    viewed.kill()
+    shows("h1", "Node 1 does not answer")
+    assert "In sync" not in browser.text("body")
+    inspect("gone")
+    second.save("meanwhile")
+    viewed.start()
+    shows("#changes", "meanwhile")
+    shows("#files", "meanwhile")
+    agrees_with_status("In sync")
+
+    print("long lists are cut")
+    (nodes.root / "many").mkdir()
+    for number in range(1010):
+        (nodes.root / "many" / str(number)).touch()
+    (nodes.root / "many").rename(second.directory / "many")
+    second.barrier()
+    shows("#files", "many")
+    browser.press("#files button", "many")
+    shows("#files", "the first 1,000 names")
+    assert browser.value("document.querySelectorAll('#files .row').length") == 1000
+    assert browser.value("document.querySelectorAll('#changes .row').length") <= 50
+
+    assert not browser.complaints, browser.complaints
