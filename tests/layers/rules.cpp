@@ -92,6 +92,7 @@ std::string area_of(std::string_view path) {
     constexpr std::string_view root = "include/lockstep/";
     if (!path.starts_with(root)) return {};
     path.remove_prefix(root.size());
+    if (path == "version.hpp") return "base";  // it includes nothing
     // These assemble the nodes of the top-level policies.
     if (path.starts_with("embed/impl/standard_")) return {};
     auto slash = path.find('/');
