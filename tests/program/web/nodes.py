@@ -105,4 +105,9 @@ class Cluster:
 @contextlib.contextmanager
 def cluster() -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory(prefix="lockstep-web-") as root, contextlib.ExitStack() as cleanup:
-        yield Cluster(Path(root), cleanup)
+        try:
+            yield Cluster(Path(root), cleanup)
+        except Exception:
+            for log in sorted(Path(root).glob("node*/log")):
+                print(*log.read_text(errors="replace").splitlines()[-20:], sep="\n")
+            raise

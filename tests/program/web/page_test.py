@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from browser import Browser
-from nodes import cluster, request, tool, until
+from nodes import Node, cluster, request, tool, until
 
 CHROMIUM = tool("chromium")
 SHOTS = Path(sys.argv[1])
@@ -79,6 +79,12 @@ def choose(selector: str, value: str) -> None:
     browser.value(f"{{ const input = document.querySelector('{selector}'); input.value = '{value}'; {events} }}")
 
 
+def lead(node: Node) -> bool:
+    """A busy machine may cause another election at any time, so the caller repeats this."""
+    subprocess.run([os.environ["LOCKSTEP"], "transfer", str(node.number)], cwd=node.directory, capture_output=True)
+    return "Leader" in browser.text(f"#nodes li:nth-child({node.number})")
+
+
 SHOTS.mkdir(parents=True, exist_ok=True)
 with cluster() as nodes:
     admin = nodes.free_address()
@@ -142,8 +148,7 @@ with cluster() as nodes:
     browser.press("#crumbs button", "shared")
 
     print("while the leader is killed, names arrive and stay text")
-    viewed.ask("transfer", "3")
-    shows("#nodes li:nth-child(3)", "Leader")
+    until("node 3 leads", lambda: lead(third))
     third.kill()
     for name in (MARKUP, "photo\u202egnp.exe", "two\nlines", os.fsdecode(b"caf\xe9")):
         second.save(name)
@@ -185,7 +190,7 @@ with cluster() as nodes:
     print("long lists are cut")
     (nodes.root / "many").mkdir()
     for number in range(1010):
-        (nodes.root / "many" / str(number)).touch()
+        (nodes.root / "many" / str(number)).write_text(str(number))
     (nodes.root / "many").rename(second.directory / "many")
     second.barrier()
     shows("#files", "many")
