@@ -7,6 +7,8 @@
 #include <sim/workload/saver.hpp>
 #include <sim/workload/sim_user.hpp>
 
+#include <lockstep/folder/ignore_rules.hpp>
+
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -50,9 +52,10 @@ private:
     }
 
     /// Remembers the last user path that the node accessed. Later calls in its control directory concern that path.
+    /// So does the look for ignore rules with which a scan begins.
     void look() {
         const auto& [directory, name] = machine_.system()->file_system.at_hand();
-        if (name.empty() || name == control_name) return;
+        if (name.empty() || name == control_name || name == folder::ignore_file_name) return;
         std::string path = name;
         const inode_ptr root = machine_.disk().find(root_);
         for (inode_ptr at = machine_.disk().inode_of(directory); at != root; at = at->parent.lock()) {
