@@ -105,7 +105,9 @@ private:
     };
 
     void keep(former_rules kept) {
-        if (kept.rules && former_.size() < former_max) former_.push_back(std::move(kept));
+        if (!kept.rules) return;
+        if (former_.size() == former_max) former_.pop_back();  // the newest may be the last good rules
+        former_.push_back(std::move(kept));
     }
 
     std::optional<std::uint64_t> oldest_ending_by(time_point time) const {
