@@ -17,6 +17,7 @@ public:
 
     void save(time at, const std::string& path, const std::string& content) {
         folder::entry e;
+        e.id = files_[path] ? files_[path]->entry.id : entry_id{{node_id(1), 1}, last().value + 1};
         e.size = content.size();
         e.hash = sha256(as_bytes(content));
         e.content_version = last() + 1;
@@ -26,15 +27,36 @@ public:
     void remove(time at, const std::string& path) { add(at, path, std::nullopt); }
     log_index last() const { return log_index(records_.size()); }
 
-    survey survey_at(time now, const options& limits = {}, const std::vector<folder::purge>& purges = {}) const {
-        survey found(limits, now.count(), purges);
+    /// Moves a file, or a directory without touching what is in it.
+    void move(time at, const std::string& from, const std::string& to) {
+        std::map<std::string, std::optional<placed_entry>> moved;
+        std::erase_if(files_, [&](const auto& item) {
+            if (!item.second || !folder::is_within(item.first, from)) return false;
+            const std::string path = to + item.first.substr(from.size());
+            moved[path] = placed_entry{item.second->entry, path};
+            return true;
+        });
+        folder::entry directory;
+        directory.type = folder::entry_type::directory;
+        placed_entry before{moved.contains(to) ? moved[to]->entry : directory, from}, after{before.entry, to};
+        after.entry.where.name = to;
+        files_.merge(moved);
+        records_.push_back({.at = {last() + 1, at.count(), at.count()}, .edits = {{before, after}}});
+    }
+    void make_last_a_gap() { records_.back().gap_from = last() - 1; }
+
+    survey survey_at(time now, const options& limits = {}) const {
+        survey found(limits, now.count());
         for (const stored_record& r : records_) found.add(r);
         return found;
     }
     /// In the order in which they give way.
-    std::string kept(survey found) const {
+    std::string kept(survey found, const std::vector<folder::purge>& purges = {}) const {
+        purged_contents purged(purges);
+        for (; !purged.is_done(); purged.end_pass())
+            for (const stored_record& r : records_) purged.add(r);
         std::string all;
-        for (const old_content& c : found.take_contents()) all.insert(0, names_.at(c.hash) + " ");
+        for (const old_content& c : found.take_contents(purged)) all.insert(0, names_.at(c.hash) + " ");
         return all;
     }
 
@@ -89,7 +111,34 @@ TEST_CASE("a purge drops the former contents of a path under every name, but not
     const folder::purge purge{f.last(), {}, "keys"};
     f.remove(6s, "keys/b");
     CHECK(f.kept(f.survey_at(7s)) == "secret neighbour current ");
-    CHECK(f.kept(f.survey_at(7s, {}, {purge})) == "neighbour current ");
+    CHECK(f.kept(f.survey_at(7s), {purge}) == "neighbour current ");
+}
+
+TEST_CASE("a purge follows the moves of files and directories in both directions") {
+    saved_files f;
+    f.save(1s, "download", "draft");
+    f.save(1s, "download", "renamed");
+    f.save(1s, "new/sub/pem", "before");
+    f.save(1s, "new/sub/pem", "between");
+    f.move(2s, "new", "keys");
+    f.move(2s, "download", "keys/id");
+    f.save(3s, "new/other", "reused");
+    f.save(3s, "old/other", "earlier");
+    for (const char* path : {"new/other", "old/other"}) f.remove(3s, path);
+    f.move(4s, "keys", "old");
+    for (const char* path : {"old/id", "old/sub/pem"}) f.remove(5s, path);
+    CHECK(f.kept(f.survey_at(6s), {{f.last(), {}, "keys"}}) == "reused earlier ");
+    CHECK(f.kept(f.survey_at(6s), {{f.last(), {}, "keys/id"}}) == "before reused earlier between ");
+}
+
+TEST_CASE("a purge takes what was removed in a gap, whose names are unknown") {
+    saved_files f;
+    f.save(1s, "download", "secret");
+    f.save(1s, "plan", "plan");
+    f.remove(2s, "plan");
+    f.remove(3s, "download");
+    f.make_last_a_gap();
+    CHECK(f.kept(f.survey_at(4s), {{f.last(), {}, "key"}}) == "plan ");
 }
 
 TEST_CASE("the oldest records go when all of them exceed their limit") {

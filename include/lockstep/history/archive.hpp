@@ -90,6 +90,7 @@ private:
     std::size_t unwritten_ = 0;  ///< how many records at the end of `tail_` are not on the disk
     std::optional<std::int64_t> first_time_ms_;
     std::string purged_name_;
+    std::string unreadable_;  ///< a segment whose last read failed
     std::string trouble_;
     bool writes_fail_ = false;
 };

@@ -1,5 +1,5 @@
-// Takes what the history has dropped off this node's disk, for a purge or a trim. It begins a new segment of the log,
-// cuts the log behind a snapshot, and rewrites each pack that holds garbage. Runs on the event loop.
+// Takes what the history has dropped off this node's disk, for a purge or a trim. It cuts the log behind a snapshot, for a
+// purge after beginning a new segment. Then it rewrites each pack that holds garbage. Runs on the event loop.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -29,7 +29,7 @@ public:
 
     void turn() {
         if (host_.now() < next_try_at_ && !is_log_cut()) return;
-        if (stage_ == stage::idle && (!trims_.empty() || newest_purge() > purged_)) begin_segment();
+        if (stage_ == stage::idle && (!trims_.empty() || newest_purge() > purged_)) begin_pass();
         else if (stage_ == stage::cutting) is_log_cut() ? scrub() : cut_log();
         else if (stage_ == stage::scrub_again) scrub();
     }
@@ -39,15 +39,18 @@ private:
 
     static constexpr duration retry_after = std::chrono::seconds(1);
     static constexpr duration retry_failure_after = std::chrono::seconds(5);
-    /// A chunk that is in use during a collection survives it. One that is used all the time is no garbage.
+    static constexpr duration retry_slowly_after = std::chrono::seconds(30);
+    /// A chunk that is in use during a collection survives it. A purge tries until none does, a trim this often.
     static constexpr unsigned scrubs_max = 5;
 
     log_index newest_purge() const {
         const auto purges = host_.committed().purges();
         return purges.empty() ? log_index{} : purges.back().index;
     }
+    bool is_purge() const noexcept { return purging_ > purged_; }
     bool is_log_cut() const {
-        return stage_ == stage::cutting && host_.log_base() >= cut_to_ && !host_.has_older_log_segments();
+        return stage_ == stage::cutting && host_.log_base() >= cut_to_ &&
+               !(is_purge() && host_.has_older_log_segments());
     }
     void go_on(stage next, duration pause) {
         stage_ = next;
@@ -55,12 +58,13 @@ private:
         host_.turn_soon();
     }
 
-    void begin_segment() {
+    void begin_pass() {
         stage_ = stage::waiting;
         purging_ = newest_purge();
         cut_to_ = host_.applied();
         trims_covered_ = trims_.size();
         scrubs_ = 0;
+        if (!is_purge()) return go_on(stage::cutting, {});
         host_.begin_log_segment(alive_.guard([this](bool begun) {
             if (begun) go_on(stage::cutting, {});
             else go_on(stage::idle, retry_failure_after);
@@ -77,6 +81,7 @@ private:
         host_.scrub(alive_.guard([this](const std::optional<storage::collection_report>& report) {
             if (!report) return go_on(stage::scrub_again, retry_failure_after);
             if (report->left_garbage && ++scrubs_ < scrubs_max) return go_on(stage::scrub_again, retry_after);
+            if (report->left_garbage && is_purge()) return go_on(stage::scrub_again, retry_slowly_after);
             finish();
         }));
         host_.turn_soon();

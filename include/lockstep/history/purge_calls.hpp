@@ -5,7 +5,6 @@
 #include <lockstep/codec/command.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/history/recorder.hpp>
-#include <lockstep/history/survey.hpp>
 #include <lockstep/member/node_names.hpp>
 
 #include <list>
@@ -96,30 +95,27 @@ private:
         for (const node_id peer : host_.peers())
             if (purged_[peer] < c.what.index) result.absent.push_back(peer);
         if (!records_.is_open()) return answer(std::move(c.done), std::move(result));
-        // With an age of 0, the survey collects no contents to keep.
-        const auto found = std::make_shared<survey>(options{.age = {}}, records_.age_clock_ms(), std::span(&c.what, 1));
-        records_.for_each([found](const stored_record& r) { found->add(r); },
-                          [this, found, result, path = c.what.path, done = std::move(c.done)](bool) mutable {
-                              auto job = [found, path, tree = host_.committed(), kept = host_.kept_files()](archive&) {
-                                  return holders_in(tree, kept, path, *found);
-                              };
-                              records_.run(std::move(job),
-                                           [result, then = std::move(done)](std::vector<std::string> holders) mutable {
-                                               result.holders = std::move(holders);
-                                               then(std::move(result));
-                                           });
-                          });
+        const auto found = std::make_shared<purged_contents>(std::vector{c.what});
+        records_.fill(found, [this, found, result, path = c.what.path, done = std::move(c.done)](bool) mutable {
+            auto job = [found, path, tree = host_.committed(), kept = host_.kept_files()](archive&) {
+                return holders_in(tree, kept, path, *found);
+            };
+            records_.run(std::move(job), [result, then = std::move(done)](std::vector<std::string> holders) mutable {
+                result.holders = std::move(holders);
+                then(std::move(result));
+            });
+        });
     }
 
     static std::vector<std::string> holders_in(const folder::tree& tree, const std::vector<kept_file>& kept,
-                                               const std::string& path, const survey& found) {
+                                               const std::string& path, const purged_contents& found) {
         std::vector<std::string> holders;
         for (const kept_file& file : kept)
-            if (found.is_purged(file.hash) && holders.size() < holders_max) holders.push_back(file.path);
+            if (found.covers(file.hash) && holders.size() < holders_max) holders.push_back(file.path);
         const auto top = tree.resolve(path);
         tree.for_each([&](const folder::entry& e) {
             if (e.size == 0 || holders.size() == holders_max) return;
-            if (found.is_purged(e.hash) || (top && (e.id == *top || tree.is_ancestor(*top, e.id))))
+            if (found.covers(e.hash) || (top && (e.id == *top || tree.is_ancestor(*top, e.id))))
                 holders.push_back(*tree.path_of(e.id));
         });
         std::ranges::sort(holders);

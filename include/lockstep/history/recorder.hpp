@@ -5,6 +5,7 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/history/archive.hpp>
 #include <lockstep/history/host.hpp>
+#include <lockstep/history/purged_contents.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -79,6 +80,8 @@ public:
 
     /// Calls `visit` outside the loop with each record so far, oldest first. `done` gets false if some were unreadable.
     LOCKSTEP_DECL void for_each(unique_function<void(const stored_record&)> visit, unique_function<void(bool)> done);
+    /// Gives `found` all its passes. `done` may run inside the call.
+    LOCKSTEP_DECL void fill(const std::shared_ptr<purged_contents>& found, unique_function<void(bool)> done);
 
 private:
     static constexpr duration write_after = std::chrono::milliseconds(100);

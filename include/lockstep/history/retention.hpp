@@ -25,18 +25,21 @@ public:
     LOCKSTEP_DECL void choose(std::vector<content_hash> needed, chosen_handler done);
     /// Call regularly. `is_directory_full`: the replicated directory lacks room, and is on the history's disk.
     LOCKSTEP_DECL void turn(bool is_directory_full);
-    /// Call when purges are unknown. The next choice keeps no content that ended before this index.
-    void forget_up_to(log_index index) noexcept { forgotten_ = std::max(forgotten_, index); }
+    /// Call with the index up to which this node has carried out the purges.
+    void set_purged(log_index index) noexcept { purged_ = index; }
 
     bool keeps_contents() const { return limits_.age != duration::zero() && limits_.bytes_max != 0u && !gives_way(); }
     /// The size of the chunks of the last choice.
-    std::uint64_t chunk_bytes() const noexcept { return chunk_bytes_; }
+    std::uint64_t chunk_bytes() const noexcept { return chunk_bytes_.value_or(0); }
 
 private:
     static constexpr std::uint64_t default_bytes_min = 1 << 30;
     /// New records of this size lead to a collection, since they may keep many small chunks.
     static constexpr std::uint64_t records_between_max = 64 << 20;
     static constexpr std::size_t contents_at_once = 4096;
+    /// A full disk takes all old contents below this size, and leaves records of this size.
+    static constexpr std::uint64_t little_bytes = 1 << 20;
+    static constexpr std::int64_t give_way_every_ms = 5000;
 
     struct choice;
 
@@ -50,8 +53,9 @@ private:
     recorder& records_;
     options limits_;
     bool is_directory_full_ = false;
-    log_index forgotten_;
-    std::uint64_t chunk_bytes_ = 0;
+    log_index purged_;
+    std::optional<std::uint64_t> chunk_bytes_;  ///< unknown before the first choice
+    bool gave_way_ = false;
     // As of the last choice, or of the last request for one:
     std::optional<std::int64_t> looked_at_ms_;
     std::uint64_t recorded_ = 0;

@@ -52,6 +52,9 @@ struct stored_record {
     friend bool operator==(const stored_record&, const stored_record&) = default;
 };
 
+/// The first index at which the record's edits may have happened.
+inline log_index first_index_of(const stored_record& r) noexcept { return r.gap_from ? *r.gap_from + 1 : r.at.index; }
+
 /// The edits of a command that has just been applied to `now`. `former` is from folder::apply().
 LOCKSTEP_DECL std::vector<edit> edits_of(const folder::command& command, const folder::outcome& outcome,
                                          const std::vector<folder::entry>& former, const folder::tree& now);

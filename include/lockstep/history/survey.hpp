@@ -2,14 +2,12 @@
 #pragma once
 
 #include <lockstep/history/options.hpp>
-#include <lockstep/history/stored_record.hpp>
+#include <lockstep/history/purged_contents.hpp>
 
 #include <cstdint>
 #include <deque>
 #include <limits>
-#include <map>
 #include <optional>
-#include <span>
 #include <utility>
 #include <vector>
 
@@ -33,15 +31,13 @@ public:
     static constexpr std::uint64_t chunks_more_max = 250'000;
     static constexpr std::int64_t no_expiry = std::numeric_limits<std::int64_t>::max();
 
-    LOCKSTEP_DECL survey(const options& limits, std::int64_t age_clock_ms, std::span<const folder::purge> purges);
+    LOCKSTEP_DECL survey(const options& limits, std::int64_t age_clock_ms);
 
     /// Call with each record, oldest first.
     LOCKSTEP_DECL void add(const stored_record& r);
 
     /// The contents that are neither too old nor purged. The first is the last to give way.
-    LOCKSTEP_DECL std::vector<old_content> take_contents();
-    /// Whether a purge names a path that had this content.
-    bool is_purged(const content_hash& hash) const { return purged_.contains(hash); }
+    LOCKSTEP_DECL std::vector<old_content> take_contents(const purged_contents& purged);
 
     /// The last record to drop, so that the rest are young enough and take at most `bytes_max`.
     LOCKSTEP_DECL log_index last_to_drop(std::uint64_t bytes_max) const;
@@ -53,14 +49,11 @@ public:
 
 private:
     LOCKSTEP_DECL void add_times(const stored_record& r);
-    LOCKSTEP_DECL void add_purged(const edit& e, log_index ended);
-    LOCKSTEP_DECL void add_ended(const folder::entry& old, bool removed, const stored_record& r, log_index ended);
+    LOCKSTEP_DECL void add_ended(const folder::entry& old, bool removed, const stored_record& r);
     LOCKSTEP_DECL void tidy();
 
     std::int64_t age_ms_;
     std::int64_t now_ms_;
-    std::vector<folder::purge> purges_;
-    std::map<content_hash, log_index> purged_;  ///< with the index of the newest purge that names it
     std::vector<old_content> contents_;
 
     /// The first records after the last full minute and the last full hour.

@@ -72,6 +72,8 @@ public:
     }
 
 private:
+    /// The history leaves room for two segments of the log, without which the node would stop.
+    static constexpr std::uint64_t room_for_log = 32 << 20;
     static constexpr bool erases =
         erases_records<std::remove_reference_t<decltype(std::declval<Member&>().log_storage())>>;
 
@@ -125,7 +127,10 @@ private:
     }
     void collect_soon() override { keeper_.collector().hurry(); }
     void scrub(scrubbed_handler done) override { keeper_.collector().scrub(std::move(done)); }
-    bool lacks_room() const override { return keeper_.collector().lacks_room(); }
+    bool lacks_room() const override {
+        const auto free = keeper_.chunks().status().free_bytes;
+        return keeper_.collector().lacks_room() || (free && *free < room_for_log);
+    }
 
     history::arrivals arrived() const override { return callbacks_.arrived(); }
     std::vector<history::kept_file> kept_files() const override { return callbacks_.kept_files(); }

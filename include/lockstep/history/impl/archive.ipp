@@ -226,8 +226,14 @@ LOCKSTEP_DECL result<std::vector<stored_record>> archive::read_segment(log_index
     while (stored_[number].head.start.index >= inside) --number;
     const point& last = number + 1 < stored_.size() ? stored_[number + 1].head.start : written_;
     auto read = load(number, last.index);
-    if (read && read->whole.end() == last) return std::move(read->records);
-    if (!read && read.error() != errc::corrupt && read.error() != errc::not_found) return read.error();
+    const bool is_damaged = read || read.error() == errc::corrupt || read.error() == errc::not_found;
+    if (read && read->whole.end() == last) {
+        if (unreadable_ == stored_[number].name) unreadable_.clear();
+        return std::move(read->records);
+    }
+    if (read.error() == errc::too_many_open_files) return read.error();
+    // Any other error may pass, so it counts as damage only the second time.
+    if (!is_damaged && std::exchange(unreadable_, stored_[number].name) != stored_[number].name) return read.error();
     lose_segments(number + 1);
     return make_error_code(errc::not_found);
 }

@@ -91,6 +91,16 @@ LOCKSTEP_DECL void recorder::for_each(unique_function<void(const stored_record&)
     visit_on(std::make_shared<visit_state>(visit_state{std::move(visit), std::move(done), {}, end_.index}));
 }
 
+LOCKSTEP_DECL void recorder::fill(const std::shared_ptr<purged_contents>& found, unique_function<void(bool)> done) {
+    if (found->is_done()) return done(true);
+    for_each([found](const stored_record& r) { found->add(r); },
+             [this, found, then = std::move(done)](bool is_read) mutable {
+                 if (!is_read) return then(false);
+                 found->end_pass();
+                 fill(found, std::move(then));
+             });
+}
+
 /// Each job reads one segment, so that other work on the lane gets its turn.
 LOCKSTEP_DECL void recorder::visit_on(const std::shared_ptr<visit_state>& state) {
     auto job = [state](archive& a) -> result<> {

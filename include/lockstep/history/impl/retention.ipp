@@ -3,13 +3,16 @@
 #include <lockstep/history/retention.hpp>
 
 #include <algorithm>
+#include <iterator>
 
 namespace lockstep::history {
 
 struct retention::choice {
     std::vector<content_hash> needed;
     chosen_handler done;
-    survey found;  // while a job runs, only that job may access it and `contents`
+    std::shared_ptr<purged_contents> purged;
+    log_index forgotten;  ///< no content stays that ended up to here
+    survey found;         // while a job runs, only that job may access it and `contents`
     std::vector<old_content> contents{};
     std::size_t next = 0;
     std::uint64_t bytes_max = 0;  ///< for chunks
@@ -20,28 +23,39 @@ struct retention::choice {
 LOCKSTEP_DECL void retention::choose(std::vector<content_hash> needed, chosen_handler done) {
     looked_at_ms_ = records_.age_clock_ms();
     recorded_ = records_.bytes_recorded();
-    const auto c = std::make_shared<choice>(
-        choice{std::move(needed), std::move(done), survey(limits_, *looked_at_ms_, host_.committed().purges())});
-    records_.for_each([c](const stored_record& r) { c->found.add(r); },
-                      [this, c](bool is_read) {
-                          if (is_read) drop_records(c);
-                          else c->done(std::nullopt);
-                      });
+    const auto known = host_.committed().purges();
+    std::vector<folder::purge> due;
+    std::ranges::copy_if(known, std::back_inserter(due), [this](const auto& p) { return p.index > purged_; });
+    // If all are due, the tree may have forgotten earlier ones, of any path.
+    const log_index forgotten = due.size() == folder::purges_max ? due.front().index : log_index{};
+    const auto c =
+        std::make_shared<choice>(choice{std::move(needed), std::move(done), std::make_shared<purged_contents>(due),
+                                        forgotten, survey(limits_, *looked_at_ms_)});
+    records_.fill(c->purged, [this, c](bool knows_purged) {
+        if (!knows_purged) return c->done(std::nullopt);
+        records_.for_each([c](const stored_record& r) { c->found.add(r); },
+                          [this, c](bool is_read) { is_read ? drop_records(c) : c->done(std::nullopt); });
+    });
 }
 
-/// Records may take half of the limit. Those that the log still has stay, since a start would add them again.
+/// Records may take half of the limit. Those that the log still has stay, since a start would add them again. While
+/// the disk is full, each collection halves the old contents.
 LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
     std::uint64_t spare = host_.store_bytes() + records_.range().bytes;
     for (const content_hash& chunk : c->needed) spare -= std::min(spare, host_.bytes_of(chunk));
-    auto job = [c, spare, given = limits_.bytes_max, snapshot = host_.snapshot(), is_full = gives_way()](archive& a) {
+    auto job = [c, spare, given = limits_.bytes_max, snapshot = host_.snapshot(), is_full = gives_way(),
+                half = chunk_bytes_.value_or(spare) / 2](archive& a) {
         std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
         const auto free = a.place().free_bytes();
-        if (free && (!given || is_full)) limit = std::min(limit, (*free + spare) / 2);
+        if (free && (!given || is_full)) limit = std::min(limit, std::max((*free + spare) / 2, 2 * little_bytes));
         const log_index last = c->found.last_to_drop(limit / 2);
         a.drop_up_to(std::min(last, snapshot));
-        c->bytes_max = is_full ? 0 : limit - std::min(limit, a.range().bytes);
-        c->contents = c->found.take_contents();
-        std::erase_if(c->contents, [&](const old_content& old) { return old.record <= a.start().index; });
+        c->bytes_max = limit - std::min(limit, a.range().bytes);
+        if (is_full) c->bytes_max = std::min(c->bytes_max, half < little_bytes ? 0 : half);
+        c->contents = c->found.take_contents(*c->purged);
+        std::erase_if(c->contents, [&](const old_content& old) {
+            return old.record <= a.start().index || old.ended <= c->forgotten;
+        });
         return last;
     };
     records_.run(std::move(job), [this, c](log_index last) {
@@ -58,7 +72,6 @@ LOCKSTEP_DECL void retention::choose_on(const std::shared_ptr<choice>& c) {
     for (std::size_t count = 0; c->next < c->contents.size() && c->bytes < c->bytes_max; ++count) {
         if (count == contents_at_once) return host_.post(alive_.guard([this, c] { choose_on(c); }));
         const old_content& old = c->contents[c->next++];
-        if (old.ended <= forgotten_) continue;
         if (old.manifest.empty()) keep_if_it_fits(*c, {old.hash});
         else if (host_.bytes_of(old.manifest) != 0 && !std::ranges::binary_search(c->needed, old.manifest))
             return list_chunks(host_, old.manifest, alive_.guard([this, c](std::optional<chunk_list> list) {
@@ -95,12 +108,14 @@ LOCKSTEP_DECL std::int64_t retention::pause_ms() const {
 }
 
 LOCKSTEP_DECL void retention::turn(bool is_directory_full) {
-    const bool became_full = !std::exchange(is_directory_full_, is_directory_full) && is_directory_full;
+    is_directory_full_ = is_directory_full;
     const std::int64_t now = records_.age_clock_ms();
     if (!looked_at_ms_) looked_at_ms_ = now;
     const std::uint64_t recorded = records_.bytes_recorded() - recorded_;
     const bool may_expire = now - *looked_at_ms_ >= pause_ms() && (recorded != 0 || now >= next_expiry_ms_);
-    if (!became_full && !may_expire && recorded < records_between_max) return;
+    const bool is_full = gives_way(), was_full = std::exchange(gave_way_, is_full);
+    const bool frees_room = is_full && (!was_full || (chunk_bytes() != 0 && now - *looked_at_ms_ >= give_way_every_ms));
+    if (!frees_room && !may_expire && recorded < records_between_max) return;
     looked_at_ms_ = now;
     recorded_ = records_.bytes_recorded();
     host_.collect_soon();

@@ -14,6 +14,7 @@ LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> don
     if (!is_enabled_) return done();
     records_.open(log_end, [this, then = std::move(done)](log_index purged_before) {
         eraser_.begin(purged_before);
+        retention_.set_purged(purged_before);
         purges_.purged(host_.self(), purged_before);
         records_.run([directory = directory_](archive& a) { return a.place().is_on_disk_of(directory); },
                      [this](bool is_shared) { shares_disk_ = is_shared; });
@@ -31,9 +32,6 @@ LOCKSTEP_DECL void service::close() {
 }
 
 LOCKSTEP_DECL void service::turn(bool is_directory_full) {
-    // The tree has forgotten purges that this node may not have carried out. They may have named any path.
-    if (const auto known = host_.committed().purges(); known.size() == folder::purges_max && purged() < known[0].index)
-        retention_.forget_up_to(known[0].index);
     eraser_.turn();
     purges_.turn();
     if (!records_.is_open()) return;
@@ -45,6 +43,7 @@ LOCKSTEP_DECL void service::turn(bool is_directory_full) {
 
 LOCKSTEP_DECL void service::erased(log_index index) {
     purges_.purged(host_.self(), index);
+    retention_.set_purged(index);
     if (records_.is_open()) records_.run([index](archive& a) { a.note_purged(index); }, [] {});
 }
 

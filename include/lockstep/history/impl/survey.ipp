@@ -3,7 +3,6 @@
 #include <lockstep/history/survey.hpp>
 
 #include <lockstep/content/chunk.hpp>
-#include <lockstep/folder/path.hpp>
 
 #include <algorithm>
 #include <tuple>
@@ -25,9 +24,8 @@ inline auto rank_of(const old_content& c) noexcept {
 
 }  // namespace detail
 
-LOCKSTEP_DECL survey::survey(const options& limits, std::int64_t age_clock_ms, std::span<const folder::purge> purges)
-    : age_ms_(std::chrono::floor<std::chrono::milliseconds>(limits.age).count()), now_ms_(age_clock_ms),
-      purges_(purges.begin(), purges.end()) {}
+LOCKSTEP_DECL survey::survey(const options& limits, std::int64_t age_clock_ms)
+    : age_ms_(std::chrono::floor<std::chrono::milliseconds>(limits.age).count()), now_ms_(age_clock_ms) {}
 
 LOCKSTEP_DECL void survey::add(const stored_record& r) {
     constexpr std::uint64_t entry_bytes = 1024, sample_bytes = 4096;
@@ -40,14 +38,12 @@ LOCKSTEP_DECL void survey::add(const stored_record& r) {
 
     // The tree before the record was at most larger by what the record replaced.
     std::uint64_t tree_bytes = r.tree_bytes, tree_entries = r.tree_entries;
-    const log_index ended = r.gap_from ? *r.gap_from + 1 : r.at.index;
     for (const edit& e : r.edits) {
-        add_purged(e, ended);
         if (!e.before || (e.after && e.after->entry.content_version == e.before->entry.content_version)) continue;
         const folder::entry& old = e.before->entry;
         tree_bytes += old.size - std::min(old.size, e.after ? e.after->entry.size : 0);
         tree_entries += e.after ? 0u : 1u;
-        if (old.size != 0) add_ended(old, !e.after, r, ended);
+        if (old.size != 0) add_ended(old, !e.after, r);
     }
     largest_bytes_ = std::max(largest_bytes_, tree_bytes + tree_bytes / 256 + tree_entries * entry_bytes);
     largest_chunks_ = std::max(largest_chunks_, 2 * tree_entries + tree_bytes / (content::chunking{}.average / 2));
@@ -65,19 +61,8 @@ LOCKSTEP_DECL void survey::add_times(const stored_record& r) {
     else next_expiry_ms_ = std::min(next_expiry_ms_, expiry);
 }
 
-LOCKSTEP_DECL void survey::add_purged(const edit& e, log_index ended) {
-    for (const folder::purge& p : purges_) {
-        if (p.index < ended) continue;
-        for (const auto* side : {&e.before, &e.after}) {
-            if (!*side || (*side)->entry.size == 0 || !folder::is_within((*side)->path, p.path)) continue;
-            log_index& newest = purged_[(*side)->entry.hash];
-            newest = std::max(newest, p.index);
-        }
-    }
-}
-
-LOCKSTEP_DECL void survey::add_ended(const folder::entry& old, bool removed, const stored_record& r, log_index ended) {
-    old_content c{old.hash, old.manifest, old_content::span::brief, removed, r.at.index, ended};
+LOCKSTEP_DECL void survey::add_ended(const folder::entry& old, bool removed, const stored_record& r) {
+    old_content c{old.hash, old.manifest, old_content::span::brief, removed, r.at.index, first_index_of(r)};
     std::int64_t stays_ms = std::min(age_ms_, detail::hour_ms);
     if (old.content_version < hour_began_) {
         c.current_at = old_content::span::full_hour;
@@ -110,11 +95,8 @@ LOCKSTEP_DECL void survey::tidy() {
     contents_.resize(static_cast<std::size_t>(std::min<std::uint64_t>(count, chunks_max())));
 }
 
-LOCKSTEP_DECL std::vector<old_content> survey::take_contents() {
-    std::erase_if(contents_, [this](const old_content& c) {
-        const auto purge = purged_.find(c.hash);
-        return purge != purged_.end() && c.ended <= purge->second;
-    });
+LOCKSTEP_DECL std::vector<old_content> survey::take_contents(const purged_contents& purged) {
+    std::erase_if(contents_, [&](const old_content& c) { return purged.covers(c.hash, c.ended); });
     tidy();
     return std::move(contents_);
 }

@@ -1,0 +1,121 @@
+// Finds the contents that purges name: all versions of each file that was ever at or below a purged path, up to the
+// purge. Pure.
+#pragma once
+
+#include <lockstep/folder/path.hpp>
+#include <lockstep/history/stored_record.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep::history {
+
+/// Needs three passes over the records, each oldest first.
+class purged_contents {
+public:
+    explicit purged_contents(const std::vector<folder::purge>& purges) {
+        for (const folder::purge& p : purges) names_.push_back({p.path, {}, p.index, p.index});
+        if (purges.empty()) pass_ = pass::done;
+    }
+
+    bool is_done() const noexcept { return pass_ == pass::done; }
+    void add(const stored_record& r) {
+        for (const edit& e : r.edits) {
+            if (pass_ == pass::moves) add_move(e, first_index_of(r));
+            else if (pass_ == pass::files) add_file(e, first_index_of(r));
+            else add_content(e, r);
+        }
+    }
+    void end_pass() {
+        if (pass_ == pass::moves) follow_moves();
+        pass_ = pass_ == pass::moves ? pass::files : pass_ == pass::files ? pass::contents : pass::done;
+    }
+
+    /// Whether a purge takes a content whose last use ended at this index.
+    bool covers(const content_hash& hash, log_index ended = {}) const {
+        const auto found = contents_.find(hash);
+        return found != contents_.end() && ended <= found->second;
+    }
+
+private:
+    enum class pass : std::uint8_t { moves, files, contents, done };
+
+    /// A path that purged files had between two indexes.
+    struct name {
+        std::string path;
+        log_index from;
+        log_index to;
+        log_index purge;
+    };
+    struct directory_move {
+        std::string from;
+        std::string to;
+        log_index index;
+    };
+
+    void add_move(const edit& e, log_index index) {
+        if (e.before && e.after && e.after->entry.type == folder::entry_type::directory &&
+            e.before->entry.where != e.after->entry.where)
+            moves_.push_back({e.before->path, e.after->path, index});
+    }
+
+    /// The records of the files in a directory do not show its moves.
+    void follow_moves() {
+        std::vector<name> earlier = names_;
+        const std::size_t given = names_.size();
+        for (const directory_move& m : moves_) add_other_names(names_, m.from, m.to, m.index, /*is_later=*/true);
+        for (auto m = moves_.rbegin(); m != moves_.rend(); ++m)
+            add_other_names(earlier, m->to, m->from, m->index, /*is_later=*/false);
+        names_.insert(names_.end(), earlier.begin() + static_cast<std::ptrdiff_t>(given), earlier.end());
+        moves_ = {};
+    }
+
+    /// Adds what the `names` that involve the directory `known` are called on the other side of its move at `index`.
+    static void add_other_names(std::vector<name>& names, const std::string& known, const std::string& other,
+                                log_index index, bool is_later) {
+        for (std::size_t i = 0, count = names.size(); i < count; ++i) {
+            const name n = names[i];
+            const bool is_above = folder::is_within(n.path, known);
+            if (index < n.from || index > n.to || !(is_above || folder::is_within(known, n.path))) continue;
+            const name added{is_above ? other + n.path.substr(known.size()) : other, is_later ? index : n.from,
+                             is_later ? n.to : index, n.purge};
+            const auto includes = [&](const name& has) {
+                return has.purge == added.purge && has.from <= added.from && has.to >= added.to &&
+                       folder::is_within(added.path, has.path);
+            };
+            if (std::ranges::none_of(names, includes)) names.push_back(added);
+        }
+    }
+
+    void add_file(const edit& e, log_index index) {
+        for (const name& n : names_)
+            for (const auto* side : {&e.before, &e.after})
+                if (*side && n.from <= index && index <= n.to && folder::is_within((*side)->path, n.path))
+                    raise(files_[(*side)->entry.id], n.purge);
+    }
+
+    /// A file that was removed in a gap may have had any name before.
+    void add_content(const edit& e, const stored_record& r) {
+        const auto file = files_.find((e.before ? e.before : e.after)->entry.id);
+        log_index purge = file == files_.end() ? log_index{} : file->second;
+        if (r.gap_from && !e.after)
+            for (const name& n : names_) raise(purge, n.purge);
+        if (purge < first_index_of(r)) return;
+        for (const auto* side : {&e.before, &e.after})
+            if (*side && (*side)->entry.size != 0) raise(contents_[(*side)->entry.hash], purge);
+    }
+
+    static void raise(log_index& value, log_index at_least) noexcept { value = std::max(value, at_least); }
+
+    pass pass_ = pass::moves;
+    std::vector<name> names_;
+    std::vector<directory_move> moves_;
+    std::map<entry_id, log_index> files_;         ///< with the index of the newest purge that names each
+    std::map<content_hash, log_index> contents_;  ///< likewise
+};
+
+}  // namespace lockstep::history
