@@ -29,7 +29,7 @@ set(long_tests embed explore manual member mirror sim snapshot transfer traps
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
 set(thorough_tests policies program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
-set(address_tests codec http machine os storage transport watch)
+set(address_tests codec history http machine os storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.
 set(threads_tests cluster node os)
 

@@ -224,6 +224,7 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
         complaints.push_back(std::string(path) + ": includes <" + include + ">: " + why);
     };
     for (const auto& include : includes_of(text)) {
+        if (include == "lockstep/version.hpp") continue;  // includes nothing
         std::string other;
         if (own_area(include, other)) {
             if (other != area && !rule.areas.contains(other)) complain(include, "this layer may not include that one");
