@@ -182,6 +182,12 @@ with cluster() as nodes:
     assert "In sync" not in browser.text("body")
     inspect("gone")
     second.save("meanwhile")
+    token = viewed.directory.with_name("state") / "token"
+    token.rename(nodes.root / "token")
+    viewed.start()
+    shows("#locked", "does not take the token")  # as for a moment of every start
+    viewed.kill()
+    (nodes.root / "token").rename(token)
     viewed.start()
     shows("#changes", "meanwhile")
     shows("#files", "meanwhile")

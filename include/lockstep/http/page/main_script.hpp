@@ -10,7 +10,16 @@ inline constexpr asset main_script{"/page.js",
 import { followChanges } from "./page-changes.js";
 import { byId, command, redraw, visible } from "./page-dom.js";
 import { updateFiles } from "./page-files.js";
-import { getOverview, getWithToken, hasToken, objectsOf, pause, reasonOf, takeToken } from "./page-requests.js";
+import {
+  getOverview,
+  getWithToken,
+  hasToken,
+  objectsOf,
+  pause,
+  reasonOf,
+  takeToken,
+  WrongToken,
+} from "./page-requests.js";
 import { showAbsence, showStatus } from "./page-status.js";
 import { capitalised } from "./page-text.js";
 
@@ -90,6 +99,7 @@ async function followHistory() {
   for (; ; await pause(directory === "" && refusal === "" ? SETTLE_MS : POLL_MS)) {
     if (!last || absentSince || !hasToken() || document.hidden) continue;
     await readHistory(last).catch((error) => {
+      if (error instanceof WrongToken) directory = "";
       refusal = reasonOf(error);
       conflicts = null;
     });

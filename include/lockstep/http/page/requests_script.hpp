@@ -31,6 +31,9 @@ const TOKEN_KEY = "lockstep-token";
 /** An answer of the node with another status than 200. */
 export class Refusal extends Error {}
 
+/** The page keeps the token all the same, since a starting node refuses every token until it has read its own. */
+export class WrongToken extends Refusal {}
+
 /** @type {(error: unknown) => string} */
 export const reasonOf = (error) => (error instanceof Refusal ? error.message : "the node does not answer");
 
@@ -52,7 +55,7 @@ export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null;
 async function get(target, options) {
   const answer = await fetch(target, { cache: "no-store", ...options });
   if (answer.ok) return answer;
-  if (answer.status === 401) sessionStorage.removeItem(TOKEN_KEY);
+  if (answer.status === 401) throw new WrongToken("the node does not take the token of this tab");
   throw new Refusal((await answer.json()).error);
 }
 
