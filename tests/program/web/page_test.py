@@ -194,10 +194,10 @@ with cluster() as nodes:
     agrees_with_status("In sync")
 
     print("long lists are cut")
-    (nodes.root / "many").mkdir()
+    (second.directory / "many").mkdir()
+    second.barrier()
     for number in range(1010):
-        (nodes.root / "many" / str(number)).write_text(str(number))
-    (nodes.root / "many").rename(second.directory / "many")
+        (second.directory / "many" / str(number)).touch()
     second.barrier()
     shows("#files", "many")
     browser.press("#files button", "many")
