@@ -37,6 +37,8 @@ const clock = /** @type {HTMLInputElement} */ (byId("time"));
 /** @type {{path: RawPath, moment: Moment}} */
 let view = { path: "", moment: null };
 let topName = "";
+/** The replicated directory as a word of a shell. A restore must not depend on where it is pasted. */
+let topWord = "";
 let request = new AbortController();
 let isLoading = false;
 /** The newest index when the listing was last read, or -1 if it must be read again. */
@@ -143,10 +145,8 @@ async function load() {
   showMoment(signal);
   /** @type {HTMLElement[]} */
   let rows;
-  let restore =
-    moment === null
-      ? []
-      : [command(`lockstep restore ${shellWord(path)} --at ${whenText(moment)}`, "Bring this directory back")];
+  const words = `lockstep -C ${topWord} restore ${shellWord(path)}`;
+  let restore = moment === null ? [] : [command(`${words} --at ${whenText(moment)}`, "Bring this directory back")];
   try {
     // One line is the directory itself, and one more shows that the list is cut.
     rows = listing(await objectsOf(`/tree?${query(path)}&depth=1`, ENTRIES_MAX + 2, signal));
@@ -187,6 +187,7 @@ export function visit(path, index) {
  */
 export function updateFiles(extent, newest) {
   topName = nameOf(extent.directory) || "/";
+  topWord = shellWord(rawPath({ path: extent.directory }));
   slider.min = `${extent.oldest}`;
   slider.max = `${newest}`;
   if (view.moment === null && document.activeElement !== clock) clock.value = localTime(new Date());

@@ -71,7 +71,7 @@ function nodeCard(status, id, line) {
   const address = (peer ?? status.members.find((one) => one.id === id))?.address ?? "";
   const tone = line === null ? "unknown" : toneOfNode(line);
   const words = capitalised(line?.replace(` (${address})`, "") ?? "unknown");
-  const lag = line === null ? "" : lagText(status, (peer ?? status).synced);
+  const lag = line === null || peer?.reachable === false ? "" : lagText(status, (peer ?? status).synced);
   const who = [element("h3", {}, `Node ${id}`), element("small", {}, peer ? "" : "this node")];
   return element(
     "li",
