@@ -3,6 +3,7 @@
 #include "history_commands.hpp"
 
 #include <lockstep/base/sha256.hpp>
+#include <lockstep/http/query.hpp>
 
 #include <algorithm>
 #include <cstdio>
@@ -25,6 +26,8 @@ public:
         printed_bytes_ = 0;
         return print_rest(at, is_continued);
     }
+    /// The index of the version that was printed last.
+    std::uint64_t index() const { return index_; }
 
 private:
     answer print_rest(const std::string& at, bool& is_continued) {
@@ -41,6 +44,7 @@ private:
             size += piece.size();
         });
         if (!is_continued) return got;
+        if (got.status == 200) index_ = lockstep::detail::parse_number(node_.header("Lockstep-Index")).value_or(0);
         printed_bytes_ = size;
         printed_hash_ = whole.finish();
         return got;
@@ -48,6 +52,7 @@ private:
 
     node_connection& node_;
     std::string path_;
+    std::uint64_t index_ = 0;
     std::uint64_t printed_bytes_ = 0;
     lockstep::content_hash printed_hash_;
 };
@@ -71,7 +76,7 @@ int follow_file(node_connection& node, const history_request& asked) {
             is_due = !is_missing && (got.status != 200 || !got.problem.empty());
         }
         const auto events = feed.next(is_due ? retry_after : node_connection::silence_max);
-        if (events.empty()) continue;
+        if (events.empty() || events.back().record.index.value <= file.index()) continue;
         at = std::to_string(events.back().record.index.value);
         is_due = true;
     }

@@ -41,7 +41,7 @@ int print_log(node_connection& node, const history_request& asked) {
                                         else std::fputs(record_text(record_of(line)).c_str(), stdout);
                                     });
     if (const int code = status_of_answer(got)) return code;
-    if (has_changes || !asked.limit.empty() || exists_now(node, asked.path)) return 0;
+    if (has_changes || asked.limit == "0" || exists_now(node, asked.path)) return 0;
     return complain(asked.path + " is not in the history of this node");
 }
 

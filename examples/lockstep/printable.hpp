@@ -12,7 +12,7 @@ std::string printable(std::string_view text);
 /// have written stays as it is: a file may be called "\x41", and that is not the file "A".
 std::string from_printable(std::string_view text);
 
-/// Quotes text so that a shell reads it as one word. Plain text stays as it is.
+/// Quotes text so that a shell reads it as one word. Plain text stays as it is. The result is printable.
 std::string shell_word(std::string_view text);
 
 }  // namespace program

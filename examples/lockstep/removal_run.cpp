@@ -29,7 +29,7 @@ void removal_run::add(const lockstep::history::record& record) {
     if (is_complete_) return;
     const std::vector<std::string> paths = removals_in(record, path_);
     if (record.gap_from) {
-        has_passed_gap_ = true;
+        is_before_gap_ = is_before_gap_ || !first_;
         // A node's own edits are in no gap.
         is_in_gap_ = !paths.empty() && (!first_ || first_->node != self_);
         is_complete_ = first_ || is_in_gap_;

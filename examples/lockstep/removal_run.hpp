@@ -24,7 +24,9 @@ public:
     /// Each removed path, and an index at which it was as at its removal. Most paths share one index.
     std::map<std::string, std::uint64_t> removed() const;
     /// Whether a gap hides the run, or may hide its beginning.
-    bool is_in_gap() const { return is_in_gap_ || (has_passed_gap_ && edited_at_.empty()); }
+    bool is_in_gap() const { return is_in_gap_ || (is_before_gap_ && edited_at_.empty()); }
+    /// Whether a gap follows the run. Files may have come and gone in it without a trace.
+    bool is_before_gap() const { return is_before_gap_; }
 
 private:
     void note_edit(const lockstep::history::change& change, std::uint64_t index);
@@ -36,7 +38,7 @@ private:
     std::optional<lockstep::history::record> first_;  ///< the oldest removal so far, without its changes
     bool is_complete_ = false;
     bool is_in_gap_ = false;
-    bool has_passed_gap_ = false;
+    bool is_before_gap_ = false;
 };
 
 }  // namespace program

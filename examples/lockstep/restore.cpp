@@ -4,6 +4,8 @@
 #include "printable.hpp"
 #include "restorer.hpp"
 
+#include <lockstep/folder/ignore_rules.hpp>
+#include <lockstep/folder/path.hpp>
 #include <lockstep/http/history_json.hpp>
 
 #include <filesystem>
@@ -34,8 +36,8 @@ std::string undo_command(const local_node& place, const std::string& path, std::
     const bool is_here = std::filesystem::equivalent(".", place.here, ignored);
     std::string operand = whole.lexically_relative(is_here ? place.here : place.directory).string();
     if (operand.starts_with('-')) operand.insert(0, "./");
-    return printable("lockstep " + (is_here ? "" : "-C " + shell_word(place.directory) + " ") + "restore " +
-                     shell_word(operand) + " --at " + std::to_string(index) + " --delete");
+    return "lockstep " + (is_here ? "" : "-C " + shell_word(place.directory) + " ") + "restore " + shell_word(operand) +
+           " --at " + std::to_string(index) + " --delete";
 }
 
 void print_tally(const local_node& place, const history_request& asked, const restorer::tally& made,
@@ -61,6 +63,28 @@ int replicate_edits(node_connection& node) {
     return missing.empty() ? 0 : complain(missing + ". The other nodes get the edits later");
 }
 
+/// Older rules would send ignored files to all nodes, and undoing the restore would then remove them.
+void leave_ignore_rules(const history_request& asked, restore_plan& plan, tree_items& current) {
+    const auto rules = current.find(std::string(lockstep::folder::ignore_file_name));
+    if (!asked.path.empty() || rules == current.end() || rules->second.is_directory()) return;
+    const auto old = plan.wanted.extract(rules->first);
+    if (!asked.at.empty() && (old ? old.mapped().item.sha256 != rules->second.sha256 : asked.deletes))
+        complain(rules->first + " stays as it is; to restore it, name it", 0);
+    current.erase(rules);
+}
+
+/// A path that the cluster has removed is new to it, so ignore rules apply. Names only the topmost.
+void name_unreplicated(node_connection& node, const history_request& asked, const restore_plan& plan) {
+    const past_listing now = list_tree(node, asked.path, "");
+    if (!now.is_known()) return;
+    const auto is_lacking = [&](const std::string& path) {
+        return !path.empty() && is_within(path, asked.path) && !now.items.contains(path);
+    };
+    for (const auto& [path, wanted] : plan.wanted)
+        if (is_lacking(path) && !is_lacking(std::string(lockstep::folder::split_last(path).first)))
+            complain(path + " is back on this node only: see `lockstep why`", 0);
+}
+
 }  // namespace
 
 int restore_paths(node_connection& node, const history_request& asked) {
@@ -78,13 +102,17 @@ int restore_paths(node_connection& node, const history_request& asked) {
     guarded_directory disk;
     if (const int code = asked.to.empty() ? open_replicated(node.node(), disk) : open_copy(asked, disk)) return code;
 
+    leave_ignore_rules(asked, plan, now.items);
     restorer work(node, asked, disk, std::move(now.items));
     work.restore(plan);
     const restorer::tally made = work.finish();
     print_tally(node.node(), asked, made, now.index);
     if (plan.lacks_beginning)
         complain("these removals may have begun in a gap of this node's history: ask another node");
+    if (plan.may_be_outdated)
+        complain("this node's history has a gap after these removals; another node may know of later ones", 0);
     if ((edits && replicate_edits(node) != 0) || made.failed != 0) return 1;
+    if (edits && made.gone == 0) name_unreplicated(node, asked, plan);
     return made.gone != 0 || plan.lacks_beginning ? version_gone : 0;
 }
 

@@ -43,6 +43,7 @@ int plan_removals(node_connection& node, const std::string& top, restore_plan& p
     std::map<std::uint64_t, std::vector<std::string>> by_index;
     for (const auto& [path, index] : run.removed()) by_index[index].push_back(path);
     plan.lacks_beginning = run.is_in_gap();
+    plan.may_be_outdated = run.is_before_gap();
     if (by_index.empty() && run.is_in_gap())
         return complain("the history of this node has a gap where " + shown_path(top) +
                             " may have had its last removals: ask another node, or use --at",

@@ -20,6 +20,7 @@ struct restore_plan {
     std::map<std::string, wanted_item> wanted;  ///< has the parent of each path
     bool existed = true;                        ///< PATH itself, at the moment of --at
     bool lacks_beginning = false;               ///< the run of removals may have begun in a gap
+    bool may_be_outdated = false;               ///< a later run may lie in a gap
 };
 
 /// Complains, and returns the exit status, if the history does not have that state. Otherwise returns 0.

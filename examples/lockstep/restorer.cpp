@@ -6,6 +6,7 @@
 #include <lockstep/http/history_json.hpp>
 
 #include <csignal>
+#include <filesystem>
 #include <set>
 #include <vector>
 
@@ -94,7 +95,9 @@ bool restorer::replace(const std::string& path, const wanted_item& wanted, const
 bool restorer::create(const std::string& path, const wanted_item& wanted, seen_entry seen) {
     if (!wanted.item.is_directory() && !fetch(path, wanted)) return false;
     if (seen && (wanted.item.is_directory() || seen->type == lockstep::file_type::directory)) {
-        if (!remove_all(path)) return !is_stopped() && fail(path, "it could not be replaced");
+        const std::uint64_t failed = tally_.failed;
+        if (!remove_all(path))
+            return !is_stopped() && tally_.failed == failed && fail(path, "it could not be replaced");
         seen.reset();
     }
     if (asked_.is_dry) return done("restore", path, tally_.restored);
@@ -124,7 +127,20 @@ bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
     return asked_.is_dry || (check(path, written) && check(path, disk_.seal()));
 }
 
+/// Whether a directory holds something that the cluster does not have.
+bool restorer::holds_unknown(const std::string& top) {
+    const auto seen = disk_.look(top);
+    if (!seen || !*seen || (*seen)->type != lockstep::file_type::directory) return false;
+    const std::filesystem::path root = node_.node().directory;
+    std::error_code error;
+    for (std::filesystem::recursive_directory_iterator at(root / top, error), end; !error && at != end;
+         at.increment(error))
+        if (!current_.contains(at->path().lexically_relative(root).string())) return true;
+    return false;
+}
+
 bool restorer::remove_all(const std::string& top) {
+    if (holds_unknown(top)) return fail(top, "it holds files that are not in the history, and stays");
     std::vector<std::string> paths{top};
     for_each_below(current_, top, [&](const std::string& path, const tree_item&) { paths.push_back(path); });
     bool are_gone = true;

@@ -24,7 +24,7 @@ public:
     restorer(node_connection& node, const history_request& asked, guarded_directory& disk, tree_items current);
 
     void restore(const restore_plan& plan);
-    /// Removes the current paths at and below `top`. Returns whether all are gone.
+    /// Removes the current paths at and below `top`, unless it holds others too. Returns whether all are gone.
     bool remove_all(const std::string& top);
     /// Whether the entry may be overwritten or removed. Complains if not.
     bool is_in_history(const std::string& path, const lockstep::file_status& seen);
@@ -40,6 +40,7 @@ private:
     bool replace(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen);
     bool create(const std::string& path, const wanted_item& wanted, seen_entry seen);
     bool fetch(const std::string& path, const wanted_item& wanted);
+    bool holds_unknown(const std::string& top);
     bool remove(const std::string& path);
     bool fail(const std::string& path, const std::string& why);
     bool done(const char* action, const std::string& path, std::uint64_t& count) const;

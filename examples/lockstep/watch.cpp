@@ -20,7 +20,9 @@ public:
         if (!resumed) return 1;
         if (const int code = feed_.begin(resumed->empty() ? asked_.after : *resumed)) return code;
         saved_ = feed_.position();
-        return 0;
+        // Otherwise the next start would begin at its own "now".
+        const bool is_first = !asked_.cursor.empty() && resumed->empty() && asked_.after.empty();
+        return !is_first || write() ? 0 : 1;
     }
 
     int print() {
@@ -92,7 +94,10 @@ private:
     bool save(std::uint64_t index) {
         if (asked_.cursor.empty() || index <= saved_) return true;
         saved_ = index;
-        const auto written = write_cursor(asked_.cursor, index);
+        return write();
+    }
+    bool write() const {
+        const auto written = write_cursor(asked_.cursor, saved_);
         if (!written) complain("--cursor " + asked_.cursor + ": " + written.error().message());
         return written.has_value();
     }

@@ -124,6 +124,32 @@ TEST_CASE("restore leaves what no history has") {
     CHECK(text_of(copy / "p/file") == "mine");
 }
 
+TEST_CASE("restore keeps ignored files private, and empties no directory that it cannot replace") {
+    const undoing u;
+    for (const char* path : {"d", "tracked.o"}) u.save(path, "first");
+    const std::string first = u.index();
+    for (const char* path : {"d", "tracked.o"}) fs::remove(u.dir / path);
+    u.save(".lockstepignore", "*.o\n");
+    u.index();
+    for (const char* path : {"d/source", "d/built.o"}) u.save(path, "second");
+    check_refused(u.ask({"restore", "d", "--at", first, "--delete"}), {"d", "not in the history"});
+    CHECK(text_of(u.dir / "d/source") == "second");
+
+    fs::remove_all(u.dir / "d");
+    const outcome got = u.ask({"restore", ".", "--at", first, "--delete"});
+    CHECK(got.code == 0);
+    CHECK(text_of(u.dir / ".lockstepignore") == "*.o\n");
+    CHECK(has(got.err, "tracked.o is back on this node only"));
+}
+
+TEST_CASE("the command that undoes a restore works in a shell, whatever the name") {
+    const undoing u;
+    u.save("a\n1", "text");
+    u.index();
+    fs::remove(u.dir / "a\n1");
+    CHECK(has(u.said({"restore", "a\n1"}), R"( restore $'a\0121' --at )"));
+}
+
 TEST_CASE("a purged version gives status 3, and nothing in its place") {
     const undoing u;
     u.save("key", "secret");
@@ -173,6 +199,14 @@ TEST_CASE("watch repeats a program that fails, and moves its cursor only after s
     CHECK(text_of(work + "/input") == "./site/$(x) y\0"s);
     CHECK(std::stoull(text_of(work + "/cursor")) >= std::stoull(text_of(work + "/index")));
     CHECK(!fs::exists(work + "/early"));
+}
+
+TEST_CASE("a first watch writes its cursor at once, so that a restart misses nothing") {
+    const undoing u;
+    const std::string start = u.index(), cursor = u.host.path / "cursor";
+    const process watch(u.host, u.in_directory({"watch", "--cursor", cursor, "--", "false"}));
+    REQUIRE(within(seconds(30), [&] { return fs::exists(cursor); }));
+    CHECK(std::stoull(text_of(cursor)) == std::stoull(start));
 }
 
 TEST_CASE("cat --follow prints what is appended, and starts again after a rewrite") {
