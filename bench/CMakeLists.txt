@@ -60,3 +60,12 @@ add_test(NAME bench_simulator
     COMMAND ${CMAKE_COMMAND} -DPROGRAM=$<TARGET_FILE:bench_simulator> -P ${CMAKE_CURRENT_SOURCE_DIR}/simulator/smoke_test.cmake)
 set_tests_properties(bench bench_many_files bench_slow_links bench_simulator PROPERTIES TIMEOUT 300 LABELS bench)
 add_to_suites(thorough bench bench_many_files bench_slow_links bench_simulator NEEDS benchmarks)
+
+# The comparison with peers is a Python program: python3 bench/compare.
+set(compare_test python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/compare/smoke_test.py $<TARGET_FILE:lockstep_main>
+    ${CMAKE_CURRENT_BINARY_DIR})
+add_test(NAME bench_compare COMMAND ${compare_test})
+add_test(NAME bench_compare_peers COMMAND ${compare_test} $<TARGET_FILE:bench_replication_latency>)
+set_tests_properties(bench_compare bench_compare_peers PROPERTIES TIMEOUT 900 LABELS "bench;program")
+add_to_suites(long bench_compare NEEDS lockstep_main)
+add_to_suites(thorough bench_compare_peers NEEDS lockstep_main bench_replication_latency)

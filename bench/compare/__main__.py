@@ -1,0 +1,62 @@
+"""Runs the same work on Lockstep and on its installed peers (docs/comparison.md): python3 bench/compare --help"""
+
+import os
+import platform
+import signal
+import sys
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+
+import plot
+import sides
+import table
+import turns
+from options import Options, file_system_of, parse, size_text
+from results import LOCKSTEP, Measure, Results
+
+
+def measure(options: Options) -> Results:
+    sizes = {name: size_text(getattr(options, name)) for name in ("small", "large", "base", "appended")}
+    results = Results({each: each.value.format(**sizes) for each in Measure})
+    machine = f"{len(os.sched_getaffinity(0))} cores, {file_system_of(options.directory)}, Linux {platform.release()}"
+    results.notes.append(f"{machine}; turns of each side: {options.turns}")
+    try:
+        take_all_turns(options, results)
+    except KeyboardInterrupt:
+        results.failures.append("the run was interrupted")
+    return results
+
+
+def take_all_turns(options: Options, results: Results) -> None:
+    with ExitStack() as stack:
+
+        def new_directory(parent: Path) -> Path:
+            return Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="compare-", dir=parent)))
+
+        found = sides.find(options, new_directory(options.directory), results)
+        for row in options.rows:
+            parent = options.tmpfs if row in ("tmpfs", "cpu") else options.directory
+            turns.take(row, found, options, new_directory(parent), results)
+
+
+def main() -> int:
+    options = parse(sys.argv[1:])
+    for stop in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(stop, signal.default_int_handler)
+    try:
+        results = measure(options)
+        print(table.to_text(results), flush=True)
+        if options.svg is not None:
+            options.svg.write_text(plot.to_svg(results), encoding="utf-8")
+    except OSError as error:
+        print(f"compare: {error}", file=sys.stderr)
+        return 1
+    if any(sample.lost for by_side in results.samples.values() for sample in by_side.get(LOCKSTEP, [])):
+        results.failures.append("an edit on Lockstep never arrived")
+    if results.failures:
+        print(f"compare: {results.failures[0]}", file=sys.stderr)
+    return 1 if results.failures else 0
+
+
+sys.exit(main())

@@ -1,0 +1,104 @@
+"""The work on commits. Each function starts three nodes, and keeps entries of 256 bytes in flight on the leader."""
+
+import json
+import subprocess
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcd_client import EtcdClient, is_leader
+from processes import NODES, Failure, Processes, free_addresses
+from results import percentile
+
+ENTRY_BYTES = 256
+WARM_UP_SHARE = 0.1
+
+
+@dataclass(frozen=True)
+class Commits:
+    p50_seconds: float
+    p99_seconds: float
+    per_second: float
+
+
+CommitSide = Callable[[Processes, int, float], Commits]
+
+
+def embedded(program: Sequence[str | Path], processes: Processes, in_flight: int, seconds: float) -> Commits:
+    """For nodes that are their own client, and take orders as ../replication_latency/commit_node.cpp does."""
+    addresses = free_addresses(NODES)
+    for node in range(NODES):
+        directory = processes.directory / f"node{node + 1}"
+        directory.mkdir()
+        peers = [f"{peer + 1}={address}" for peer, address in enumerate(addresses) if peer != node]
+        processes.start([*program, str(node + 1), directory, addresses[node], *peers], takes_orders=True)
+
+    def run_on(node: int) -> Commits | None:
+        processes.tell(node, f"run {in_flight} {max(round(seconds * 1000), 1)}")
+        while (said := processes.read_line(node, seconds)) in ("ready", "leader"):
+            pass
+        if not said.startswith("result "):
+            return None
+        result = json.loads(said.removeprefix("result "))
+        return Commits(result["p50_us"] / 1e6, result["p99_us"] / 1e6, result["per_second"])
+
+    return _on_leader(processes, run_on)
+
+
+def build_libraft_node(directory: Path) -> Path:
+    program = directory / "libraft_node"
+    source = Path(__file__).with_name("libraft_node.c")
+    command = ["cc", "-O2", "-Wall", "-Wextra", "-o", str(program), str(source), "-lraft", "-luv"]
+    built = subprocess.run(command, capture_output=True, text=True)
+    if built.returncode != 0:
+        raise Failure("cannot build libraft_node.c: " + built.stderr.strip().partition("\n")[0])
+    return program
+
+
+def etcd(processes: Processes, in_flight: int, seconds: float) -> Commits:
+    addresses = free_addresses(2 * NODES)
+    for_clients, for_peers = addresses[:NODES], addresses[NODES:]
+    members = ",".join(f"node{node + 1}=http://{address}" for node, address in enumerate(for_peers))
+    for node in range(NODES):
+        command = ["etcd", "--logger=zap", "--log-level=error"]
+        command += [f"--name=node{node + 1}", f"--initial-cluster={members}"]
+        command += [f"--{option}-client-urls=http://{for_clients[node]}" for option in ("listen", "advertise")]
+        command += [f"--{option}-peer-urls=http://{for_peers[node]}" for option in ("listen", "initial-advertise")]
+        processes.start(command)
+
+    def run_on(node: int) -> Commits | None:
+        if not is_leader(for_clients[node]):
+            return None
+        with EtcdClient(for_clients[node], processes.patience_seconds) as client:
+            return _keep_in_flight(client, in_flight, seconds)
+
+    return _on_leader(processes, run_on)
+
+
+def _keep_in_flight(client: EtcdClient, in_flight: int, seconds: float) -> Commits:
+    now = time.monotonic()
+    counts_from, until = now + WARM_UP_SHARE * seconds, now + seconds
+    sent_at: dict[int, float] = {}
+    times: list[float] = []
+    while now < until or sent_at:
+        while now < until and len(sent_at) < in_flight:
+            sent_at[client.put(bytes(ENTRY_BYTES))] = now
+        answered = client.exchange()
+        now = time.monotonic()
+        latencies = [now - sent_at.pop(request) for request in answered]
+        if now >= counts_from:
+            times += latencies
+    return Commits(percentile(times, 50), percentile(times, 99), len(times) / (now - counts_from))
+
+
+def _on_leader(processes: Processes, run_on: Callable[[int], Commits | None]) -> Commits:
+    """Tries the nodes in turn. `run_on` returns None if its node is not the leader, or does not stay it."""
+    deadline = time.monotonic() + processes.patience_seconds
+    while time.monotonic() < deadline:
+        for node in range(NODES):
+            processes.check()
+            if commits := run_on(node):
+                return commits
+        time.sleep(0.05)
+    raise Failure("no node stayed leader for a whole turn")

@@ -1,0 +1,92 @@
+"""Starts each system that replicates files. It copies the first of three directories to the other two."""
+
+import subprocess
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from xml.sax.saxutils import quoteattr
+
+from processes import NODES, Failure, Processes, free_addresses
+
+FileSide = Callable[[Processes, Sequence[Path]], None]
+
+
+def lockstep(program: Path, processes: Processes, directories: Sequence[Path]) -> None:
+    """An open cluster with admin ports, which every release can run."""
+    addresses = free_addresses(2 * NODES)
+    for_peers, for_admins = addresses[:NODES], addresses[NODES:]
+    for node, directory in enumerate(directories):
+        own = [f"--id={node + 1}", f"--dir={directory}", f"--listen={for_peers[node]}", f"--admin={for_admins[node]}"]
+        peers = [f"--peer={peer + 1}={address}" for peer, address in enumerate(for_peers) if peer != node]
+        processes.start([program, "run", *own, *peers])
+
+
+LSYNCD_CP = "default.direct"
+# Without ignore_times, rsync skips an edit that keeps the size and the second of the modification time.
+LSYNCD_RSYNC = 'default.rsync, rsync = {whole_file = true, ignore_times = true, _extra = {"--fsync"}}'
+
+
+def lsyncd(method: str, processes: Processes, directories: Sequence[Path]) -> None:
+    source, *targets = (directory.relative_to(processes.directory) for directory in directories)
+    here = 'os.getenv("HOME")'  # which is processes.directory, and needs no quoting for Lua
+    syncs = [f'sync {{{method}, delay = 0, source = {here}.."/{source}", target = {here}.."/{to}"}}' for to in targets]
+    settings = processes.directory / "lsyncd.lua"
+    settings.write_text("\n".join(syncs))
+    processes.start(["lsyncd", "-nodaemon", "-log", "scarce", settings])
+
+
+# The first group of options keeps Syncthing on the loopback. The rest follows its guide "Configuration Tuning".
+SYNCTHING_CONFIG = """<configuration version="36">
+  <gui enabled="false"/>
+  <options>
+    <listenAddress>tcp://{address}</listenAddress>
+    <globalAnnounceEnabled>false</globalAnnounceEnabled>
+    <localAnnounceEnabled>false</localAnnounceEnabled>
+    <relaysEnabled>false</relaysEnabled>
+    <natEnabled>false</natEnabled>
+    <stunKeepaliveStartS>0</stunKeepaliveStartS>
+    <urAccepted>-1</urAccepted>
+    <crashReportingEnabled>false</crashReportingEnabled>
+    <autoUpgradeIntervalH>0</autoUpgradeIntervalH>
+    <startBrowser>false</startBrowser>
+
+    <progressUpdateIntervalS>-1</progressUpdateIntervalS>
+    <setLowPriority>false</setLowPriority>
+    <databaseTuning>large</databaseTuning>
+    <maxConcurrentIncomingRequestKiB>1048576</maxConcurrentIncomingRequestKiB>
+  </options>
+  <folder id="compare" path={path} type="sendreceive" rescanIntervalS="3600"
+          fsWatcherEnabled="true" fsWatcherDelayS="1">
+    <scanProgressIntervalS>-1</scanProgressIntervalS>
+    <weakHashThresholdPct>101</weakHashThresholdPct>
+    <caseSensitiveFS>true</caseSensitiveFS>
+    {members}
+  </folder>
+  {devices}
+</configuration>
+"""
+SYNCTHING_DEVICE = '<device id="{}" compression="never"><address>{}</address></device>'
+
+
+def syncthing(processes: Processes, directories: Sequence[Path]) -> None:
+    addresses = free_addresses(NODES)
+    homes = [processes.directory / f"home{node + 1}" for node in range(NODES)]
+    ids = [_new_syncthing_device(processes, home) for home in homes]
+    members = "".join(f'<device id="{each}"/>' for each in ids)
+    for node, home in enumerate(homes):
+        # Only the later node of a pair dials. If both did at once, they could drop both connections and pause.
+        dialled = [f"tcp://{address}" if peer < node else "dynamic" for peer, address in enumerate(addresses)]
+        devices = "".join(map(SYNCTHING_DEVICE.format, ids, dialled))
+        path = quoteattr(str(directories[node]))
+        config = SYNCTHING_CONFIG.format(address=addresses[node], path=path, members=members, devices=devices)
+        (home / "config.xml").write_text(config)
+        processes.start(["syncthing", "serve", "--home", home, "--no-browser", "--no-restart", "--no-upgrade"])
+
+
+def _new_syncthing_device(processes: Processes, home: Path) -> str:
+    """Makes a key in `home`, and returns its device id."""
+    command = ["syncthing", "generate", f"--home={home}", "--no-default-folder", "--skip-port-probing"]
+    said = subprocess.run(command, env=processes.environment(), capture_output=True, text=True)
+    _, found, rest = (said.stdout + said.stderr).partition("Device ID: ")
+    if said.returncode != 0 or not found:
+        raise Failure(f"syncthing generate ended with status {said.returncode}, and printed no device id")
+    return rest.split()[0]

@@ -1,0 +1,146 @@
+"""The command line. A bad option ends the program with one line and status 2, before any work begins."""
+
+import argparse
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NoReturn
+
+ROWS = ("commit", "load", "small", "large", "tmpfs", "append", "cpu")
+PEERS = ("libraft", "etcd", "lsyncd", "syncthing")
+UNITS = {"G": 1 << 30, "M": 1 << 20, "K": 1 << 10, "": 1}
+MAX_BYTES, MAX_TURNS, MAX_SECONDS = 64 << 30, 100, 3600
+BUILD = Path(__file__).resolve().parents[2] / "build/default"
+
+
+@dataclass(frozen=True)
+class Options:
+    rows: list[str]
+    peers: list[str]
+    turns: int
+    seconds: float
+    patience: float
+    small: int
+    large: int
+    base: int
+    appended: int
+    directory: Path
+    tmpfs: Path
+    lockstep: Path
+    latency: Path
+    baseline: Path | None
+    svg: Path | None
+
+
+def size_text(size: int) -> str:
+    unit = next(unit for unit, factor in UNITS.items() if size % factor == 0)
+    return f"{size // UNITS[unit]} {unit}iB" if unit else f"{size} bytes"
+
+
+def file_system_of(directory: Path) -> str:
+    command = ["findmnt", "--noheadings", "--output=FSTYPE", f"--target={directory}"]
+    return subprocess.run(command, capture_output=True, text=True).stdout.strip().rpartition("\n")[2]
+
+
+def _refuse(message: str) -> NoReturn:
+    print(f"compare: {message}", file=sys.stderr)
+    sys.exit(2)
+
+
+class _Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        _refuse(message)
+
+
+def _size(text: str) -> int:
+    found = re.fullmatch(r"([0-9]{1,12})([KMG]?)", text)
+    size = int(found[1]) * UNITS[found[2]] if found else 0
+    if not 16 <= size <= MAX_BYTES:  # two shorter edits could be the same by chance
+        raise argparse.ArgumentTypeError(f"want a size such as 4K or 256M, from 16 bytes to {size_text(MAX_BYTES)}")
+    return size
+
+
+def _turns(text: str) -> int:
+    if not re.fullmatch(r"[0-9]{1,9}", text) or not 1 <= int(text) <= MAX_TURNS:
+        raise argparse.ArgumentTypeError(f"want a number from 1 to {MAX_TURNS}")
+    return int(text)
+
+
+def _seconds(text: str) -> float:
+    if not re.fullmatch(r"[0-9]+(\.[0-9]+)?", text) or not 0.1 <= float(text) <= MAX_SECONDS:
+        raise argparse.ArgumentTypeError(f"want seconds from 0.1 to {MAX_SECONDS}")
+    return float(text)
+
+
+def _some_of(known: Sequence[str], may_be_none: bool = False) -> Callable[[str], list[str]]:
+    def parse(text: str) -> list[str]:
+        if may_be_none and text == "none":
+            return []
+        if not set(text.split(",")) <= set(known):
+            raise argparse.ArgumentTypeError("want some of " + ",".join(known))
+        return [name for name in known if name in text.split(",")]
+
+    return parse
+
+
+def _path(text: str) -> Path:
+    return Path(text).absolute()
+
+
+def _parser() -> _Parser:
+    parser = _Parser(prog="compare", description="Runs the same work on Lockstep and on the installed peers.")
+
+    def add(name: str, parse: Callable[[str], object], default: object, meaning: str) -> None:
+        if default is None:
+            parser.add_argument(name, type=parse, help=meaning)
+        else:
+            parser.add_argument(name, type=parse, default=str(default), help=meaning + " (default: %(default)s)")
+
+    add("--rows", _some_of(ROWS), ",".join(ROWS), "the work to measure")
+    add("--peers", _some_of(PEERS, may_be_none=True), ",".join(PEERS), "the peers to run, or none")
+    add("--turns", _turns, 3, "how often each side does each work")
+    add("--seconds", _seconds, 2, "the length of a turn with commits or small files")
+    add("--patience", _seconds, 30, "the seconds after which an edit counts as lost; large files get more")
+    add("--small", _size, "1K", "the size of a small file")
+    add("--large", _size, "256M", "the size of a large file")
+    add("--base", _size, "1G", "the size of the file that is appended to")
+    add("--appended", _size, "1M", "the size of the appended part")
+    add("--directory", _path, tempfile.gettempdir(), "a directory on the disk to be measured")
+    add("--tmpfs", _path, "/dev/shm", "a directory on a tmpfs")
+    add("--lockstep", _path, BUILD / "lockstep", "the program, for files")
+    add("--latency", _path, BUILD / "bench/replication_latency", "the benchmark with Lockstep's node for commits")
+    add("--baseline", _path, None, "another build of the program, as one more side for files")
+    add("--svg", _path, None, "also write a plot to this file")
+    return parser
+
+
+def parse(arguments: Sequence[str]) -> Options:
+    options = Options(**vars(_parser().parse_args(arguments)))
+    rows = set(options.rows)
+    programs = {
+        "--latency": options.latency if rows & {"commit", "load"} else None,
+        "--lockstep": options.lockstep if rows - {"commit", "load"} else None,
+        "--baseline": options.baseline,
+    }
+    for name, program in programs.items():
+        if program is not None and not (os.path.isfile(program) and os.access(program, os.X_OK)):
+            _refuse(f"{name} {program}: no such program; docs/comparison.md says how to build it")
+    if not _is_writable_directory(options.directory):
+        _refuse(f"--directory {options.directory}: want a writable directory")
+    if file_system_of(options.directory) == "tmpfs" and rows - {"tmpfs", "cpu"}:
+        _refuse(f"--directory {options.directory}: nothing is durable on a tmpfs; name a directory on a disk")
+    if rows & {"tmpfs", "cpu"}:
+        if not _is_writable_directory(options.tmpfs) or file_system_of(options.tmpfs) != "tmpfs":
+            _refuse(f"--tmpfs {options.tmpfs}: want a writable directory on a tmpfs")
+    if options.svg is not None and (os.path.isdir(options.svg) or not _is_writable_directory(options.svg.parent)):
+        _refuse(f"--svg {options.svg}: cannot be written")
+    return options
+
+
+def _is_writable_directory(path: Path) -> bool:
+    return os.path.isdir(path) and os.access(path, os.W_OK | os.X_OK)

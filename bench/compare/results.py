@@ -1,0 +1,83 @@
+"""What a run has measured: the samples of each side, by measure."""
+
+import math
+import statistics
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from enum import Enum
+
+LOCKSTEP = "Lockstep"
+BASELINE = "Lockstep, baseline"
+LIBRAFT = "libraft"
+SYNCTHING = "Syncthing"
+FLOOR = "six bare copies"
+
+
+class Measure(Enum):
+    """The value is the title. Its fields are options."""
+
+    COMMIT = "one client's commit, p50"
+    RATE = "256 commits in flight, a second"
+    TAIL = "256 commits in flight, p99"
+    SMALL = "a new file of {small}, p50"
+    OVERWRITE = "a quick overwrite of {small}, p50"
+    LARGE = "a file of {large}"
+    TMPFS = "a file of {large}, tmpfs"
+    FIRST_COPY = "the first copy of {base}"
+    APPEND = "{appended} appended to {base}"
+    CPU = "processor time for a file of {small}, tmpfs"
+
+
+@dataclass(frozen=True)
+class Sample:
+    """The outcome of one turn. For files, the counts are of edits."""
+
+    measure: Measure
+    value: float | None  # seconds, or commits a second; None if no edit arrived
+    edits: int = 0
+    lost: int = 0
+    inspected: int = 0  # edits whose copies could be checked for unwritten pages
+    durable: int = 0  # those of them that had none
+
+
+@dataclass
+class Results:
+    titles: dict[Measure, str]
+    samples: dict[Measure, dict[str, list[Sample]]] = field(default_factory=dict)
+    notes: list[str] = field(default_factory=list)
+    failures: list[str] = field(default_factory=list)
+
+    def add(self, side: str, sample: Sample) -> None:
+        self.samples.setdefault(sample.measure, {}).setdefault(side, []).append(sample)
+
+    def sides(self, measure: Measure) -> list[str]:
+        return list(self.samples.get(measure, {}))
+
+    def values(self, measure: Measure, side: str) -> list[float]:
+        return [each.value for each in self.samples.get(measure, {}).get(side, []) if each.value is not None]
+
+    def median(self, measure: Measure, side: str) -> float | None:
+        values = self.values(measure, side)
+        return statistics.median(values) if values else None
+
+
+def ratio(dividend: float | None, divisor: float | None) -> float | None:
+    return dividend / divisor if dividend is not None and divisor else None
+
+
+def percentile(values: Sequence[float], percent: int) -> float:
+    return sorted(values)[math.ceil(len(values) * percent / 100) - 1]
+
+
+def rounded(value: float, digits: int = 3) -> str:
+    """Rounds to significant digits, and never uses an exponent."""
+    value = float(f"{value:.{digits}g}")
+    decimals = digits - 1 - math.floor(math.log10(value)) if value > 0 else 0
+    return f"{value:,.{max(decimals, 0)}f}"
+
+
+def with_unit(measure: Measure, value: float) -> str:
+    if measure is Measure.RATE:
+        return rounded(value)
+    factor, unit = (1e6, "µs") if value < 1e-3 else (1e3, "ms") if value < 1 else (1, "s")
+    return f"{rounded(value * factor)} {unit}"

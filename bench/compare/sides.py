@@ -1,0 +1,71 @@
+"""Finds the sides of a run: Lockstep, and the chosen peers that are installed."""
+
+import shutil
+import subprocess
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+
+import commit_sides
+import file_sides
+from options import Options
+from processes import Failure
+from results import BASELINE, LIBRAFT, LOCKSTEP, SYNCTHING, Results
+
+# The Debian packages of each peer. The first gives its version.
+PACKAGES = {
+    "libraft": ["libraft-dev", "libuv1-dev", "gcc"],
+    "etcd": ["etcd-server"],
+    "lsyncd": ["lsyncd", "rsync"],
+    "syncthing": ["syncthing"],
+}
+
+
+@dataclass
+class Sides:
+    commits: dict[str, commit_sides.CommitSide] = field(default_factory=dict)
+    files: dict[str, file_sides.FileSide] = field(default_factory=dict)
+
+
+def installed_version(package: str) -> str | None:
+    if shutil.which("dpkg-query") is None:
+        return None
+    command = ["dpkg-query", "--show", "--showformat=${db:Status-Status} ${source:Upstream-Version}\n", package]
+    words = subprocess.run(command, capture_output=True, text=True).stdout.split()
+    return words[1] if words[:1] == ["installed"] else None
+
+
+def find(options: Options, directory: Path, results: Results) -> Sides:
+    """Notes in `results` the version of each peer, or why it does not run."""
+    sides = Sides()
+    sides.commits[LOCKSTEP] = partial(commit_sides.embedded, [options.latency, "--node", "commit"])
+    sides.files[LOCKSTEP] = partial(file_sides.lockstep, options.lockstep)
+    if options.baseline is not None:
+        sides.files[BASELINE] = partial(file_sides.lockstep, options.baseline)
+    for peer, packages in PACKAGES.items():
+        if peer not in options.peers:
+            results.notes.append(f"{peer}: left out by --peers")
+        elif missing := [package for package in packages if installed_version(package) is None]:
+            results.notes.append(f"{peer}: not installed; run apt-get install {' '.join(missing)}")
+        else:
+            results.notes.append(f"{peer}: version {installed_version(packages[0])}")
+            try:
+                _add(peer, sides, directory)
+            except Failure as failure:
+                results.failures.append(f"{peer}: {failure}")
+    return sides
+
+
+def _add(peer: str, sides: Sides, directory: Path) -> None:
+    match peer:
+        case "libraft":
+            node = commit_sides.build_libraft_node(directory)
+            sides.commits[LIBRAFT] = partial(commit_sides.embedded, [node, "plain"])
+            sides.commits[f"{LIBRAFT}, tuned"] = partial(commit_sides.embedded, [node, "tuned"])
+        case "etcd":
+            sides.commits["etcd"] = commit_sides.etcd
+        case "lsyncd":
+            sides.files["lsyncd, cp"] = partial(file_sides.lsyncd, file_sides.LSYNCD_CP)
+            sides.files["lsyncd, rsync"] = partial(file_sides.lsyncd, file_sides.LSYNCD_RSYNC)
+        case "syncthing":
+            sides.files[SYNCTHING] = file_sides.syncthing

@@ -1,0 +1,146 @@
+"""Checks that the comparison runs and judges rightly. It asserts no speed.
+
+    smoke_test.py LOCKSTEP DIRECTORY            Lockstep's files, and the judging itself
+    smoke_test.py LOCKSTEP DIRECTORY LATENCY    all rows with all peers
+"""
+
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from unittest import mock
+from xml.etree import ElementTree
+
+import options
+import sides
+import table
+from arrivals import Arrival, Arrivals
+from file_work import summary
+from results import LIBRAFT, LOCKSTEP, Measure, Results, Sample
+
+PROGRAM, PARENT, *LATENCY = sys.argv[1:]
+SKIPPED = 77
+TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K".split()
+
+
+def cells(text: str) -> list[list[str]]:
+    """Returns the rows of the first table."""
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in text.partition("\n\n")[0].splitlines()[2:]]
+
+
+class InDirectory(unittest.TestCase):
+    def setUp(self) -> None:
+        temporary = tempfile.TemporaryDirectory(dir=PARENT)
+        self.addCleanup(temporary.cleanup)
+        self.directory = Path(temporary.name)
+
+    def compare(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
+        command = [sys.executable, str(Path(__file__).parent), f"--lockstep={PROGRAM}", f"--directory={self.directory}"]
+        done = subprocess.run([*command, *TINY, *arguments], capture_output=True, text=True)
+        self.assertEqual(os.listdir(self.directory), [])
+        return done
+
+
+class Program(InDirectory):
+    def test_it_prints_and_plots_each_row_of_files(self) -> None:
+        with tempfile.NamedTemporaryFile(suffix=".svg") as plot:
+            done = self.compare("--rows=small,large,tmpfs,append,cpu", "--peers=none", f"--svg={plot.name}")
+            self.assertEqual((done.returncode, done.stderr), (0, ""))
+            bars = ElementTree.parse(plot.name).findall("{*}rect[@x]")
+        rows = cells(done.stdout)
+        self.assertEqual((len(rows), len(bars)), (9, 9))
+        for _, side, median, _, _, durable, lost in rows:
+            self.assertRegex(median, r"^[0-9.,]+ [µm]?s$")
+            self.assertNotEqual(durable, "no")
+            self.assertRegex(lost, "^0 of [1-9]" if side == LOCKSTEP else "^$")
+        self.assertIn("- syncthing: left out by --peers", done.stdout)
+
+    def test_a_side_that_ends_fails_the_run(self) -> None:
+        done = self.compare("--rows=small", "--peers=none", "--lockstep=/bin/false")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("- failed: Lockstep, small, turn 1: a process ended with status 1", done.stdout)
+
+    def test_a_bad_option_gets_one_line(self) -> None:
+        wrong = (
+            "--rows=x --large=0 --turns=0 --seconds=nan --lockstep=/ --svg=/none/x --directory=/dev/shm --tmpfs=/proc"
+        )
+        for option in wrong.split():
+            with self.subTest(option):
+                done = self.compare("--rows=small,cpu", option)
+                self.assertEqual((done.returncode, done.stdout), (2, ""))
+                self.assertRegex(done.stderr, rf"\Acompare: [^\n]*{option.partition('=')[0]}[^\n]*\n\Z")
+
+
+class Judging(InDirectory):
+    def arrival(self, first: bytes | None, second: bytes | None, then: Callable[[int], None]) -> Arrival | None:
+        """Plays a side that gives these bytes to the two copies of the file b"new"."""
+        copies = [Path(tempfile.mkdtemp(dir=self.directory)) for _ in range(2)]
+        (self.directory / "file").write_bytes(b"new")
+
+        def edit() -> None:
+            for copy, content in zip(copies, (first, second)):
+                if content is not None:
+                    with open(copy / "file", "wb", buffering=0) as file:
+                        file.write(content)
+                        then(file.fileno())
+
+        with closing(Arrivals(self.directory, copies, lambda: None)) as arrivals:
+            return arrivals.time("file", edit, 0)
+
+    def test_an_edit_is_lost_unless_both_copies_have_its_bytes(self) -> None:
+        self.assertIsNotNone(self.arrival(b"new", b"new", os.fsync))
+        for second in (None, b"old", b"ne", b"newer"):
+            self.assertIsNone(self.arrival(b"new", second, os.fsync))
+
+    def test_copies_without_fsync_are_not_durable(self) -> None:
+        synced = self.arrival(b"new", b"new", os.fsync)
+        assert synced is not None
+        self.assertIsNot(synced.durable, False)
+        # Another program's sync can write a copy back, but not in every attempt.
+        attempts = (self.arrival(b"new", b"new", lambda _: None) for _ in range(100))
+        self.assertTrue(any(each is not None and each.durable is not True for each in attempts))
+
+    def test_the_table_shows_ratios_losses_and_goals(self) -> None:
+        results = Results({each: each.name for each in Measure})
+        results.add(LOCKSTEP, summary(Measure.SMALL, [Arrival(0.002, True)]))
+        results.add("peer", summary(Measure.SMALL, [Arrival(0.008, True), None, Arrival(0.008, False)]))
+        for measure, own, peer in ((Measure.COMMIT, 3e-4, 2e-4), (Measure.RATE, 6e4, 1e4)):
+            results.add(LOCKSTEP, Sample(measure, own))
+            results.add(LIBRAFT, Sample(measure, peer))
+        text = table.to_text(results)
+        self.assertEqual(cells(text)[0], ["SMALL", LOCKSTEP, "2.00 ms", "", "", "yes", "0 of 1"])
+        self.assertEqual(cells(text)[1], ["", "peer", "8.00 ms", "", "0.25", "no", "1 of 3"])
+        self.assertEqual([goal[2:] for goal in cells(text.partition("\n\n")[2])], [["1.50 ×", "no"], ["6.00 ×", "yes"]])
+
+    def test_a_missing_peer_is_named(self) -> None:
+        given = options.parse([f"--lockstep={PROGRAM}", f"--directory={self.directory}", "--rows=small"])
+        results = Results({})
+        with mock.patch.dict(sides.PACKAGES, {"etcd": ["no-such-package"]}, clear=True):
+            self.assertEqual(list(sides.find(given, self.directory, results).commits), [LOCKSTEP])
+        self.assertEqual(results.notes, ["etcd: not installed; run apt-get install no-such-package"])
+
+
+class Peers(InDirectory):
+    def test_every_side_has_a_figure_in_each_row(self) -> None:
+        done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        medians = [row[2] for row in cells(done.stdout)]
+        self.assertEqual(len(medians), len(Measure) * 4 + 2)
+        self.assertNotIn("none arrived", medians)
+
+
+def skip(reason: str) -> None:
+    print(f"skipped: {reason}")
+    sys.exit(1 if os.environ.get("LOCKSTEP_NO_SKIPS") == "1" else SKIPPED)
+
+
+if options.file_system_of(Path(PARENT)) == "tmpfs":
+    skip(f"{PARENT} is on a tmpfs")
+missing = [name for each in sides.PACKAGES.values() for name in each if not sides.installed_version(name)]
+if LATENCY and missing:
+    skip("packages are missing: " + " ".join(missing))
+unittest.main(argv=sys.argv[:1], defaultTest=["Peers"] if LATENCY else ["Program", "Judging"])

@@ -1,0 +1,84 @@
+"""The results as Markdown: a table of all figures, and a table of Lockstep's goals."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from results import BASELINE, FLOOR, LIBRAFT, LOCKSTEP, SYNCTHING, Measure, Results, Sample, ratio, rounded, with_unit
+
+COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL)
+
+
+@dataclass(frozen=True)
+class Goal:
+    """A bound on Lockstep's figure, as a multiple of another figure, or in seconds if there is none."""
+
+    text: str
+    measure: Measure
+    bound: float
+    beside: tuple[Measure, str] | None = None
+
+
+GOALS = (
+    Goal("below libraft", Measure.COMMIT, 1, (Measure.COMMIT, LIBRAFT)),
+    Goal("at least 5 × libraft", Measure.RATE, 5, (Measure.RATE, LIBRAFT)),
+    Goal("under 5 ms", Measure.TAIL, 0.005),
+    Goal("at most 1.1 × the bare copies", Measure.LARGE, 1.1, (Measure.LARGE, FLOOR)),
+    Goal("below Syncthing", Measure.LARGE, 1, (Measure.LARGE, SYNCTHING)),
+    Goal("at most 2 × the bare copies", Measure.TMPFS, 2, (Measure.TMPFS, FLOOR)),
+    Goal("under 0.2 × the first copy", Measure.APPEND, 0.2, (Measure.FIRST_COPY, LOCKSTEP)),
+    Goal("at most 0.5 × the baseline", Measure.CPU, 0.5, (Measure.CPU, BASELINE)),
+)
+
+
+def durability(measure: Measure, samples: Sequence[Sample]) -> str:
+    if measure in COMMITS:
+        return "by design"
+    if measure in (Measure.TMPFS, Measure.CPU):
+        return ""
+    inspected, durable = sum(each.inspected for each in samples), sum(each.durable for each in samples)
+    if inspected == 0:
+        return "unknown"
+    return "yes" if durable == inspected else "no"
+
+
+def _figures(results: Results) -> Iterator[list[str]]:
+    for measure, by_side in results.samples.items():
+        for number, (side, samples) in enumerate(by_side.items()):
+            median, values = results.median(measure, side), results.values(measure, side)
+            relative = ratio(results.median(measure, LOCKSTEP), median)
+            edits, lost = sum(each.edits for each in samples), sum(each.lost for each in samples)
+            yield [
+                results.titles[measure] if number == 0 else "",
+                side,
+                "none arrived" if median is None else with_unit(measure, median),
+                f"{with_unit(measure, min(values))} to {with_unit(measure, max(values))}" if len(values) > 1 else "",
+                "" if relative is None or side == LOCKSTEP else rounded(relative, 2),
+                durability(measure, samples),
+                f"{lost:,} of {edits:,}" if edits and side != FLOOR else "",
+            ]
+
+
+def _goals(results: Results) -> Iterator[list[str]]:
+    for goal in (goal for goal in GOALS if goal.measure in results.samples):
+        value = ratio(results.median(goal.measure, LOCKSTEP), results.median(*goal.beside) if goal.beside else 1)
+        if value is None:
+            yield [results.titles[goal.measure], goal.text, "not measured", ""]
+            continue
+        is_met = value >= goal.bound if goal.measure is Measure.RATE else value <= goal.bound
+        shown = f"{rounded(value)} ×" if goal.beside else with_unit(goal.measure, value)
+        yield [results.titles[goal.measure], goal.text, shown, "yes" if is_met else "no"]
+
+
+def _markdown(head: list[str], rows: list[list[str]]) -> str:
+    widths = [max(map(len, column)) for column in zip(head, *rows)]
+    lines = [head, ["-" * width for width in widths], *rows]
+    return "\n".join("| " + " | ".join(map(str.ljust, line, widths)) + " |" for line in lines)
+
+
+def to_text(results: Results) -> str:
+    head = ["work", "side", "median", "range of the turns", "Lockstep / side", "durable", "never arrived"]
+    parts = [_markdown(head, list(_figures(results)))]
+    if goals := list(_goals(results)):
+        parts.append(_markdown(["work", "goal", "measured", "met"], goals))
+    parts.append("\n".join(f"- {line}" for line in results.notes + [f"failed: {each}" for each in results.failures]))
+    return "\n\n".join(parts)

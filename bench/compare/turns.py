@@ -1,0 +1,78 @@
+"""Lets the sides take turns. Each turn starts new nodes in a new directory, and only one side runs at a time."""
+
+import os
+import sys
+import tempfile
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+import file_work
+from commit_sides import CommitSide
+from file_sides import FileSide
+from options import Options
+from processes import Failure, Processes
+from results import FLOOR, Measure, Results, Sample
+from sides import Sides
+
+Turn = Callable[[Processes], list[Sample]]
+FileWork = Callable[[file_work.Folders, Options], list[Sample]]
+
+FILE_WORK: dict[str, FileWork] = {
+    "small": file_work.small,
+    "large": file_work.large,
+    "tmpfs": file_work.large_on_tmpfs,
+    "append": file_work.append,
+    "cpu": file_work.cpu,
+}
+FLOORS = {"large": Measure.LARGE, "tmpfs": Measure.TMPFS}
+MAX_KEPT_FILE_BYTES = 64 << 10
+
+
+def take(row: str, sides: Sides, options: Options, directory: Path, results: Results) -> None:
+    turns = _turns_of(row, sides, options)
+    names = list(turns)
+    for number in range(options.turns):
+        first = number % len(names)  # no side always follows the same work
+        for name in names[first:] + names[:first]:
+            if sys.stderr.isatty():
+                print(f"{row}, turn {number + 1} of {options.turns}: {name}", file=sys.stderr)
+            processes = Processes(Path(tempfile.mkdtemp(prefix=row, dir=directory)), options.patience)
+            try:
+                os.sync()
+                for sample in turns[name](processes):
+                    results.add(name, sample)
+            except (Failure, OSError) as failure:
+                results.failures.append(f"{name}, {row}, turn {number + 1}: {failure}")
+            finally:
+                processes.stop()
+            _remove_large_files(processes.directory)
+
+
+def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
+    def one_client(side: CommitSide, processes: Processes) -> list[Sample]:
+        return [Sample(Measure.COMMIT, side(processes, 1, options.seconds).p50_seconds)]
+
+    def many_clients(side: CommitSide, processes: Processes) -> list[Sample]:
+        commits = side(processes, 256, options.seconds)
+        return [Sample(Measure.RATE, commits.per_second), Sample(Measure.TAIL, commits.p99_seconds)]
+
+    def files(side: FileSide, processes: Processes) -> list[Sample]:
+        with file_work.started(side, processes) as folders:
+            return FILE_WORK[row](folders, options)
+
+    def floor(processes: Processes) -> list[Sample]:
+        return [file_work.bare_copies(FLOORS[row], processes.directory, options.large)]
+
+    if row not in FILE_WORK:
+        work = one_client if row == "commit" else many_clients
+        return {name: partial(work, side) for name, side in sides.commits.items()}
+    turns: dict[str, Turn] = {name: partial(files, side) for name, side in sides.files.items()}
+    return turns | {FLOOR: floor} if row in FLOORS else turns
+
+
+def _remove_large_files(directory: Path) -> None:
+    """Small files stay until the end: ext4 without a journal creates files slowly after many were removed."""
+    for path in list(directory.rglob("*")):
+        if path.is_file() and path.stat().st_size > MAX_KEPT_FILE_BYTES:
+            path.unlink()
