@@ -37,6 +37,7 @@ public:
     virtual std::int64_t wall_ms() const = 0;
     virtual std::uint64_t random() = 0;
     virtual void post(task f) = 0;
+    virtual void schedule(time_point at, task f) = 0;
     virtual void offload(lane on, task job, task done) = 0;
     virtual void turn_soon() = 0;
     virtual void observe(report r) = 0;

@@ -36,7 +36,8 @@ public:
     LOCKSTEP_DECL void installing(log_index index, const folder::tree& tree);
     /// Makes the records up to the applied index durable, if the disk allows.
     LOCKSTEP_DECL void save(unique_function<void()> done);
-    LOCKSTEP_DECL void turn();
+    /// Call at an orderly stop. Writes the last records, unless a job has the archive. Blocking.
+    LOCKSTEP_DECL void finish();
 
     /// The newest known state. After a start it may be ahead of the node, which learns from a leader what is committed.
     log_index newest() const { return std::max(end_.index, host_.applied()); }
@@ -70,8 +71,10 @@ public:
                 auto made = work(*records);
                 return std::pair(std::move(made), job_report{records->range(), records->take_trouble()});
             };
+            ++jobs_;
             offload(host_, lane::reads, std::move(in_archive),
                     alive_.guard([this, then = std::move(done)](auto out) mutable {
+                        --jobs_;
                         take(std::move(out.second));
                         then(std::move(out.first));
                     }));
@@ -84,7 +87,8 @@ public:
     LOCKSTEP_DECL void fill(const std::shared_ptr<purged_contents>& found, unique_function<void(bool)> done);
 
 private:
-    static constexpr duration write_after = std::chrono::milliseconds(100);
+    /// A node that is killed loses the records of this time, if a snapshot then replaces its log.
+    static constexpr duration write_after = std::chrono::milliseconds(10);
     static constexpr std::size_t queued_max = 1024;
     /// A stamp that is further ahead of this node's clock is wrong.
     static constexpr std::int64_t ahead_ms_max = 60'000;
@@ -111,7 +115,7 @@ private:
     point end_;
     std::optional<folder::tree> ahead_;  ///< the tree at `end_`, until the node has applied more than that
     std::vector<stored_record> queued_;
-    time_point write_at_{};
+    std::size_t jobs_ = 0;  ///< that have not answered
     extent range_;
     std::uint64_t bytes_recorded_ = 0;
     std::int64_t last_edit_ms_ = 0;

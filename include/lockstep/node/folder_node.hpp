@@ -82,7 +82,10 @@ public:
         if (member_.stopped()) return;
         keeper_.stop();
         harm_ = guard_.stop();
-        if (!member_.failed() && harm_.empty() && !keeper_.is_repairing()) renewal_.finish();
+        if (!member_.failed() && harm_.empty() && !keeper_.is_repairing()) {
+            renewal_.finish();
+            tree_.history().recording().finish();
+        }
         alive_.end();
         enrolment_.stop();
         if (mirror_) mirror_->stop();

@@ -81,6 +81,7 @@ private:
     std::int64_t wall_ms() const override { return fs_.clock_ns() / 1'000'000; }
     std::uint64_t random() override { return rt_.random(); }
     void post(task f) override { rt_.post(std::move(f)); }
+    void schedule(time_point at, task f) override { rt_.schedule(at, std::move(f)); }
     void offload(lane on, task job, task done) override { rt_.offload(on, std::move(job), std::move(done)); }
     void turn_soon() override { member_.turn_soon(); }
     void observe(report r) override { member_.observe(r.severity, std::move(r.text)); }

@@ -35,7 +35,7 @@ LOCKSTEP_DECL void recorder::applied(const folder::command& command, const folde
     r.node = command.session.node;
     r.edits = edits_of(command, outcome, former, tree);
     bytes_recorded_ += bytes_of(r);
-    if (queued_.empty()) write_at_ = host_.now() + write_after;
+    if (queued_.empty()) host_.schedule(host_.now() + write_after, alive_.guard([this] { write_queued(); }));
     queued_.push_back(std::move(r));
     if (queued_.size() >= queued_max) write_queued();
 }
@@ -75,8 +75,8 @@ LOCKSTEP_DECL void recorder::save(unique_function<void()> done) {
     run([](archive& a) { a.sync(); }, std::move(done));
 }
 
-LOCKSTEP_DECL void recorder::turn() {
-    if (!queued_.empty() && host_.now() >= write_at_) write_queued();
+LOCKSTEP_DECL void recorder::finish() {
+    if (jobs_ == 0 && !queued_.empty()) archive_->append(std::exchange(queued_, {}));
 }
 
 struct recorder::visit_state {
@@ -141,7 +141,7 @@ LOCKSTEP_DECL void recorder::take(job_report news) {
 }
 
 LOCKSTEP_DECL void recorder::write_queued() {
-    run([](archive&) {}, [] {});
+    if (!queued_.empty()) run([](archive&) {}, [] {});
 }
 
 /// Without its edits, which take time to find.

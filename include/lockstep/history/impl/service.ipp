@@ -35,7 +35,6 @@ LOCKSTEP_DECL void service::turn(bool is_directory_full) {
     eraser_.turn();
     purges_.turn();
     if (!records_.is_open()) return;
-    records_.turn();
     retention_.turn(is_directory_full && shares_disk_);
     trees_.turn();
     pages_.turn();
