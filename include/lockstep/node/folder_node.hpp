@@ -166,6 +166,10 @@ public:
         s.state = condition().state_text();
         s.waiting_for = condition().waiting_for();
         s.synced = condition().synced_index();
+        if (s.works() && s.synced < missed_up_to_ && rt_.now() < ready_by_) {
+            s.state = "starting";
+            s.waiting_for = "the edits that it has missed to be written";
+        }
         s.behind = peer_disks_.behind(options_.id, rt_.now());
         s.blocked = peer_disks_.blocked(options_.id, rt_.now());
         s.commands = commands_;
@@ -198,6 +202,9 @@ public:
     const typename P::transport& transport() const noexcept { return member_.transport(); }
 
 private:
+    /// A node counts as starting until its directory has the edits that it has missed, but no longer than this.
+    static constexpr duration first_writes_max = std::chrono::seconds(2);
+
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
     // --- how the parts are connected ---------------------------------------------------------------------------------
@@ -421,6 +428,8 @@ private:
 
     void start_mirror(sync::recovered_disk recovered) {
         mirror_running_ = true;
+        missed_up_to_ = member_.applied_index();
+        ready_by_ = rt_.now() + first_writes_max;
         renewal_.begin(directory_);
         guard_.check_now();  // recovery has replaced the journal, which the guard keeps open
         if (node_identity identity = member_.identity(); std::exchange(identity.unmatched, false))
@@ -563,6 +572,8 @@ private:
     std::string harm_;  ///< after stop(): the message if another program has harmed the state directory
     std::unique_ptr<mirror_type> mirror_;
     bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory
+    log_index missed_up_to_;       ///< the applied index when the mirror began
+    time_point ready_by_{};
     barriers barriers_;
     std::unique_ptr<folder_change_feed> feed_;  ///< null until somebody asks for changes
 
