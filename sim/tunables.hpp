@@ -22,6 +22,7 @@ struct tunables {
         node.barrier_files_max = 0;                    // checking every file would hide bugs in event handling
         node.reserve_bytes = 0;                        // a reserve of the real size would slow every run down
         node.state_check_interval = duration::zero();  // needed only where users remove `.lockstep`
+        node.history.age = std::chrono::days(10);      // a scenario cannot express a month
         node.history.enabled = false;                  // drawn for most seeds; a scenario asks for it
     }
 
@@ -233,7 +234,7 @@ void for_each_tunable(T& t, F f) {
     number("sessions-max", t.sessions_max, 1, 4096);
     time("round-trip", t.links.round_trip, duration::zero(), seconds(2));
     flag("history", t.node.history.enabled);
-    time("history-age", t.node.history.age, duration::zero(), std::chrono::days(30));
+    time("history-age", t.node.history.age, duration::zero(), std::chrono::days(10));
     number("history-max", t.history_bytes_max, 0, 1 << 20);
     number("history-segment", t.node.history.segment_bytes, 512, 4 << 20);
     flag("erases", t.erases);

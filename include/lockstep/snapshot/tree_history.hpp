@@ -5,6 +5,7 @@
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/history/service.hpp>
+#include <lockstep/raft/entry.hpp>
 #include <lockstep/transfer/tree_store.hpp>
 
 #include <memory>
