@@ -196,10 +196,7 @@ TEST_CASE("a real node stops at an entry of a newer format, names it, and contin
 }
 
 TEST_CASE("while one real node has an older program, the others write nothing that it cannot read") {
-    real_cluster cluster(3);
-    cluster.kill(2);
-    cluster.options(2).log_format = lockstep::first_log_format;
-    cluster.start(2);
+    real_cluster cluster(3, /*older=*/2);
     cluster.write(1, "f", "1");
     require_barrier(cluster, 1);
     std::filesystem::permissions(cluster.path(1, "f"), std::filesystem::perms::owner_all);
