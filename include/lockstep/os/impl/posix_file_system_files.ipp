@@ -42,6 +42,20 @@ inline int open_or_create(int dir, const char* name, bool& created) noexcept {
     return -1;
 }
 
+/// Reads only the inode number, or sets errno. Once a file's times were read, Linux 6.13 and later give its next write
+/// a new timestamp. That dirties the inode, and slows down a log that is checked after each write.
+inline bool read_inode(int dir, const char* name, int flags, std::uint64_t& inode) noexcept {
+    struct ::statx brief {};
+    if (::statx(dir, name, flags, STATX_INO, &brief) == 0 && (brief.stx_mask & STATX_INO) != 0) {
+        inode = brief.stx_ino;
+        return true;
+    }
+    struct ::stat whole {};  // a sandbox may forbid statx
+    if (::fstatat(dir, name, &whole, flags) != 0) return false;
+    inode = whole.st_ino;
+    return true;
+}
+
 }  // namespace detail
 
 LOCKSTEP_DECL result<posix_file_system::file> posix_file_system::open_file(const directory& dir, std::string_view name,
@@ -197,11 +211,11 @@ LOCKSTEP_DECL bool posix_file_system::is_locked(const directory& dir, std::strin
 }
 
 LOCKSTEP_DECL bool posix_file_system::has_lost_name(const directory& dir, std::string_view name, const file& opened) {
-    struct ::stat named {};
-    if (::fstatat(dir.native_handle(), std::string(name).c_str(), &named, AT_SYMLINK_NOFOLLOW) != 0)
+    std::uint64_t named = 0;
+    if (!detail::read_inode(dir.native_handle(), std::string(name).c_str(), AT_SYMLINK_NOFOLLOW, named))
         return errno == ENOENT;
-    struct ::stat held {};
-    return ::fstat(opened.native_handle(), &held) == 0 && held.st_ino != named.st_ino;
+    std::uint64_t held = 0;
+    return detail::read_inode(opened.native_handle(), "", AT_EMPTY_PATH, held) && held != named;
 }
 
 LOCKSTEP_DECL result<std::string> posix_file_system::absolute_path(const std::string& native_path) {
