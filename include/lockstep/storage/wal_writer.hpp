@@ -8,6 +8,7 @@
 #include <lockstep/storage/wal_recovery.hpp>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -229,7 +230,8 @@ private:
 
     /// Extends the file by step_size zero bytes, but not beyond `end`, and fsyncs it.
     storage_error extend(file& handle, std::uint64_t& size, std::uint64_t end, std::string_view name) {
-        const byte_buffer zeros(static_cast<std::size_t>(std::min<std::uint64_t>(step_size, end - size)));
+        static std::array<std::byte, step_size> blank;  // never written; not const, so it takes no room in the program
+        const byte_view zeros(blank.data(), static_cast<std::size_t>(std::min<std::uint64_t>(step_size, end - size)));
         if (auto written = fs_.write_at(handle, size, zeros); !written) {
             return failure(written.error(), name, "cannot preallocate");
         }
