@@ -109,9 +109,12 @@ public:
 
     /// Called while an entry is being applied.
     std::function<void(member&, log_index)> meanwhile;
+    std::size_t commit_notices = 0;
 
 private:
     void deliver(const raft::message& message) {
+        const auto* const beat = std::get_if<raft::heartbeat>(&message.body);
+        if (beat != nullptr && beat->round == 0) ++commit_notices;
         loop_.schedule(loop_.now() + 1ms, [this, message] {
             auto& to = members_.at(message.to);
             if (to.raft) to.raft->step(message);
@@ -206,6 +209,23 @@ TEST_CASE("if a snapshot is installed while entries are applied, the entries tha
     g.add(1);
     REQUIRE(g.reach([&] { return g.equal(); }));
     CHECK(away.applied.size() == 11);
+}
+
+TEST_CASE("of commands that follow each other, only the last needs commit notices, and they wait for no heartbeat") {
+    group g;
+    g.add(1);
+    REQUIRE(g.reach([&] { return g.equal(); }));
+    auto& leader = *g.leader();
+    int left = 5;
+    g.meanwhile = [&](group::member& m, log_index) {
+        if (&m == &leader && left-- > 0) g.add(1);
+    };
+    g.commit_notices = 0;
+    g.add(1);
+    REQUIRE(g.reach([&] { return left < 0; }));
+    g.turn();
+    CHECK(g.equal());
+    CHECK(g.commit_notices == 2);
 }
 
 // Otherwise resent commands would fill most of the log of a slow cluster.

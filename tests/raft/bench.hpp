@@ -44,7 +44,8 @@ struct bench {
     }
 
     void drain() {
-        auto out = raft.take_output();
+        auto out = raft.take_output(notices);
+        notices_held = out.notices_held;
         for (auto& m : out.send) sent.push_back(std::move(m));
         if (out.persist) {
             REQUIRE(!writing);
@@ -134,6 +135,8 @@ struct bench {
     std::vector<install_request> installs;
     std::vector<log_position> drops;
     bool reconfigured = false;
+    commit_notices notices = commit_notices::at_once;
+    bool notices_held = false;  ///< in the last output
 };
 
 }  // namespace lockstep::raft::test

@@ -42,8 +42,8 @@ struct replica_callbacks {
     bool applies_later = false;
 };
 
-inline log_record to_record(const raft::entry& e) {
-    return {e.index, e.term, static_cast<std::uint8_t>(e.kind), e.data};
+inline log_record to_record(raft::entry e) {
+    return {e.index, e.term, static_cast<std::uint8_t>(e.kind), std::move(e.data)};
 }
 inline raft::entry to_entry(log_record r) {
     return {r.index, r.term, static_cast<raft::entry_kind>(r.kind), std::move(r.data)};
@@ -129,7 +129,9 @@ private:
 
     void pump() {
         if (stopped_) return;
-        raft::output out = core_.take_output();
+        using enum raft::commit_notices;
+        raft::output out = core_.take_output(notices_held_ ? at_once : after_applying);
+        notices_held_ = out.notices_held;
         if (out.reconfigured && callbacks_.reconfigured) callbacks_.reconfigured();
         for (const auto& m : out.send) callbacks_.send(m);
         if (out.persist) persist(std::move(*out.persist));
@@ -145,6 +147,7 @@ private:
         if (out.fetch) fetch(*out.fetch);
         if (out.install && callbacks_.install) callbacks_.install(*out.install);
         for (const auto& e : out.events) callbacks_.event(e);
+        if (notices_held_) kick();
         arm();
     }
 
@@ -156,7 +159,7 @@ private:
         if (callbacks_.numbered) undecided_.appended(request.entries);
         log_batch batch{request.hard.term, request.hard.voted_for, {}};
         batch.records.reserve(request.entries.size());
-        for (const auto& e : request.entries) batch.records.push_back(to_record(e));
+        for (auto& e : request.entries) batch.records.push_back(to_record(std::move(e)));
         auto written = [this, ticket = request.ticket, begun = rt_.now(),
                         send = std::move(request.send_durable)](const storage_error& error) {
             if (error.code) {
@@ -242,6 +245,7 @@ private:
     timer_id timer_ = 0;
     time_point armed_{};
     bool kicked_ = false;
+    bool notices_held_ = false;  // in the last output; they wait for one turn of the loop at most
     bool stopped_ = false;
     lifetime alive_;
 };

@@ -39,6 +39,9 @@ class core {
 public:
     /// The most nodes whose disks a core remembers. It never forgets the disk of a member.
     static constexpr std::size_t known_disks_max = 4 * members_max;
+    /// The most bytes of entries that stay in memory although nobody waits for them. If this node becomes leader, it
+    /// sends them to followers that are slightly behind. Older entries are read back from storage.
+    static constexpr std::size_t delivered_bytes_max = std::size_t{1} << 20;
 
     /// Precondition: the snapshot is not before the base, and the configurations are valid. Fixed members are 1 to 9
     /// voters, among them `initial.self`, but not `no_node`.
@@ -48,7 +51,7 @@ public:
     LOCKSTEP_DECL void step(input_value in, time_point now);
     /// Returns everything that the caller must do before the next step. Appends, acknowledgements and writes are formed
     /// here, so that inputs of one batch share them.
-    LOCKSTEP_DECL output take_output();
+    LOCKSTEP_DECL output take_output(commit_notices notices = commit_notices::at_once);
     /// The time at which the caller must step an input::wake.
     LOCKSTEP_DECL time_point deadline() const;
 
@@ -123,6 +126,7 @@ private:
     LOCKSTEP_DECL void on(const input::peer_unreachable& p);
     LOCKSTEP_DECL void on(const input::yield_leadership&);
     LOCKSTEP_DECL void on(const input::wake&);
+    LOCKSTEP_DECL void forget_delivered();
     LOCKSTEP_DECL void check_order() const;
     LOCKSTEP_DECL bool admits(const message& m);
     LOCKSTEP_DECL bool check_term(const message& m);
@@ -187,6 +191,8 @@ private:
     LOCKSTEP_DECL void count_replicas();
     LOCKSTEP_DECL void start_round();
     LOCKSTEP_DECL void replicate_to(progress& p);
+    LOCKSTEP_DECL bool may_hold_notices() const;
+    LOCKSTEP_DECL void tell_commit(progress& p, bool hold);
     LOCKSTEP_DECL bool send_append(progress& p);
 
     // snapshots.ipp

@@ -1,6 +1,7 @@
 // The inputs and outputs of a core, as plain values.
 #pragma once
 
+#include <lockstep/base/time.hpp>
 #include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/entry.hpp>
 #include <lockstep/raft/message.hpp>
@@ -176,6 +177,13 @@ struct proposal_dropped {
 };
 using event = std::variant<role_changed, leader_changed, proposal_dropped>;
 
+/// When a leader sends commit notices: the messages that only tell a follower of a new commit index.
+enum class commit_notices : std::uint8_t {
+    at_once,
+    /// Not in an output that has entries to apply. Applying them may cause proposals, whose appends tell the index too.
+    after_applying,
+};
+
 /// Everything that the caller must do before the next step. Each item is returned once.
 struct output {
     std::vector<message> send;               ///< send now
@@ -191,6 +199,8 @@ struct output {
     std::vector<event> events;
     /// The newest or the committed configuration changed. `send` may have messages for new members.
     bool reconfigured = false;
+    /// Commit notices were held back. Take another output soon, with commit_notices::at_once.
+    bool notices_held = false;
 };
 
 }  // namespace lockstep::raft

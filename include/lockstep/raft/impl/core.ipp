@@ -136,6 +136,15 @@ LOCKSTEP_DECL void core::on(const input::persisted& p) {
     if (role_ == role::leader) count_replicas();
 }
 
+/// Frees the entries that neither this node nor its followers wait for. New entries then reuse their memory, which
+/// saves page faults and cache misses.
+LOCKSTEP_DECL void core::forget_delivered() {
+    log_index delivered = std::min(handed_out_, writes_.durable());
+    if (role_ == role::leader)
+        for (const progress& p : peers_) delivered = std::min(delivered, p.match);
+    log_.trim(delivered_bytes_max, delivered);
+}
+
 LOCKSTEP_DECL void core::on(const input::applied& a) {
     if (a.index <= applied_ || a.index > handed_out_) return;
     applied_ = a.index;

@@ -106,15 +106,16 @@ LOCKSTEP_DECL const entry* log_view::find(log_index index) const noexcept {
 
 LOCKSTEP_DECL std::vector<entry> log_view::slice(log_index from, log_index to, std::size_t bytes_max,
                                                  std::size_t entries_max) const {
-    std::vector<entry> taken;
-    std::size_t bytes = 0;
-    for (log_index i = from; i <= to && taken.size() < entries_max; ++i) {
-        const entry* e = find(i);
+    std::size_t count = 0;
+    for (std::size_t bytes = 0; from + count <= to && count < entries_max; ++count) {
+        const entry* e = find(from + count);
         if (e == nullptr) break;
         bytes += weight(*e);
-        if (!taken.empty() && bytes > bytes_max) break;
-        taken.push_back(*e);
+        if (count != 0 && bytes > bytes_max) break;
     }
+    std::vector<entry> taken;
+    taken.reserve(count);
+    for (std::size_t i = 0; i < count; ++i) taken.push_back(*find(from + i));
     return taken;
 }
 

@@ -9,18 +9,23 @@
 
 namespace lockstep::raft {
 
-LOCKSTEP_DECL output core::take_output() {
+LOCKSTEP_DECL output core::take_output(commit_notices notices) {
     fetch_needs_.clear();
     if (role_ == role::leader) {
         end_joint_configuration();
         if (leader_reads_.wants_round()) start_round();
-        for (auto& p : peers_) replicate_to(p);
+        const bool hold = notices == commit_notices::after_applying && may_hold_notices();
+        for (auto& p : peers_) {
+            replicate_to(p);
+            tell_commit(p, hold);
+        }
         continue_transfer();
         step_down_if_demoted();
     }
     form_write();
     acknowledge();
     hand_out_committed();
+    forget_delivered();
     form_fetch();
     return std::exchange(out_, {});
 }
@@ -81,7 +86,8 @@ LOCKSTEP_DECL void core::hand_out_committed() {
         for (const entry& e : entries) bytes += weight(e);
         handed_out_ = entries.back().index;
         applying_.add(handed_out_, bytes);
-        std::move(entries.begin(), entries.end(), std::back_inserter(out_.commit));
+        if (out_.commit.empty()) out_.commit = std::move(entries);
+        else std::move(entries.begin(), entries.end(), std::back_inserter(out_.commit));
     }
 }
 

@@ -192,9 +192,21 @@ LOCKSTEP_DECL void core::replicate_to(progress& p) {
         while (p.next <= log_.last_index() && p.may_send(options_))
             if (!send_append(p)) break;
     }
-    // Tell the follower at once that the commit index advanced, not only with the next heartbeat.
+}
+
+/// During a change of members or a transfer, this output may be the last one of this leader.
+LOCKSTEP_DECL bool core::may_hold_notices() const {
+    const bool stays = !out_.reconfigured && configuration_is_settled() && !transfer_;
+    return stays && handed_out_ < std::min(commit_, writes_.durable());
+}
+
+/// Tells the follower that the commit index advanced, so that it need not wait for the next heartbeat.
+LOCKSTEP_DECL void core::tell_commit(progress& p, bool hold) {
     const log_index usable = std::min(commit_, p.match);
-    if (usable > p.commit_told) {
+    if (usable <= p.commit_told) return;
+    if (hold) {
+        out_.notices_held = true;
+    } else {
         p.commit_told = usable;
         send(p.id, heartbeat{usable, 0});
     }
