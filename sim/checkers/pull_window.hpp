@@ -50,13 +50,15 @@ public:
     }
 
 private:
+    static constexpr std::size_t connections_max = 6;  ///< control, urgent and bulk, in both directions
+
     struct way {
         std::uint64_t connects = 0;                ///< the connection count of both nodes at the last query
         std::map<std::uint64_t, time_point> open;  ///< send time by query id
     };
 
-    /// A node repeats its queries when the control connection ends, and for each of the two bulk connections.
-    std::size_t per_peer() const { return 4 * options_.queries_per_peer; }
+    /// A node repeats its queries whenever a connection to the peer ends. When a process ends, all end one by one.
+    std::size_t per_peer() const { return (1 + connections_max) * options_.queries_per_peer; }
     void wrong(node_id node, std::uint64_t count, const char* what, node_id of, std::uint64_t bound) {
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " has " + std::to_string(count) +
                                                  " " + what + " outstanding at node " + std::to_string(of.value) +

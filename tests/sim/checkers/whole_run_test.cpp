@@ -106,7 +106,7 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
     const auto verdict = [&] { return w.failed() ? w.failed()->text : std::string(); };
     SECTION("open queries are bounded") {
         const auto fill = [&] {
-            for (int i = 0; i < 4; ++i) ask(1);
+            for (int i = 0; i < 7; ++i) ask(1);
         };
         fill();
         checker.asked(n1, n3, {++last, {chunk}});
@@ -120,7 +120,7 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
         fill();
         CHECK(verdict().empty());
         ask(1);
-        CHECK(verdict() == "node 1 has 5 queries outstanding at node 2, above the limit of 4");
+        CHECK(verdict() == "node 1 has 8 queries outstanding at node 2, above the limit of 7");
     }
     SECTION("a query for too many bytes fails") {
         ask(2);
