@@ -450,6 +450,35 @@ TEST_CASE("each distinct prepare query with a valid manifest is answered, during
     CHECK(w[2].prepared_for.size() == 3);
 }
 
+TEST_CASE("chunks that are sent ahead are fetched without an answer, and only once") {
+    exchange_world w(2);
+    const made_content c = make_content(1, 100);
+    REQUIRE(w[1].put(c.all()));
+    w[1].exchange->send_ahead(c.refs());
+    REQUIRE(w.pass(1s));
+    CHECK(w[2].chunks_asked == c.chunks.size());
+    CHECK(w[2].prepared_for.empty());
+    told t;
+    w[1].exchange->prepare(c.manifest, t.once());
+    REQUIRE(w.pass(1s));
+    CHECK(t.times == 1);
+    CHECK(w[2].chunks_asked == c.chunks.size() + c.lists.size());
+}
+
+TEST_CASE("a paused fetch asks later for only those chunks that the node has not stored meanwhile") {
+    exchange_world w(2);
+    const made_content c = make_content(1, 10);
+    REQUIRE(w[1].put(c.all()));
+    told t;
+    w[2].exchange->pause_fetching(true);
+    w[2].exchange->ensure(c.manifest, node_id(1), t.once());
+    REQUIRE(w.pass(1s));
+    w[2].exchange->store({c.chunks.begin(), c.chunks.end() - 3}, [&] { w[2].exchange->pause_fetching(false); });
+    REQUIRE(w.pass(1s));
+    CHECK(t.times == 1);
+    CHECK(w[2].chunks_asked == 3);
+}
+
 TEST_CASE("a fetch for a peer's prepare query ends a minute after the last query") {
     exchange_world w(2);
     const made_content c = make_content(1, 5);

@@ -120,6 +120,9 @@ struct chunk_answer {
 
 /// Before a node proposes a large content, it asks others to fetch the chunks. They answer once the chunks are durable.
 struct prepare_query {
+    /// The id of a query that lists only a part of a content, and needs no answer. Earlier releases answer it.
+    static constexpr std::uint64_t ahead = 0;
+
     std::uint64_t id = 0;
     shared_bytes manifest;
     friend bool operator==(const prepare_query&, const prepare_query&) = default;

@@ -85,6 +85,14 @@ public:
         }
         wishes_.erase(at);
     }
+    /// Call with chunks that have become durable here without this fetcher.
+    void stored(const std::vector<content_hash>& chunks) {
+        for (const auto& hash : chunks) here(hash);
+    }
+    void pause(bool paused) {
+        paused_ = paused;
+        member_.turn_soon();
+    }
     /// Whether the manifest and all its chunks are known to be in the local store.
     bool complete(const shared_bytes& manifest) const { return complete_.contains(sha256(manifest.view())); }
     /// Call when damaged chunks were found. Clears the cache behind complete(), since any content may be affected.
@@ -138,14 +146,14 @@ public:
     void interrupted(node_id peer) { plan_.interrupted(peer); }
 
     void turn() {
-        if (is_overrun()) return;
+        if (rests()) return;
         for (const node_id peer : plan_.peers())
             plan_.measured(peer, member_.round_trip(peer), member_.arriving_at(peer, channel::bulk));
         for (auto& query : plan_.take_queries(rt_.now()))
             member_.send(query.to, chunk_query{query.id, std::move(query.chunks)}, channel::urgent);
     }
     /// The time at which turn() must be called next.
-    time_point deadline() const { return is_overrun() ? never : plan_.deadline(); }
+    time_point deadline() const { return rests() ? never : plan_.deadline(); }
 
     std::uint64_t bytes_missing() const noexcept { return plan_.bytes(); }
 
@@ -168,8 +176,8 @@ private:
         unique_function<void()> done;
     };
 
-    /// Whether too many received bytes wait for the disk. Then no more chunks are requested.
-    bool is_overrun() const noexcept { return unstored_bytes_ >= unstored_bytes_max; }
+    /// No more chunks are requested during a pause, or while too many received bytes wait for the disk.
+    bool rests() const noexcept { return paused_ || unstored_bytes_ >= unstored_bytes_max; }
 
     void verify(node_id from, const std::vector<content::chunk_ref>& refs, const chunks_by_hash& named) {
         std::vector<content::named_chunk> arrived;
@@ -304,6 +312,7 @@ private:
     std::map<content_hash, std::set<id>> awaiting_;
     std::set<content_hash> complete_;  ///< cache of manifests whose chunks are all stored; may be cleared at any time
     std::size_t unstored_bytes_ = 0;
+    bool paused_ = false;
     id last_;  ///< the last request id; starts at random, so that answers to an earlier run match no query
     lifetime alive_;
 };

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -63,11 +64,17 @@ public:
                      unique_function<void(std::optional<std::vector<content::chunk_ref>>)> done) {
         reader_.list(manifest, std::move(done));
     }
-    /// Makes chunks durable; see chunk_writer.
+    /// Makes chunks durable; see chunk_writer. Fetches that wait for them go on.
     void store(
         std::vector<content::named_chunk> chunks, unique_function<void()> done,
         unique_function<bool()> wanted = [] { return true; }) {
-        writer_.store(std::move(chunks), std::move(done), std::move(wanted));
+        std::vector<content_hash> names;
+        for (const auto& chunk : chunks) names.push_back(chunk.hash);
+        auto stored = [this, names = std::move(names), then = std::move(done)] {
+            fetcher_.stored(names);
+            then();
+        };
+        writer_.store(std::move(chunks), std::move(stored), std::move(wanted));
     }
     /// Like store(), for the chunks of a snapshot. They draw on the store's reserve while it is open.
     void store_for_snapshot(std::vector<content::named_chunk> chunks, unique_function<void()> done) {
@@ -88,6 +95,8 @@ public:
         return fetcher_.ensure(std::forward<What>(what), source, std::move(done));
     }
     void let_draw(id ticket) { fetcher_.let_draw(ticket); }
+    /// While paused, no chunks are requested from peers.
+    void pause_fetching(bool paused) { fetcher_.pause(paused); }
     void cancel(id ticket) { fetcher_.cancel(ticket); }
     bool complete(const shared_bytes& manifest) const { return fetcher_.complete(manifest); }
     bool awaits(const content_hash& chunk) const { return fetcher_.awaits(chunk); }
@@ -98,6 +107,7 @@ public:
     id prepare(const shared_bytes& manifest, unique_function<void()> done) {
         return preparer_.prepare(manifest, std::move(done));
     }
+    void send_ahead(std::span<const content::chunk_ref> chunks) { preparer_.send_ahead(chunks); }
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
     void hint(const shared_bytes& manifest, node_id from) { preparer_.hint(manifest, from); }
     void applied(const shared_bytes& manifest) { preparer_.applied(manifest); }

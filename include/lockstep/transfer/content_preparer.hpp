@@ -15,6 +15,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -39,11 +40,26 @@ public:
         return ticket;
     }
 
+    /// Lets the peers start to fetch chunks of a content that is still being read. Nobody answers, and nothing is
+    /// repeated: prepare() covers these chunks too. Precondition: they are in this node's chunk store.
+    void send_ahead(std::span<const content::chunk_ref> chunks) {
+        while (!chunks.empty()) {
+            const auto part = chunks.first(std::min(chunks.size(), content::refs_direct_max));
+            chunks = chunks.subspan(part.size());
+            const prepare_query query{prepare_query::ahead,
+                                      shared_bytes(content::encode(content::build_manifest(part)->what))};
+            for (const node_id peer : member_.peers()) member_.send(peer, query, channel::bulk);
+        }
+    }
+
     /// Call if the content will not be proposed. Peers are not told: garbage collection removes the chunks there.
     void stop_preparing(id ticket) { preparations_.erase(ticket); }
 
     void handle(node_id from, const prepare_query& q) {
-        if (content::decode_manifest(q.manifest.view())) fetch_for(from, q.manifest, q.id);
+        const auto list = content::decode_manifest(q.manifest.view());
+        if (!list) return;
+        if (q.id == prepare_query::ahead) fetch_ahead(from, list->refs);
+        else fetch_for(from, q.manifest, q.id);
     }
     /// Fetches a content that a peer is about to propose. Precondition: the bytes are a well-formed manifest.
     void hint(const shared_bytes& manifest, node_id from) { fetch_for(from, manifest, std::nullopt); }
@@ -95,6 +111,8 @@ public:
 
 private:
     static constexpr std::size_t pins_max = 1 << 16;
+    /// With this many fetches for peers, what they send ahead is left to their prepare().
+    static constexpr std::size_t fetches_ahead_max = 1024;
     static constexpr duration ask_again_after = std::chrono::seconds(1);
     /// Bytes of queries that are repeated to one peer after each `ask_again_after`; at least one query is.
     static constexpr std::size_t repeated_bytes_max = 1 << 10;
@@ -122,16 +140,27 @@ private:
 
     void fetch_for(node_id peer, const shared_bytes& manifest, std::optional<id> question) {
         const auto key = std::pair(peer, sha256(manifest.view()));
+        fetch(key, manifest, question, [this, key] {
+            const auto had = for_peers_.extract(key);
+            if (pins_.size() < pins_max) pins_[key.second] = rt_.now() + pinned_for;
+            for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
+        });
+    }
+    void fetch_ahead(node_id peer, const std::vector<content::chunk_ref>& chunks) {
+        if (for_peers_.size() >= fetches_ahead_max) return;
+        const auto key = std::pair(peer, sha256(content::encode_piece(chunks)));
+        fetch(key, chunks, std::nullopt, [this, key] { for_peers_.erase(key); });
+    }
+    /// Starts or prolongs a fetch for a peer. `done` must remove it from for_peers_.
+    template <class What>
+    void fetch(const std::pair<node_id, content_hash>& key, const What& what, std::optional<id> question,
+               unique_function<void()> done) {
         const auto [at, is_new] = for_peers_.try_emplace(key);
         at->second.until = rt_.now() + fetched_for;
         if (question) at->second.questions.insert(*question);
         if (forget_peers_at_ == never) forget_peers_at_ = at->second.until;
         if (!is_new) return;
-        const id ticket = fetcher_.ensure(manifest, peer, [this, key] {
-            const auto had = for_peers_.extract(key);
-            if (pins_.size() < pins_max) pins_[key.second] = rt_.now() + pinned_for;
-            for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
-        });
+        const id ticket = fetcher_.ensure(what, key.first, std::move(done));
         if (const auto waits = for_peers_.find(key); waits != for_peers_.end()) waits->second.ticket = ticket;
     }
 
