@@ -6,6 +6,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/snapshot/applied_state.hpp>
+#include <lockstep/snapshot/local_copies.hpp>
 #include <lockstep/snapshot/snapshot_keeper.hpp>
 #include <lockstep/snapshot/tree_history.hpp>
 #include <lockstep/snapshot/tree_snapshots.hpp>
@@ -65,6 +66,7 @@ public:
                    }},
                   callbacks_for_keeper()),
           gate_(exchange(), [this](raft::message m) { member_.step(std::move(m)); }),
+          copies_(rt, fs, exchange(), {options.cuts, options.piece_bytes, [this] { return callbacks_.root(); }}),
           blocked_leader_(member, exchange()), audit_(member, exchange()),
           contents_(member, state_, exchange(), options.cache_bytes),
           history_(member, state_, rt, fs, keeper_, options.history, options.root, std::move(callbacks_.history)) {}
@@ -79,6 +81,7 @@ public:
     }
     void close() {
         alive_.end();
+        copies_.close();
         history_.close();
         keeper_.close();
     }
@@ -125,6 +128,7 @@ public:
         if (const auto newer = newer_entry_in(m, options_.log_format))
             return member_.fail(unreadable_entry_text(*newer, make_error_code(errc::newer_format)), errc::newer_format);
         drop_newer_commands(m, options_.log_format);
+        if (const auto* append = std::get_if<raft::append_request>(&m.body)) copies_.look_for(*append, committed());
         gate_.pass(std::move(m));
     }
     void handle(node_id from, const chunk_query& q) {
@@ -241,6 +245,7 @@ private:
     applied_type state_;
     keeper_type keeper_;
     gate_type gate_;
+    local_copies<Runtime, FileSystem, exchange_type> copies_;
     blocked_leader<Member, exchange_type> blocked_leader_;
     content_audit<Member, exchange_type> audit_;
     committed_contents<Member, applied_type, exchange_type> contents_;

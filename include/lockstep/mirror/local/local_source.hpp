@@ -18,6 +18,8 @@ struct source_file {
     std::string path;
     /// Set if the whole file is expected to be this one chunk. Otherwise the file is cut into chunks.
     std::optional<content::chunk_ref> whole;
+    std::optional<std::uint64_t> size{};           ///< a file of another size is skipped
+    std::optional<std::int64_t> known_mtime_ns{};  ///< a file with this mtime is skipped: the node has its chunks
 };
 
 template <file_system FileSystem>
@@ -50,10 +52,16 @@ private:
         auto parent = fs_.open_directory_at(root->root, at.parent);
         if (!parent) return false;
         auto file = fs_.open_file(*parent, at.name, open_mode::read, 0);
-        if (!file) return false;
+        if (!file || !is_promising(*file, wanted)) return false;
         file_.emplace(std::move(*file));
         read_ = 0;
         return true;
+    }
+
+    bool is_promising(typename FileSystem::file& file, const source_file& wanted) {
+        if (!wanted.size) return true;
+        const auto status = fs_.status(file);
+        return status && status->size == wanted.size && status->mtime_ns != wanted.known_mtime_ns;
     }
 
     std::size_t take_whole(std::vector<content::named_chunk>& out) {
@@ -73,7 +81,7 @@ private:
             out.push_back({ref.hash, shared_bytes::copy_of(bytes)});
         };
         const auto got = fs_.read_at(*file_, read_, buffer_);
-        if (got) cut_.feed(byte_view(buffer_).first(*got), keep);
+        if (got) cut_.feed_unhashed(byte_view(buffer_).first(*got), keep);
         read_ += got ? *got : 0;
         if (!got || *got < buffer_.size()) {
             (void)cut_.finish(keep);
