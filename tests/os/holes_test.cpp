@@ -149,7 +149,6 @@ TEST_CASE("a large hole is chunked in a few steps, and checking it again produce
     const auto [steps, bytes] = cut(first);
     CHECK(steps <= 20);
     CHECK(bytes == size);
-    REQUIRE(first.checksum());
     const content_hash hash = first.take_found().hash;
 
     auto changed = cutter({});
@@ -162,7 +161,7 @@ TEST_CASE("a large hole is chunked in a few steps, and checking it again produce
     CHECK(changed.next().changed);
 
     auto again = cutter(hash);
-    again.expect_checksum(*first.checksum());
+    again.expect_checksum(first.checksum());
     CHECK(cut(again).second == 0);
     CHECK(again.as_expected());
     CHECK(again.take_found().hash == hash);

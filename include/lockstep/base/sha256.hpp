@@ -40,6 +40,8 @@ public:
     LOCKSTEP_DECL void update(byte_view bytes);
     /// Returns the hash of all updates since the last finish(), and starts a new one.
     LOCKSTEP_DECL content_hash finish();
+    /// Takes over the state of `other`, as if this hasher had got the same updates.
+    LOCKSTEP_DECL void continue_from(const sha256_hasher& other);
 
 private:
     LOCKSTEP_DECL void start();

@@ -85,6 +85,16 @@ public:
         return whole_.finish();
     }
 
+    /// Takes over the state of `other`, as if this cutter had been fed the same bytes.
+    void continue_from(const cutter& other) {
+        sizes_ = other.sizes_;
+        zeros_ = other.zeros_;
+        zero_bytes_.clear();
+        whole_.continue_from(other.whole_);
+        held_ = other.held_;
+        bytes_ = other.bytes_;
+    }
+
     /// Size of the content so far.
     std::uint64_t bytes() const noexcept { return bytes_; }
 

@@ -1,6 +1,7 @@
 // Files that are cut and built a piece at a time.
 #include <tests/mirror/disk_fixture.hpp>
 
+#include <lockstep/mirror/large/file_builder.hpp>
 #include <lockstep/mirror/large/large_file.hpp>
 
 using namespace lockstep;
@@ -33,6 +34,7 @@ struct large_world : disk_world {
             if (pieces == at) between();
             last = cutter.next();
             for (const auto& chunk : last.chunks) cut_bytes += chunk.bytes.size();
+            for (const auto& chunk : last.chunks) chunks.push_back(chunk.hash);
         }
         return last;
     }
@@ -41,6 +43,7 @@ struct large_world : disk_world {
     std::string content;
     int pieces = 0;
     std::size_t cut_bytes = 0;
+    std::vector<content_hash> chunks;
 };
 
 }  // namespace
@@ -148,6 +151,73 @@ TEST_CASE("an open file that grows during the read is read to its new end") {
     }
 }
 
+TEST_CASE("a file that is opened for each append is read to its new end") {
+    large_world w;
+    auto cutter = w.cutter();
+    REQUIRE(w.cut(cutter, 2, [&] { w.write("f", w.content += "one more line"); }).done);
+    const auto found = cutter.take_found();
+    CHECK(found.hash == w.hash());
+    CHECK(found.size == w.content.size());
+    CHECK_FALSE(found.stamps_trusted);
+}
+
+TEST_CASE("a closed file that grows during the read is reported as changed, unless it was only appended to") {
+    large_world w;
+    auto cutter = w.cutter();
+    std::function<void()> also;
+    SECTION("its start is overwritten") {
+        also = [&] { w.write("f", "x" + w.content); };
+    }
+    SECTION("the program still has it open") {
+        also = [&] { (void)w.hold("f"); };
+    }
+    SECTION("it has lost its name") {
+        also = [&] { w.remove("f"); };
+    }
+    CHECK(w.cut(cutter, 2, [&] {
+               w.write("f", w.content += "more");
+               also();
+           }).changed);
+}
+
+TEST_CASE("after an append only the end of a file is cut, and the result is that of a whole cut") {
+    const bool start_changes = GENERATE(false, true);
+    large_world w(4 << 20);
+    auto first = w.cutter();
+    REQUIRE(w.cut(first).done);
+    const auto ending = first.take_ending();
+    REQUIRE(ending);
+    w.chunks.resize(start_changes ? 0 : ending->chunks);
+
+    if (start_changes) ++w.content[piece];
+    w.write("f", w.content += std::string(1000, 'x'));
+    w.wait(200ms);
+    w.cut_bytes = 0;
+    auto second = w.cutter();
+    second.resume_from(ending);
+    REQUIRE(w.cut(second).done);
+    CHECK((w.cut_bytes < 2 * content::chunk_bytes_max) != start_changes);
+    CHECK(second.take_found().hash == w.hash());
+
+    const auto resumed_chunks = std::exchange(w.chunks, {});
+    auto whole = w.cutter();
+    REQUIRE(w.cut(whole).done);
+    CHECK(resumed_chunks == w.chunks);
+    CHECK(second.checksum() == whole.checksum());
+    CHECK(second.take_ending()->chunks == whole.take_ending()->chunks);
+}
+
+TEST_CASE("a built file has the checksum that a read of it finds, and must have its size") {
+    large_world w;
+    auto cutter = w.cutter();
+    REQUIRE(w.cut(cutter).done);
+    for (const std::size_t missing : {0u, 1u}) {
+        sync::file_builder<files> builder(w.fs(), w.root(), "large-1", w.content.size() + missing);
+        REQUIRE(builder.append({shared_bytes::copy_of(w.content)}, true));
+        CHECK(builder.finish() == (missing == 0 ? std::optional(cutter.checksum()) : std::nullopt));
+    }
+}
+
 TEST_CASE("reading an open file stops early if the file keeps being overwritten") {
     for (const bool expected : {false, true}) {
         large_world w;
@@ -204,7 +274,7 @@ TEST_CASE("a file that was built survives a power failure once its last piece is
     constexpr std::size_t step = 4 << 20;
     for (std::size_t at = 0; at < all.size(); at += step)
         REQUIRE(builder.append({all.slice(at, step)}, at + step == all.size()));
-    CHECK(builder.finish(w.hash()));
+    CHECK(builder.finish());
     {
         auto staging = w.fs().open_directory("/r/.lockstep/staging").value();
         REQUIRE(w.fs().sync_directory(staging));
@@ -224,7 +294,7 @@ TEST_CASE("a file that does not fit on the disk is not started, and uses no spac
     CHECK(w.staging().empty());
     w.disk().set_capacity(used + w.content.size());
     CHECK(builder.append({all}, true));
-    CHECK(builder.finish(w.hash()));
+    CHECK(builder.finish());
 }
 
 TEST_CASE("still_there is true until the file is removed, replaced or truncated") {

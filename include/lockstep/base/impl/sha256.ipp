@@ -38,6 +38,13 @@ LOCKSTEP_DECL content_hash sha256_hasher::finish() {
     return hash;
 }
 
+LOCKSTEP_DECL void sha256_hasher::continue_from(const sha256_hasher& other) {
+    started_ = other.started_;
+    if (!started_) return;
+    const auto* const from = static_cast<const EVP_MD_CTX*>(other.context_);
+    LOCKSTEP_ASSERT(EVP_MD_CTX_copy_ex(static_cast<EVP_MD_CTX*>(context_), from) == 1);
+}
+
 LOCKSTEP_DECL content_hash sha256(byte_view bytes) {
     // One hasher per thread: creating one costs as much as hashing a small file, and most files are small.
     static thread_local sha256_hasher hasher;

@@ -1,6 +1,5 @@
-// Reads and builds large files piece by piece. file_cutter cuts a user's file into chunks, and file_builder builds a
-// file in staging from chunks. Each holds one piece in memory. Blocking: each call is one job on a lane, and calls for
-// the same file must not overlap.
+// Cuts a user's large file into chunks, with one piece in memory at a time. Blocking: each call is one job on a lane, and
+// calls for the same file must not overlap.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
@@ -12,6 +11,7 @@
 #include <lockstep/mirror/local/volumes.hpp>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -19,8 +19,26 @@
 
 namespace lockstep::sync {
 
-/// If a file has this many bytes in holes, hashing all the zeros is slow. Comparisons use a sparse_checksum instead.
-inline constexpr std::uint64_t large_holes_min = 64 << 20;
+/// Whether the file still has the inode of `found`, and has not shrunk. Looks at the name `staged` in staging, or at
+/// `path` if `staged` is empty.
+template <file_system FileSystem>
+bool still_there(FileSystem& fs, const root_location& where, const std::string& path, const std::string& staged,
+                 const file_status& found, const std::string& volume = {}) {
+    auto root = open_root(fs, where);
+    if (!root) return false;
+    const split_path at(path);
+    auto parent = staged.empty() ? fs.open_directory_at(root->root, at.parent) : open_staging(fs, *root, volume);
+    if (!parent) return false;
+    const auto now = fs.status_at(*parent, staged.empty() ? at.name : staged);
+    return now && same_inode(*now, found) && now->size >= found.size;
+}
+
+/// The state of a cut just before the end of its file. If the file grows, the next cut can start from there.
+struct cut_ending {
+    content::cutter cut;
+    std::uint64_t checksum = 0;  ///< the sparse_checksum of the file
+    std::size_t chunks = 0;      ///< how many chunks were cut up to there
+};
 
 /// Progress of cutting a file. The chunks are of use only if the cut ends with `done`.
 struct cut_progress {
@@ -28,12 +46,13 @@ struct cut_progress {
     bool root_gone = false;
     bool changed = false;  ///< the file changed while it was read: start again
     bool done = false;
+    bool resumed = false;  ///< the file begins with the chunks before the cut_ending; they are not returned again
     std::vector<content::named_chunk> chunks;  ///< the chunks cut by this call, in order
 };
 
 /// Cuts a file into chunks, and ensures that they are the file's content at one moment. For a closed file, equal stat
-/// results before and after the read prove this. A file that is open for writing, or whose timestamps are too recent to
-/// be trusted, is read twice. Both reads must return the same bytes.
+/// results before and after the read prove this. A file is read twice if it is open for writing, if it has grown during the
+/// read, or if its timestamps are too recent to be trusted. Both reads must return the same bytes.
 template <file_system FileSystem>
 class file_cutter {
 public:
@@ -45,8 +64,11 @@ public:
           cut_(cuts), piece_bytes_(piece_bytes) {}
 
     /// Gives the checksum() of the expected content. The file is then compared by checksum instead of by hash, which is
-    /// much faster for holes.
+    /// much faster.
     void expect_checksum(std::uint64_t checksum) noexcept { expected_sum_ = checksum; }
+    /// Gives the ending of an earlier cut of a shorter file. If this file begins with the same bytes, only the rest is
+    /// cut and hashed. Call before the first next().
+    void resume_from(std::shared_ptr<const cut_ending> ending) noexcept { earlier_ = std::move(ending); }
 
     cut_progress next() {
         cut_progress out;
@@ -57,16 +79,19 @@ public:
         sum_.add_zeros(piece->hole_bytes);
         if (verifying_) return verify(std::move(out));
         if (expected_ && !as_expected_) return compare(*piece, std::move(out));
+        if (earlier_) return resume(std::move(out));
         const auto keep = [&](const content::chunk_ref& ref, byte_view bytes) {
             // Equal chunks in a row, such as the zeros of a hole, share one buffer.
             const bool repeats = !out.chunks.empty() && out.chunks.back().hash == ref.hash;
             out.chunks.push_back({ref.hash, repeats ? out.chunks.back().bytes : shared_bytes::copy_of(bytes)});
+            ++chunks_;
         };
         cut_.feed(piece->bytes, keep);
         cut_.feed_zeros(piece->hole_bytes, keep);
         if (read_ < found_.disk.size || !ended(out)) return out;
-        found_.hash = cut_.finish(keep);
         checksum_ = sum_.finish();
+        if (read_ > piece_bytes_) keep_ending();
+        found_.hash = cut_.finish(keep);
         finish(out);
         return out;
     }
@@ -75,10 +100,10 @@ public:
     finding take_found() { return std::move(found_); }
     /// Whether the file has the hash `expected`. If so, next() returned no chunks.
     bool as_expected() const noexcept { return as_expected_; }
-    /// The sparse_checksum of the file, if it has large holes.
-    std::optional<std::uint64_t> checksum() const noexcept {
-        return found_holes_bytes_ >= large_holes_min ? std::optional(checksum_) : std::nullopt;
-    }
+    /// The sparse_checksum of the file. Precondition: next() returned `done`.
+    std::uint64_t checksum() const noexcept { return checksum_; }
+    /// Null if the file was not cut, or is no larger than a piece. Precondition: next() returned `done`.
+    std::shared_ptr<const cut_ending> take_ending() noexcept { return std::move(ending_); }
     /// The position of the current read, including holes. During the verifying read, the size of the file.
     std::uint64_t bytes_read() const noexcept { return verifying_ ? found_.disk.size : read_; }
 
@@ -127,7 +152,7 @@ private:
 
     /// The next piece. Returns nothing if it cannot be read.
     std::optional<file_piece> read(cut_progress& out) {
-        const std::uint64_t left = found_.disk.size - read_;
+        const std::uint64_t left = (earlier_ ? earlier_->cut.bytes() : found_.disk.size) - read_;
         const auto wanted = std::min<std::uint64_t>(piece_bytes_, left);
         if (const std::uint64_t hole = std::min(hole_bytes(), left); hole != 0 && hole >= wanted) {
             if (!found_.has_writer && !is_unchanged()) {
@@ -136,7 +161,6 @@ private:
             }
             const std::uint64_t skipped = std::min(hole == left ? hole : hole - hole % piece_bytes_, hole_at_once_max);
             read_ += skipped;
-            found_holes_bytes_ += skipped;
             return file_piece{{}, skipped};
         }
         if (buffer_.size() < wanted) buffer_.resize(static_cast<std::size_t>(wanted));
@@ -173,7 +197,7 @@ private:
         return 0;
     }
 
-    void read_again() { read_ = next_data_ = found_holes_bytes_ = 0; }
+    void read_again() { read_ = next_data_ = 0; }
 
     /// Whether a program keeps overwriting the file: during two pieces in a row, the ctime changed but the size did
     /// not. The second read would then differ from the first, so the caller gives up early. One such piece is not
@@ -186,29 +210,61 @@ private:
         return std::exchange(written_over_, over) && over;
     }
 
-    /// Call after reading `found_.disk.size` bytes. Returns whether they are the whole file. If an open file has grown,
+    /// Call after reading `found_.disk.size` bytes. Returns whether they are the whole file. If the file has grown,
     /// updates the size, so that reading continues. Stopping at the old size could give a content that never existed:
     /// the program may have overwritten the start of the file, too.
     bool ended(cut_progress& out) {
+        const std::int64_t now_ns = fs_.clock_ns();
+        const bool is_whole = growths_ == 0 || is_closed_in_place();
         const auto now = fs_.status(*file_);
         if (!now) {
             out.error = now.error();
             return false;
         }
         const bool same = found_.has_writer ? now->size == found_.disk.size : same_state(*now, found_.disk);
-        const bool grew = found_.has_writer && now->size > found_.disk.size;
+        const bool grew = now->size > found_.disk.size && (found_.has_writer || ++growths_ <= growths_max);
         sometimes(probe::open_file_grew_while_read, grew);
         sometimes(probe::large_file_changed_while_read, !grew && !same);
-        if (grew || same) found_.disk = *now;
+        if (grew && !found_.has_writer) started_ns_ = now_ns;
+        if (grew || (same && is_whole)) found_.disk = *now;
         else out.changed = true;
-        return same;
+        return same && is_whole;
+    }
+
+    /// A file that grows although it was closed is opened for each append, or is being saved anew. In both cases it is
+    /// complete whenever no program has it open. It may have been renamed meanwhile.
+    bool is_closed_in_place() {
+        const auto writers = fs_.has_writers(*file_);
+        return !(writers && *writers) && still_there(fs_, root_, found_.path, staged_, found_.disk, found_.volume);
+    }
+
+    /// Compares the start of the file with the earlier one, and continues from its ending if they are equal.
+    cut_progress resume(cut_progress out) {
+        if (read_ < earlier_->cut.bytes()) return out;
+        const auto earlier = std::exchange(earlier_, nullptr);
+        out.resumed = sparse_checksum(sum_).finish() == earlier->checksum;
+        if (out.resumed) {
+            cut_.continue_from(earlier->cut);
+            chunks_ = earlier->chunks;
+        } else {
+            sum_ = {};
+            read_again();
+        }
+        return out;
+    }
+    void keep_ending() {
+        ending_ = std::make_shared<cut_ending>();
+        ending_->cut.continue_from(cut_);
+        ending_->checksum = checksum_;
+        ending_->chunks = chunks_;
     }
 
     /// Ends the first read. Starts a second read if the timestamps could hide a write. That is so if the file is open
-    /// for writing (perhaps through mmap), or was last written within one clock tick of the first read.
+    /// for writing (perhaps through mmap), has grown, or was last written within one clock tick of the first read.
     void finish(cut_progress& out) {
         found_.size = found_.disk.size;
-        if (!found_.has_writer && stamps_reveal_writes(found_.disk, started_ns_, racy_ns)) return done(out);
+        const bool was_at_rest = !found_.has_writer && growths_ == 0;
+        if (was_at_rest && stamps_reveal_writes(found_.disk, started_ns_, racy_ns)) return done(out);
         verifying_ = true;
         read_again();
     }
@@ -253,6 +309,8 @@ private:
     }
 
     static constexpr std::int64_t racy_ns = 50'000'000;
+    /// How often the end of a closed file may move during one read.
+    static constexpr unsigned growths_max = 256;
     /// Limits the time that hashing a hole takes in one call.
     static constexpr std::uint64_t hole_at_once_max = 256 << 20;
 
@@ -264,11 +322,14 @@ private:
     std::string staged_;
     std::optional<content_hash> expected_;
     content::cutter cut_;
+    std::size_t chunks_ = 0;                     ///< number of chunks so far
+    std::shared_ptr<const cut_ending> earlier_;  ///< set while the start of the file is compared with it
+    std::shared_ptr<cut_ending> ending_;
+    unsigned growths_ = 0;  ///< how often the file has grown, although it was closed at the start
     sha256_hasher again_;
     std::optional<std::uint64_t> expected_sum_;
     sparse_checksum sum_;         ///< checksum of the bytes read so far
     std::uint64_t checksum_ = 0;  ///< checksum of the whole file, after the first read
-    std::uint64_t found_holes_bytes_ = 0;
     std::size_t piece_bytes_;
     byte_buffer buffer_;  ///< as large as the largest piece so far
     std::optional<typename FileSystem::file> file_;
@@ -277,119 +338,6 @@ private:
     std::uint64_t next_data_ = 0;  ///< end of the hole at read_, if larger than read_
     bool verifying_ = false;
     bool as_expected_ = false;
-};
-
-/// Whether the file still has the inode of `found`, and has not shrunk. Looks at the name `staged` in staging, or at
-/// `path` if `staged` is empty.
-template <file_system FileSystem>
-bool still_there(FileSystem& fs, const root_location& where, const std::string& path, const std::string& staged,
-                 const file_status& found, const std::string& volume = {}) {
-    auto root = open_root(fs, where);
-    if (!root) return false;
-    const split_path at(path);
-    auto parent = staged.empty() ? fs.open_directory_at(root->root, at.parent) : open_staging(fs, *root, volume);
-    if (!parent) return false;
-    const auto now = fs.status_at(*parent, staged.empty() ? at.name : staged);
-    return now && same_inode(*now, found) && now->size >= found.size;
-}
-
-/// Builds a file in staging. After a restart, recovery deletes the file unless an intent in the journal refers to it.
-template <file_system FileSystem>
-class file_builder {
-public:
-    file_builder(FileSystem& fs, root_location root, std::string name, std::uint64_t size, std::string volume = {})
-        : fs_(fs), root_(std::move(root)), name_(std::move(name)), size_(size), data_bytes_(size),
-          volume_(std::move(volume)) {}
-
-    /// Sets how many bytes of the file are not in holes. Call before the first append(), if the number is known.
-    void expect_data(std::uint64_t bytes) noexcept {
-        data_bytes_ = bytes;
-        has_large_holes_ = size_ - std::min(size_, bytes) >= large_holes_min;
-    }
-
-    const std::string& name() const noexcept { return name_; }
-    std::uint64_t bytes() const noexcept { return written_; }
-    /// Whether the last append() failed in fsync. It is then unknown which data is durable.
-    bool sync_failed() const noexcept { return sync_failed_; }
-
-    /// Appends chunks to the file. Calls fsync after every `sync_bytes`, and if `last` is set. The first call fails
-    /// with no_space unless the whole file fits, so that a file that cannot be completed does not fill the disk.
-    result<> append(const std::vector<shared_bytes>& chunks, bool last) {
-        if (!file_) {
-            auto root = open_root(fs_, root_);
-            if (!root) return root.error();
-            auto staging = open_staging(fs_, *root, volume_, /*make=*/true);
-            if (!staging) return staging.error();
-            (void)fs_.remove_file(*staging, name_);
-            if (const auto room = fs_.available_bytes(*staging); room && *room < data_bytes_)
-                return make_error_code(errc::no_space);
-            auto file = fs_.open_file(*staging, name_, open_mode::create_new, 0600);
-            if (!file) return file.error();
-            file_.emplace(std::move(*file));
-        }
-        for (const auto& chunk : chunks) {
-            if (has_large_holes_ && chunk.view().data() == zeros_.view().data()) {
-                written_ += chunk.size();
-                sum_.add_zeros(chunk.size());
-                continue;
-            }
-            const auto data = write_with_holes(fs_, *file_, written_, chunk.view());
-            if (!data) return data.error();
-            if (has_large_holes_) sum_.add(chunk.view());
-            else whole_.update(chunk.view());
-            if (*data == 0) zeros_ = chunk;
-            written_ += chunk.size();
-            unsynced_ += *data;
-            has_holes_ = has_holes_ || *data < chunk.size();
-        }
-        if (last && has_holes_) LOCKSTEP_TRY(fs_.resize(*file_, written_));
-        if (!last && unsynced_ < sync_bytes) return {};
-        unsynced_ = 0;
-        auto synced = fs_.sync_data(*file_);
-        sync_failed_ = !synced && synced.error() != errc::halted;
-        return synced;
-    }
-
-    /// Closes the file, and returns whether its content has the hash `expected`. For a file with large holes, only the
-    /// size is checked: hashing the zeros would be slow, and each chunk was already verified by its own hash.
-    bool finish(const content_hash& expected) {
-        file_.reset();
-        if (!has_large_holes_) return whole_.finish() == expected;
-        checksum_ = sum_.finish();
-        return written_ == size_;
-    }
-    /// The sparse_checksum of the file, if it has large holes. Precondition: finish() was called.
-    std::optional<std::uint64_t> checksum() const noexcept { return checksum_; }
-
-    void remove() {
-        file_.reset();
-        auto root = open_root(fs_, root_);
-        if (!root) return;
-        if (auto staging = open_staging(fs_, *root, volume_)) (void)fs_.remove_file(*staging, name_);
-    }
-
-private:
-    /// Bytes between two fsyncs. Each fsync also writes the new file size, so frequent ones cost more than the data.
-    static constexpr std::uint64_t sync_bytes = 32 << 20;
-
-    FileSystem& fs_;
-    root_location root_;
-    std::string name_;
-    std::uint64_t size_;
-    std::uint64_t data_bytes_;  ///< bytes that are not in holes
-    std::string volume_;        ///< the volume whose staging directory holds the file
-    std::optional<typename FileSystem::file> file_;
-    sha256_hasher whole_;
-    sparse_checksum sum_;
-    std::optional<std::uint64_t> checksum_;
-    /// The last chunk that was all zeros. Further chunks of a hole share its buffer, so append() recognises them by
-    /// their address.
-    shared_bytes zeros_;
-    bool has_large_holes_ = false;
-    std::uint64_t written_ = 0;
-    bool sync_failed_ = false;
-    std::uint64_t unsynced_ = 0;
-    bool has_holes_ = false;
 };
 
 }  // namespace lockstep::sync

@@ -6,7 +6,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/cutter.hpp>
-#include <lockstep/mirror/large/large_file.hpp>
+#include <lockstep/mirror/large/file_builder.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
 #include <deque>
@@ -29,9 +29,8 @@ struct large_file_builder_options {
 struct large_file_builder_callbacks {
     /// Called when a build ends. If there is no error, take() returns the finished file.
     unique_function<void(entry_id, error_code)> built;
-    /// Passes the checksum of a finished file, if the file has large holes. With this cheap checksum, a later read can
-    /// verify that the file is unchanged without hashing the holes.
-    unique_function<void(const content_hash&, std::optional<std::uint64_t> checksum)> summed;
+    /// Passes the sparse_checksum of a finished file. With it, a later read can confirm the file without hashing it.
+    unique_function<void(const content_hash&, std::uint64_t checksum)> summed;
     /// fsync failed for the file being built for `path`. The state of the disk is unknown, so the node must stop.
     unique_function<void(const std::string& path, error_code)> sync_failed;
     unique_function<void()> progress;
@@ -214,8 +213,9 @@ private:
 
     void was_built(entry_id entry, std::uint64_t number) {
         building& b = *still(entry, number);
-        if (!b.builder->finish(b.what.hash)) return not_built(entry, make_error_code(errc::corrupt));
-        callbacks_.summed(b.what.hash, b.builder->checksum());
+        const auto checksum = b.builder->finish();
+        if (!checksum) return not_built(entry, make_error_code(errc::corrupt));
+        callbacks_.summed(b.what.hash, *checksum);
         end_turn(b);
         b.whole = true;
         callbacks_.built(entry, {});

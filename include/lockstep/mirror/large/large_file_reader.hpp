@@ -1,5 +1,5 @@
 // Reads large files that users wrote. Cuts each file into chunks piece by piece, stores them, and asks other nodes to
-// fetch them. Only then is the edit reported and proposed.
+// fetch them meanwhile. The edit is reported and proposed only once they have all chunks.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -8,6 +8,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/mirror/large/large_file.hpp>
+#include <lockstep/mirror/large/recent_contents.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
 #include <algorithm>
@@ -80,6 +81,7 @@ public:
         r.disk = found.disk;
         r.volume = found.volume;
         r.generation = generation;
+        r.is_open = found.has_writer;
         r.number = ++last_reading_;
         // If the stat result is unchanged, the file is read only because its timestamps were too recent to rule out an
         // edit. So expect the known hash.
@@ -89,8 +91,8 @@ public:
         r.known = std::move(known);
         r.cutter = std::make_shared<sync::file_cutter<FileSystem>>(fs_, root_, std::move(found), staged, expected,
                                                                    options_.cuts, options_.piece_bytes);
-        const auto sum = expected ? checksums_.find(*expected) : checksums_.end();
-        if (sum != checksums_.end()) r.cutter->expect_checksum(sum->second);
+        if (const auto sum = expected ? recent_.checksum_of(*expected) : std::nullopt) r.cutter->expect_checksum(*sum);
+        if (r.known && r.known->size < r.disk.size) expect_append(r);
         ++read_entries_[r.entry];
         waiting_.push_back(k);
         start_waiting();
@@ -98,12 +100,8 @@ public:
     /// Call when there may be room for proposals again.
     void resume() { start_waiting(); }
 
-    /// Stores the checksum of a file with large holes. When an equal file is read later, its holes need not be hashed.
-    void remember_checksum(const content_hash& hash, std::optional<std::uint64_t> checksum) {
-        if (!checksum) return;
-        if (checksums_.size() == checksums_max) checksums_.erase(checksums_.begin());
-        checksums_.insert_or_assign(hash, *checksum);
-    }
+    /// Stores the sparse_checksum of a content. When the file is read again to confirm it, it need not be hashed.
+    void remember_checksum(const content_hash& hash, std::uint64_t checksum) { recent_.add_checksum(hash, checksum); }
 
     /// Call when stored chunks are damaged. Files whose chunks were lost are read again, since no other node may have a
     /// copy yet. Otherwise the nodes that were asked to fetch these chunks would request them forever.
@@ -170,9 +168,11 @@ private:
         std::optional<sync::local_record> known;
         std::shared_ptr<sync::file_cutter<FileSystem>> cutter;
         std::vector<content::chunk_ref> chunks;
+        std::vector<content::chunk_ref> earlier_chunks;  ///< become the first of `chunks` if the file was appended to
         content_hash last_stored;
         std::vector<content_hash> lists;  ///< hashes of the manifest and of the pieces of its chunk list
         std::uint64_t number = 0;
+        bool is_open = false;     ///< a program has the file open for writing
         bool cutting = false;     ///< a job is using the cutter
         bool cut = false;         ///< the whole file is split into chunks
         std::size_t storing = 0;  ///< number of pieces being stored
@@ -181,6 +181,14 @@ private:
         /// Id from exchange_.prepare(); 0 until other nodes are asked to fetch the chunks.
         std::uint64_t transfer_id = 0;
     };
+
+    /// The file has grown. If this node has cut its known version, the cutter may continue from there.
+    void expect_append(reading& r) {
+        auto earlier = recent_.take_cut(r.known->hash);
+        if (!earlier) return;
+        r.cutter->resume_from(std::move(earlier->ending));
+        r.earlier_chunks = std::move(earlier->chunks);
+    }
 
     bool has_slot() const noexcept {
         const std::size_t started = readings_.size() - waiting_.size();
@@ -229,6 +237,7 @@ private:
             ++sending_;
             sending_bytes_ += weight_of(r);
         }
+        if (cut.resumed) r.chunks = std::exchange(r.earlier_chunks, {});
         for (const auto& chunk : cut.chunks)
             r.chunks.push_back({chunk.hash, static_cast<std::uint32_t>(chunk.bytes.size())});
         // Consecutive equal chunks, such as those of a hole, are stored once.
@@ -237,11 +246,24 @@ private:
         });
         if (!cut.chunks.empty()) {
             ++r.storing;
-            store(k, std::move(cut.chunks), [this, k] { was_stored(k); });
+            // The last piece is announced by prepare(). An open file may well change before it is read to its end.
+            auto ahead = r.cut || r.is_open ? std::vector<content::chunk_ref>() : new_among(cut.chunks);
+            store(k, std::move(cut.chunks), [this, k, ahead = std::move(ahead)] {
+                exchange_.send_ahead(ahead);
+                was_stored(k);
+            });
         }
         resume_reading(k);
         start_waiting();
         callbacks_.progress();
+    }
+
+    std::vector<content::chunk_ref> new_among(const std::vector<content::named_chunk>& chunks) {
+        std::vector<content::chunk_ref> refs;
+        for (const auto& chunk : chunks)
+            if (!exchange_.has(chunk.hash))
+                refs.push_back({chunk.hash, static_cast<std::uint32_t>(chunk.bytes.size())});
+        return refs;
     }
 
     void was_stored(const key& k) {
@@ -258,6 +280,8 @@ private:
     void was_read(const key& k) {
         reading& r = readings_.at(k);
         sync::finding found = r.cutter->take_found();
+        recent_.add_checksum(found.hash, r.cutter->checksum());
+        recent_.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
         const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !callbacks_.is_change(found));
         if (seen_before) return finish(k, std::move(found));
         auto built = content::build_manifest(r.chunks, options_.cuts.listed_max);
@@ -326,7 +350,6 @@ private:
 
     void finish(const key& k, sync::finding found) {
         const reading r = std::move(readings_.at(k));
-        if (r.cut) remember_checksum(found.hash, r.cutter->checksum());
         readings_.erase(k);
         if (r.sending) {
             --sending_;
@@ -368,8 +391,7 @@ private:
     std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
     std::uint64_t sending_bytes_ = 0;
     static constexpr duration prepared_checks = std::chrono::seconds(5);
-    static constexpr std::size_t checksums_max = 256;
-    std::map<content_hash, std::uint64_t> checksums_;  ///< checksums of files with large holes, by content hash
+    sync::recent_contents recent_;
     lifetime alive_;
 };
 

@@ -34,12 +34,11 @@ public:
           reader_(rt, fs, exchange, root, options,
                   {std::move(callbacks.is_change), std::move(callbacks.found), std::move(callbacks.scan_again),
                    [this] { progress_(); }, std::move(callbacks.has_room)}),
-          builder_(rt, fs, exchange, std::move(root), {options.piece_bytes, options.at_once, options.cuts, nonce},
-                   {std::move(callbacks.built),
-                    [this](const content_hash& hash, std::optional<std::uint64_t> checksum) {
-                        reader_.remember_checksum(hash, checksum);
-                    },
-                    std::move(callbacks.sync_failed), [this] { progress_(); }}) {}
+          builder_(
+              rt, fs, exchange, std::move(root), {options.piece_bytes, options.at_once, options.cuts, nonce},
+              {std::move(callbacks.built),
+               [this](const content_hash& hash, std::uint64_t checksum) { reader_.remember_checksum(hash, checksum); },
+               std::move(callbacks.sync_failed), [this] { progress_(); }}) {}
     large_files(const large_files&) = delete;
     large_files& operator=(const large_files&) = delete;
 
