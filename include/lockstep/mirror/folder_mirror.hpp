@@ -165,6 +165,14 @@ public:
         }));
     }
 
+    /// Whether saves of some file wait, because it is saved all the time. flush() sends them.
+    bool paces_saves() const { return reader_.paces_saves(); }
+    /// Call while a barrier waits for this disk. An edit whose file was replaced before its fsync keeps the disk behind
+    /// until the next save is decided, so that save must not wait.
+    void disk_awaited() {
+        if (reader_.release_saves([this](entry_id id) { return unconfirmed_.was_missed(id); })) turns_.turn_soon();
+    }
+
     /// The first committed log index whose changes are not all on this disk yet, if any.
     std::optional<log_index> first_behind() const { return writer_.first_behind(); }
     /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.

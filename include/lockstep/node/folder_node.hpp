@@ -148,8 +148,16 @@ public:
     }
     /// Stops asking for a change of members. One that has begun goes on.
     void give_up_change(std::uint64_t number) { member_.changes().give_up(number); }
-    /// Call before stop(), so that the others need not wait for an election timeout if this node leads.
-    void hand_over(unique_function<void()> done) { member_.changes().hand_over(std::move(done)); }
+    /// Call before stop(), so that the others need not wait for an election timeout if this node leads. First sends the
+    /// last save of each file that is saved all the time.
+    void hand_over(unique_function<void()> done) {
+        if (!mirror_running_ || !mirror_->paces_saves()) return member_.changes().hand_over(std::move(done));
+        auto go_on = alive_.guard([this, once = std::make_shared<unique_function<void()>>(std::move(done))] {
+            if (*once) member_.changes().hand_over(std::exchange(*once, {}));
+        });
+        rt_.schedule(rt_.now() + last_saves_max, go_on);
+        mirror_->flush(go_on);
+    }
 
     /// Asks each peer up to which log index its directory is up to date. status() includes the latest answers.
     /// Call it about once a second, since the durations in the status are measured from these calls.
@@ -204,6 +212,8 @@ public:
 private:
     /// A node counts as starting until its directory has the edits that it has missed, but no longer than this.
     static constexpr duration first_writes_max = std::chrono::seconds(2);
+    /// How long hand_over() waits for paced saves to be committed.
+    static constexpr duration last_saves_max = std::chrono::seconds(5);
 
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
@@ -544,6 +554,7 @@ private:
         if (!tree_.is_catching_up()) session_.turn(now);
         tree_.turn(now);
         barriers_.turn();
+        if (mirror_running_ && barriers_.waits_for_this_disk()) mirror_->disk_awaited();
     }
 
     // --- status -----------------------------------------------------------------------------------------------------

@@ -36,9 +36,9 @@ struct node_options {
     std::size_t piece_bytes = 4 << 20;  ///< bytes of a large file that are read or written at a time
     /// Grace period before a missing or moved file counts as removed or moved.
     duration settle = std::chrono::milliseconds(30);
-    /// Pause between reads of a file that is open for writing.
+    /// Pause between reads of a file that is open for writing, or that is saved all the time.
     duration open_file_interval = std::chrono::milliseconds(1000);
-    std::uint64_t open_file_rate = 4 << 20;  ///< bytes a second; limits how often large open files are read
+    std::uint64_t open_file_rate = 4 << 20;  ///< bytes a second; lengthens that pause for large files
     /// When the node replaces a file that a program may still have open, it keeps the old file to catch late writes.
     /// This option limits the total size of the old files. At the limit, unchanged ones are deleted unless the
     /// file system lists them as open. A later write to a deleted file is lost.

@@ -121,6 +121,8 @@ public:
                     .changing_since = found.changing_since},
                    options_.open_file_interval, generation);
     }
+    /// Call for a finding that is not passed to find(). Earlier scans that missed the entry then no longer count.
+    void found_at_its_path(entry_id entry) { missing_.erase(entry); }
     /// Proposes a user's edit of a file that this node has replaced or removed, and that is still in staging. Returns
     /// false if an earlier command for the file is undecided: try again later.
     LOCKSTEP_DECL bool find_displaced(const displaced_item& item, finding found, std::uint64_t generation);

@@ -49,6 +49,7 @@ public:
 
     /// Call when a file was not at its path for the fsync. Returns the time at which that first happened.
     time_point missed(entry_id id, time_point now) { return missed_.try_emplace(id, now).first->second; }
+    bool was_missed(entry_id id) const { return missed_.contains(id); }
     /// Resets the time that missed() returns. Call when the file was fsynced, or no longer needs to be.
     void done(entry_id id) { missed_.erase(id); }
 

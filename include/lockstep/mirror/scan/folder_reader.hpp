@@ -15,6 +15,7 @@
 #include <lockstep/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/mirror/scan/incomplete_moves.hpp>
 #include <lockstep/mirror/scan/open_file_pace.hpp>
+#include <lockstep/mirror/scan/paced_saves.hpp>
 #include <lockstep/mirror/scan/scan_job.hpp>
 #include <lockstep/mirror/scan/scan_queue.hpp>
 #include <lockstep/mirror/scan/scan_records.hpp>
@@ -129,7 +130,8 @@ public:
 
     /// Whether a file in the directory at `path` is being read, or will be scanned because of a change.
     bool has_changes_in(const std::string& path) const {
-        return queue_.has_changes_in(path) || tracker_.waits_to_scan_in(path) || large_.any_read_in(path);
+        return queue_.has_changes_in(path) || tracker_.waits_to_scan_in(path) || large_.any_read_in(path) ||
+               saves_.any_waits_in(path);
     }
 
     /// The move of a directory is proposed after the edits inside it. Returns how long in total the move to `path` may
@@ -137,6 +139,19 @@ public:
     duration wait_for_changes_in(const std::string& path) const {
         if (large_.any_read_in(path)) return waiting_links::large_wait_max;
         return has_changes_in(path) ? waiting_links::wait_max : duration{};
+    }
+
+    /// Whether saves of some file wait for their turn (save_pace.hpp).
+    bool paces_saves() const { return saves_.is_pacing(rt_.now()); }
+    /// Scans the files whose saves wait, if `is_needed(entry)` is true. Returns whether there were any.
+    template <class F>
+    bool release_saves(F is_needed) {
+        const auto paths = saves_.release([&](const std::string& path, const file_status&, const content_hash&) {
+            const auto id = tracker_.local().resolve(path);
+            return id && is_needed(*id);
+        });
+        for (const std::string& path : paths) request_scan({.path = path}, callbacks_.generation());
+        return !paths.empty();
     }
 
     // --- scans ------------------------------------------------------------------------------------------------------
@@ -243,6 +258,9 @@ public:
             return callbacks_.turn();
         }
         open_files_.was_read(found, rt_.now());
+        // A read that a further save has spoilt counts too.
+        if (!found.has_writer && !(known && sync::same_state(known->disk, found.disk)))
+            saves_.sent(found.path, found.disk.size, !known, rt_.now());
         barrier_scans_.add_if_unreadable(found);
         found.entry = known ? known->id : root_entry;
         if (found.what == kind::large) sync::compare_content(found, known ? &*known : nullptr, tracker_.local());
@@ -331,16 +349,23 @@ private:
         for (auto& target : result.rest) request_scan(std::move(target), on_the_way);
         files_read_ += result.files_read;
         bool learned = false;
+        for (const auto& target : targets) saves_.scanned(target.path);
         for (auto& found : result.findings) {
             doubt_removal(found);
+            if (waits_for_its_turn(found, generation)) continue;
             if (found.what == sync::finding::kind::large) {
                 read_large(std::move(found), generation, in_background);
                 continue;
             }
             if (has_to_wait(found, result.findings, generation)) continue;
             learned = has_new_stat_result(found) || learned;
+            const std::uint64_t proposed = tracker_.last_proposed();
             tell_tracker(found, generation);
+            if (tracker_.last_proposed() != proposed && sync::is_save(found, nullptr))
+                saves_.sent(found.path, found.size, found.what == sync::finding::kind::appeared, rt_.now());
         }
+        for (std::string& path : sync::release_copies(saves_, result.findings, tracker_.local()))
+            request_scan({.path = std::move(path)}, generation);
         for (const auto& target : targets)
             if (!told.contains(target.path)) tracker_.found_as_known(target.path);
         for (const auto& found : result.complete) tracker_.found_complete(found);
@@ -418,13 +443,31 @@ private:
         }
     }
 
+    bool is_awaited_by_barrier(std::uint64_t generation) const {
+        const auto hurry = flushes_.hurry();
+        return hurry && generation <= *hurry;
+    }
+
+    /// Returns true, and schedules another scan, if the finding is a save of a file that was sent too often.
+    bool waits_for_its_turn(const sync::finding& found, std::uint64_t generation) {
+        const sync::local_record* const known = tracker_.local().find(found.entry);
+        if (!sync::is_save(found, known) || is_awaited_by_barrier(generation)) return false;
+        if (known && sync::is_overtaken(*known, committed_, tracker_)) return false;
+        const time_point now = rt_.now();
+        const time_point due = saves_.due(found, known, now);
+        if (due <= now) return false;
+        tracker_.found_at_its_path(found.entry);
+        queue_.add_at(due, {.path = found.path, .changing = found.changing, .changing_since = found.changing_since},
+                      generation);
+        return true;
+    }
+
     /// Starts reading a large file, unless it is open and was read recently.
     void read_large(sync::finding found, std::uint64_t generation, bool in_background) {
         tracker_.skip_if_always_changing(found.path, found.changing);
         // Reads of an open file are rate-limited. A waiting barrier lifts the limit, unless the file has changed during
         // too many reads in a row.
-        const auto hurry = flushes_.hurry();
-        const bool hurried = hurry && generation <= *hurry && found.changing <= options_.changing_scans_max;
+        const bool hurried = is_awaited_by_barrier(generation) && found.changing <= options_.changing_scans_max;
         const time_point now = rt_.now();  // one value for both sides of the comparison below
         if (open_files_.due(found, now) > now && !hurried) {
             // A background scan needs no retry: the next scan of the whole directory finds the file again.
@@ -502,6 +545,7 @@ private:
     sync::scan_queue queue_;
     sync::stale_listings listings_;
     sync::open_file_pace open_files_;
+    sync::save_pace saves_{{options_.open_file_interval, options_.open_file_rate, options_.settle}};
     barrier_scans barrier_scans_;
     waiting_links links_;
     incomplete_moves moves_;
