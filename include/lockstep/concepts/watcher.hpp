@@ -26,6 +26,7 @@ struct hint {
     bool removed = false;         ///< kind `name` only: `path` was removed or renamed away; false if unknown
     bool by_file = false;         ///< the hint comes from a file watch, which has now ended: see add_file()
     bool moved_here = false;      ///< kind `name` only: a program renamed something to this path. false if not known
+    bool changed_again = false;   ///< with `moved_here`: the hint also stands for a later change of the path
     friend bool operator==(const hint&, const hint&) = default;
 };
 

@@ -431,6 +431,7 @@ private:
         callbacks.add_displaced = [this](sync::displaced_item item) {
             displaced_.add(std::move(item), step_scans_.oldest_waited_for(), !flushes_.empty());
         };
+        callbacks.renames = [this](std::set<std::string> paths) { reader_.expect_renames(std::move(paths)); };
         callbacks.is_returning = [this](entry_id id) { return displaced_.is_returning(id); };
         callbacks.begun = [this] { turns_.begun(); };
         callbacks.written = [this] {

@@ -215,6 +215,8 @@ private:
         const auto add_hint = [&](hint h) {
             const auto [at, fresh] = positions.try_emplace({h.path, h.what}, hints.size());
             if (fresh) return hints.push_back(std::move(h));
+            // An exchange of two names reports each as both renamed away and renamed to.
+            hints[at->second].changed_again |= hints[at->second].moved_here && !h.removed;
             hints[at->second].open_for_write = h.open_for_write;
             hints[at->second].removed |= h.removed;
             hints[at->second].by_file |= h.by_file;

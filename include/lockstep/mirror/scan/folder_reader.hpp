@@ -66,8 +66,16 @@ public:
 
     void request_scan(sync::scan_target target, std::uint64_t generation) { queue_.add(std::move(target), generation); }
     void scan_after(duration wait, sync::scan_target target, std::uint64_t generation) {
-        queue_.add_at(rt_.now() + wait, std::move(target), generation);
+        time_point when = rt_.now() + wait;
+        // Each written file is read again once its timestamps can be trusted. A scan costs more than a small file, so
+        // these reads wait for a common time.
+        if (wait >= options_.racy && wait < options_.racy + rereads_every && !target.grace_over)
+            when += rereads_every - when.time_since_epoch() % rereads_every;
+        queue_.add_at(when, std::move(target), generation);
     }
+
+    /// Call before a batch of writes, with the paths to which it renames files.
+    void expect_renames(std::set<std::string> paths) { own_renames_ = std::move(paths); }
 
     /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
@@ -86,6 +94,7 @@ public:
                 if (h.open_for_write) target.written = sync::open_file::between_writes;
                 if (h.open_for_write)
                     scan_after(options_.open_file_interval, std::move(target), callbacks_.generation());
+                else if (is_own_rename(h)) scan_after(options_.racy, std::move(target), callbacks_.generation());
                 else queue_.add_changed(std::move(target), callbacks_.generation());
             }
         }
@@ -311,6 +320,15 @@ public:
     }
 
 private:
+    static constexpr duration rereads_every = std::chrono::milliseconds(50);
+
+    /// Whether the hint probably reports only that this node has put a file in place. Such a file is read again after
+    /// `racy` anyway, so its scan can wait until then. A wrong guess delays an edit by that time, but no barrier.
+    bool is_own_rename(const hint& h) {
+        const bool is_expected = h.moved_here && own_renames_.erase(h.path) != 0;
+        return is_expected && !h.changed_again && !h.by_file && h.path != folder::ignore_file_name;
+    }
+
     void begin_unseen_pass() {
         finds_unseen_ = true;
         offload(
@@ -549,6 +567,7 @@ private:
     barrier_scans barrier_scans_;
     waiting_links links_;
     incomplete_moves moves_;
+    std::set<std::string> own_renames_;            ///< paths from expect_renames() whose hints have not come yet
     std::set<entry_id> emptied_;                   ///< entries from hold_removals() that are not held yet
     std::vector<unique_function<void()>> unseen_;  ///< callers that wait for the next pass of find_unseen_changes()
     bool finds_unseen_ = false;

@@ -100,8 +100,8 @@ private:
         // Equal timestamps do not rule out a write through mmap, or within one clock tick. So read an open file twice.
         // If both reads agree, the file held exactly this content between them.
         if (found.has_writer && !reads_again(file, bytes)) return read_outcome::changing;
-        // Another file may have taken the name while this one was read.
-        if (auto again = fs_.status_at(parent, name); !again || !same_inode(*again, *after))
+        // Another file may have taken the name while this one was read. Only the inode matters here.
+        if (auto again = status_at(fs_, parent, name, &*after); !again || !same_inode(*again, *after))
             return read_outcome::changing;
         found.disk = *after;
         found.trusted_in_ns = until_stamps_reveal_writes(*after, now, request_.racy_ns);

@@ -48,6 +48,8 @@ struct folder_writer_callbacks {
     unique_function<void(sync::displaced_item)> add_displaced;
     unique_function<bool(entry_id)> is_returning;  ///< whether a file from staging will become this entry
 
+    /// The batch is about to rename new files to these paths.
+    unique_function<void(std::set<std::string>)> renames;
     unique_function<void()> begun;                   ///< a batch begins: nothing else may work on the disk
     unique_function<void()> written;                 ///< the batch has ended
     unique_function<void(error_code)> root_trouble;  ///< called instead of written() if the root is missing
@@ -298,10 +300,13 @@ private:
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto* top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
+        std::set<std::string> renamed_to;
         for (const auto& action : request.actions) {
             copy->push_back(action);
             copy->back().content = {};
+            if (action.what == sync::disk_action::kind::write) renamed_to.insert(action.path);
         }
+        callbacks_.renames(std::move(renamed_to));
         offload(
             rt_, lane::files,
             [&fs = fs_, journal = journal_, request = std::move(request)]() mutable {
