@@ -2,6 +2,7 @@
 #include <tests/catch.hpp>
 
 #include <lockstep/mirror/large/large_file.hpp>
+#include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <tests/os/temporary_directory.hpp>
 
@@ -168,4 +169,30 @@ TEST_CASE("a large hole is chunked in a few steps, and checking it again produce
     auto slowly = cutter(hash);
     CHECK(cut(slowly).second == 0);
     CHECK(slowly.as_expected());
+}
+
+TEST_CASE("a search for chunks in a local file skips its holes, and files of another size") {
+    world w;
+    constexpr std::uint64_t size = 1 << 30;
+    constexpr std::size_t piece = 1 << 20;
+    auto file = w.open("disk.img", open_mode::create_new);
+    REQUIRE(w.fs.write_at(file, size / 2, as_bytes("text")));
+    REQUIRE(w.fs.resize(file, size));
+    const std::string marker = "a marker\n";
+    REQUIRE(w.fs.make_directory(w.root, sync::control_directory, 0700));
+    auto control = w.fs.open_directory_at(w.root, sync::control_directory).value();
+    REQUIRE(sync::write_small_file(w.fs, control, sync::marker_name, marker));
+
+    const std::uint64_t wanted = size + GENERATE(0u, 1u);
+    sync::local_source<os::posix_file_system> source(w.fs, {w.directory.path(), marker},
+                                                     {{"disk.img", std::nullopt, wanted}}, {}, piece);
+    std::uint64_t bytes = 0;
+    bool has_text = false;
+    for (auto found = source.next(); !found.empty(); found = source.next())
+        for (const auto& chunk : found) {
+            bytes += chunk.bytes.size();
+            has_text = has_text || !is_zero(chunk.bytes.view());
+        }
+    CHECK(bytes <= 8 * piece);
+    CHECK(has_text == (wanted == size));
 }

@@ -11,6 +11,7 @@
 #include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/raft/message.hpp>
 
+#include <chrono>
 #include <memory>
 #include <set>
 #include <string>
@@ -39,13 +40,18 @@ public:
             const auto command = decode_command(e.data);
             if (command && folder::well_formed(*command)) add(*command, committed);
         }
-        if (!source_ && !waiting_.empty()) begin();
+        if (source_ || waiting_.empty()) return;
+        exchange_.pause_fetching(true);
+        pause_ends_at_ = rt_.now() + pause_max;
+        begin();
     }
     void close() { alive_.end(); }
 
 private:
     /// Limits the files that wait to be read, and those that are remembered as read.
     static constexpr std::size_t files_max = 1 << 16;
+    /// The files may have other contents, and later entries wait. So after this time, fetching goes on beside reading.
+    static constexpr duration pause_max = std::chrono::seconds(20);
 
     void add(const folder::command& command, const folder::tree& committed) {
         if (exchange_.is_full() || waiting_.size() == files_max || exchange_.has(sha256(command.content.view())))
@@ -60,13 +66,13 @@ private:
     }
 
     void begin() {
-        exchange_.pause_fetching(true);
         source_ = std::make_shared<sync::local_source<FileSystem>>(fs_, options_.root(), std::exchange(waiting_, {}),
                                                                    options_.cuts, options_.piece_bytes);
         read_on();
     }
 
     void read_on() {
+        if (pause_ends_at_ <= rt_.now()) exchange_.pause_fetching(false);
         offload(
             rt_, lane::reads, [source = source_] { return source->next(); },
             alive_.guard([this](std::vector<content::named_chunk> found) {
@@ -92,6 +98,7 @@ private:
     std::shared_ptr<sync::local_source<FileSystem>> source_;  ///< null unless files are being read
     std::vector<sync::source_file> waiting_;
     std::set<std::pair<std::string, std::uint64_t>> seen_;  ///< paths and sizes; a log may have many versions of a file
+    time_point pause_ends_at_{};
     lifetime alive_;
 };
 

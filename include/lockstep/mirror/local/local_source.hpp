@@ -80,6 +80,7 @@ private:
         const auto keep = [&](const content::chunk_ref& ref, byte_view bytes) {
             out.push_back({ref.hash, shared_bytes::copy_of(bytes)});
         };
+        skip_hole();
         const auto got = fs_.read_at(*file_, read_, buffer_);
         if (got) cut_.feed_unhashed(byte_view(buffer_).first(*got), keep);
         read_ += got ? *got : 0;
@@ -88,6 +89,14 @@ private:
             file_.reset();
         }
         return got ? *got : 0;
+    }
+
+    /// Leaves out all but the last piece of a hole. The few chunks around it may then be cut differently, and are fetched.
+    void skip_hole() {
+        if constexpr (finds_data<FileSystem>) {
+            const auto data = fs_.next_data(*file_, read_);
+            if (data && *data > read_ + buffer_.size()) read_ = *data - buffer_.size();
+        }
     }
 
     FileSystem& fs_;
