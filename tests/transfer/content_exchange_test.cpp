@@ -465,6 +465,26 @@ TEST_CASE("chunks that are sent ahead are fetched without an answer, and only on
     CHECK(w[2].chunks_asked == c.chunks.size() + c.lists.size());
 }
 
+TEST_CASE("chunks that were sent ahead are kept from a collection until their content is here, or for a minute") {
+    exchange_world w(2);
+    const made_content c = make_content(1, 10);
+    const auto kept = [&] {
+        std::vector<content_hash> manifests, chunks;
+        w[2].exchange->begin_collection(manifests, chunks);
+        return chunks.size();
+    };
+    REQUIRE(w[1].put(c.all()));
+    w[1].exchange->send_ahead(c.refs());
+    REQUIRE(w.pass(50s));
+    CHECK(kept() == c.chunks.size());
+    SECTION("the content follows") {
+        w[2].exchange->handle(node_id(1), prepare_query{7, c.manifest});
+        REQUIRE(w.settle());
+    }
+    SECTION("it does not") { REQUIRE(w.pass(11s)); }
+    CHECK(kept() == 0);
+}
+
 TEST_CASE("a paused fetch asks later for only those chunks that the node has not stored meanwhile") {
     exchange_world w(2);
     const made_content c = make_content(1, 10);

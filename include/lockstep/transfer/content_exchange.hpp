@@ -117,7 +117,7 @@ public:
     /// kept.
     void begin_collection(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
         fetcher_.begin_collection(manifests, chunks);
-        preparer_.add_roots(manifests);
+        preparer_.add_roots(manifests, chunks);
     }
 
     // --- other members -----------------------------------------------------------------------------------------------

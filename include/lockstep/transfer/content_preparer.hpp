@@ -7,6 +7,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/content/manifest.hpp>
+#include <lockstep/transfer/chunks_ahead.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -58,8 +59,9 @@ public:
     void handle(node_id from, const prepare_query& q) {
         const auto list = content::decode_manifest(q.manifest.view());
         if (!list) return;
-        if (q.id == prepare_query::ahead) fetch_ahead(from, list->refs);
-        else fetch_for(from, q.manifest, q.id);
+        if (q.id == prepare_query::ahead) return fetch_ahead(from, list->refs);
+        ahead_.asked(from, list->bytes, rt_.now());
+        fetch_for(from, q.manifest, q.id);
     }
     /// Fetches a content that a peer is about to propose. Precondition: the bytes are a well-formed manifest.
     void hint(const shared_bytes& manifest, node_id from) { fetch_for(from, manifest, std::nullopt); }
@@ -75,8 +77,9 @@ public:
     void applied(const shared_bytes& manifest) {
         if (!pins_.empty()) pins_.erase(sha256(manifest.view()));
     }
-    /// Adds the manifests of contents that this node or a peer is about to propose. Garbage collection must keep them.
-    void add_roots(std::vector<content_hash>& manifests) {
+    /// Adds the contents that this node or a peer is about to propose. Garbage collection must keep them.
+    void add_roots(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) {
+        ahead_.add_roots(chunks, rt_.now());
         for (const auto& [ticket, p] : preparations_) manifests.push_back(sha256(p.manifest.view()));
         std::erase_if(pins_, [now = rt_.now()](const auto& pin) { return pin.second <= now; });
         for (const auto& [manifest, until] : pins_) manifests.push_back(manifest);
@@ -89,7 +92,10 @@ public:
 
     /// Call while the disk is full. Stops fetching a content if the proposing peer has not repeated its request lately.
     /// A user may have removed the file to make room.
-    void forget_stale_requests() { forget_peers(fetched_for - stale_after); }
+    void forget_stale_requests() {
+        ahead_.clear();
+        forget_peers(fetched_for - stale_after);
+    }
 
     void turn() {
         const bool needs_peers = !preparations_.empty() && !member_.is_quorum({member_.id()});
@@ -140,14 +146,15 @@ private:
 
     void fetch_for(node_id peer, const shared_bytes& manifest, std::optional<id> question) {
         const auto key = std::pair(peer, sha256(manifest.view()));
-        fetch(key, manifest, question, [this, key] {
+        fetch(key, manifest, question, [this, key, bytes = content::decode_manifest(manifest.view())->bytes] {
             const auto had = for_peers_.extract(key);
+            ahead_.arrived(key.first, bytes);
             if (pins_.size() < pins_max) pins_[key.second] = rt_.now() + pinned_for;
             for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
         });
     }
     void fetch_ahead(node_id peer, const std::vector<content::chunk_ref>& chunks) {
-        if (for_peers_.size() >= fetches_ahead_max) return;
+        if (for_peers_.size() >= fetches_ahead_max || !ahead_.add(peer, chunks, rt_.now())) return;
         const auto key = std::pair(peer, sha256(content::encode_piece(chunks)));
         fetch(key, chunks, std::nullopt, [this, key] { for_peers_.erase(key); });
     }
@@ -211,6 +218,7 @@ private:
     std::map<id, preparation> preparations_;
     std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
+    chunks_ahead ahead_;
     time_point forget_peers_at_ = never;
     time_point ask_again_at_ = never;
 };
