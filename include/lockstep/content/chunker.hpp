@@ -31,6 +31,16 @@ inline constexpr auto gear = make_gear();
 /// Returns a mask of the `count` highest bits. In a Gear hash, those bits depend on the most input bytes.
 constexpr std::uint64_t highest_bits(int count) noexcept { return ~std::uint64_t{0} << (64 - count); }
 
+/// Adds bytes to the hash until its masked bits are zero. Returns how many bytes that took, or 0 if it never happened.
+inline std::size_t roll(std::uint64_t& hash, byte_view bytes, std::uint64_t mask) noexcept {
+#pragma GCC unroll 8  // twice as fast; clang knows this pragma too
+    for (std::size_t at = 0; at < bytes.size(); ++at) {
+        hash = (hash << 1) + gear[std::to_integer<std::uint8_t>(bytes[at])];
+        if ((hash & mask) == 0) return at + 1;
+    }
+    return 0;
+}
+
 }  // namespace detail
 
 /// Returns the size of the first chunk in `bytes`: from sizes.min to sizes.max, or less at the end of the content.
@@ -45,17 +55,12 @@ inline std::size_t next_cut(byte_view bytes, const chunking& sizes = {}) noexcep
     const std::uint64_t mask_above = detail::highest_bits(bits - 2);
     const std::size_t end = std::min<std::size_t>(bytes.size(), sizes.max);
     const std::size_t middle = std::min<std::size_t>(end, sizes.average);
-    std::size_t at = std::min<std::size_t>(end, sizes.min);
+    const std::size_t first = std::min<std::size_t>(end, sizes.min);
     std::uint64_t hash = 0;
-    const auto roll = [&] { hash = (hash << 1) + detail::gear[std::to_integer<std::uint8_t>(bytes[at++])]; };
-    while (at < middle) {
-        roll();
-        if ((hash & mask_below) == 0) return at;
-    }
-    while (at < end) {
-        roll();
-        if ((hash & mask_above) == 0) return at;
-    }
+    if (const std::size_t cut = detail::roll(hash, bytes.subspan(first, middle - first), mask_below))
+        return first + cut;
+    if (const std::size_t cut = detail::roll(hash, bytes.subspan(middle, end - middle), mask_above))
+        return middle + cut;
     return end;
 }
 

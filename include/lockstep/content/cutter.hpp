@@ -49,10 +49,19 @@ public:
     template <class Sink>
     void feed_unhashed(byte_view piece, Sink&& sink) {
         bytes_ += piece.size();
-        held_.insert(held_.end(), piece.begin(), piece.end());
+        // Only the chunks that begin in the held bytes need a copy of the piece's start.
+        const std::size_t before = held_.size();
+        const byte_view start = piece.first(std::min<std::size_t>(piece.size(), sizes_.max));
+        held_.insert(held_.end(), start.begin(), start.end());
         std::size_t from = 0;
-        while (held_.size() - from >= sizes_.max) from += emit(from, sink);
-        held_.erase(held_.begin(), held_.begin() + static_cast<std::ptrdiff_t>(from));
+        while (from < before && held_.size() - from >= sizes_.max) from += emit(byte_view(held_).subspan(from), sink);
+        if (from < before) {  // the piece is short, and held as a whole
+            held_.erase(held_.begin(), held_.begin() + static_cast<std::ptrdiff_t>(from));
+            return;
+        }
+        byte_view rest = piece.subspan(from - before);
+        while (rest.size() >= sizes_.max) rest = rest.subspan(emit(rest, sink));
+        held_.assign(rest.begin(), rest.end());
     }
 
     /// Equivalent to feed() with `count` zero bytes, but faster: most of the zeros are only added to the
@@ -78,7 +87,7 @@ public:
     /// content can start.
     template <class Sink>
     content_hash finish(Sink&& sink) {
-        for (std::size_t from = 0; from < held_.size();) from += emit(from, sink);
+        for (byte_view rest = held_; !rest.empty();) rest = rest.subspan(emit(rest, sink));
         held_ = byte_buffer();  // a finished cutter holds no memory
         zero_bytes_ = byte_buffer();
         bytes_ = 0;
@@ -100,8 +109,7 @@ public:
 
 private:
     template <class Sink>
-    std::size_t emit(std::size_t from, Sink& sink) {
-        const byte_view rest = byte_view(held_).subspan(from);
+    std::size_t emit(byte_view rest, Sink& sink) {
         if (rest.size() >= sizes_.max && is_zero(rest.first(sizes_.max))) return emit_zeros(rest, sink);
         const byte_view chunk = rest.first(next_cut(rest, sizes_));
         sink(chunk_ref{sha256(chunk), static_cast<std::uint32_t>(chunk.size())}, chunk);

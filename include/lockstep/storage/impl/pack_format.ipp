@@ -84,7 +84,7 @@ LOCKSTEP_DECL void append_record(byte_buffer& to, std::uint64_t offset, std::uin
                                  const content_hash& hash, byte_view data) {
     LOCKSTEP_ASSERT(!data.empty() && data.size() <= chunk_bytes_max);
     const std::size_t at = to.size();
-    to.resize(at + static_cast<std::size_t>(record_size(data.size())));
+    to.resize(at + record_header_size);
     std::byte* head = to.data() + at;
     store_le(head + 8, record_magic);
     store_le(head + 12, static_cast<std::uint32_t>(data.size()));
@@ -92,7 +92,8 @@ LOCKSTEP_DECL void append_record(byte_buffer& to, std::uint64_t offset, std::uin
     store_le(head + 48, checksum(data, seed + offset));
     store_le(head + 56, durable);
     store_le(head, checksum(byte_view(to).subspan(at + 8, record_header_size - 8), seed + offset));
-    std::copy(data.begin(), data.end(), to.begin() + static_cast<std::ptrdiff_t>(at + record_header_size));
+    to.insert(to.end(), data.begin(), data.end());
+    to.resize(at + static_cast<std::size_t>(record_size(data.size())));
 }
 
 LOCKSTEP_DECL std::optional<record_header> read_record_header(byte_view bytes, std::uint64_t offset,
