@@ -49,11 +49,23 @@ void save_address_space() {
 #endif
 }
 
+/// Chunks travel in buffers of a megabyte. By default, glibc returns these to the kernel so eagerly that page faults
+/// take a tenth of the processor time of a transfer.
+void reuse_large_buffers() {
+#if defined(M_MMAP_THRESHOLD) && defined(M_TRIM_THRESHOLD)
+    constexpr int buffer_bytes_max = 8 << 20;  // a larger one gets a mapping of its own
+    constexpr int spare_bytes_max = 16 << 20;  // of each arena
+    ::mallopt(M_MMAP_THRESHOLD, buffer_bytes_max);
+    ::mallopt(M_TRIM_THRESHOLD, spare_bytes_max);
+#endif
+}
+
 }  // namespace
 
 void use_process_limits(lockstep::node_options& node) {
     default_terminate = std::set_terminate(explain_termination);
     save_address_space();
+    reuse_large_buffers();
     rlimit files{};
     // The default soft limit protects programs that use select(), which fails beyond 1024 files. We can raise it.
     if (::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
