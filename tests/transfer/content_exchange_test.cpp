@@ -159,6 +159,25 @@ TEST_CASE("a read detects a damaged chunk and does not return it, and the chunk 
     CHECK(right == c.chunks.size());
 }
 
+TEST_CASE("a job that streams chunks has every damaged one forgotten") {
+    exchange_world w(3);
+    const made_content c = make_content(1, 10);
+    REQUIRE(w[1].put(c.all()));
+    damage_packs(w[1]);
+    std::vector<content_hash> names;
+    for (const auto& chunk : c.chunks) names.push_back(chunk.hash);
+    std::size_t unread = 0;
+    const auto count_unread = [&](auto next) {
+        std::size_t count = 0;
+        for (std::size_t i = 0; i < names.size(); ++i) count += !next();
+        return count;
+    };
+    w[1].exchange->stream_chunks(lane::large, names, count_unread, [&](std::size_t count) { unread = count; });
+    REQUIRE(w.settle());
+    REQUIRE(unread > 1);
+    CHECK(w[1].store->status().damaged == unread);
+}
+
 TEST_CASE("a peer whose chunk is damaged answers that it lacks the chunk") {
     exchange_world w(3);
     const made_content c = make_content(1, 10);

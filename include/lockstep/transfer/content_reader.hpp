@@ -51,26 +51,24 @@ public:
     }
 
     /// Runs `job(next)` on a lane, and passes its result to `done`. Each `next()` reads one more of the chunks, and
-    /// returns a result<shared_bytes>. The job must end at the first error.
+    /// returns a result<shared_bytes>.
     template <class Job, class Done>
     void stream(lane on, const std::vector<content_hash>& hashes, Job job, Done done) {
         auto where = store_.locate(hashes);
         auto read_all = [&fs = fs_, where, run = std::move(job)]() mutable {
             typename Store::reader from(fs, where);
             std::size_t count = 0;
-            std::optional<std::size_t> damaged;
+            std::vector<std::size_t> damaged;
             auto made = run([&] {
                 auto bytes = from.read(count++);
-                if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error) damaged = count - 1;
+                if (bytes.error() == errc::corrupt || bytes.error() == errc::io_error) damaged.push_back(count - 1);
                 return bytes;
             });
-            return std::pair(std::move(made), damaged);
+            return std::pair(std::move(made), std::move(damaged));
         };
         offload(rt_, on, std::move(read_all), alive_.guard([this, where, then = std::move(done)](auto out) mutable {
-            if (out.second) {
-                store_.forget(where, *out.second);
-                damaged_();
-            }
+            for (const std::size_t i : out.second) store_.forget(where, i);
+            if (!out.second.empty()) damaged_();
             then(std::move(out.first));
         }));
     }
