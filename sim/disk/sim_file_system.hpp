@@ -208,6 +208,16 @@ public:
             return written;
         });
     }
+    /// The clone takes space of its own, and is as durable as a write.
+    result<> clone(const file& from, file& to) {
+        return call(fs_call::write, {}, [&]() -> result<> {
+            const inode_ptr original = disk_.inode_of(from.fd_);
+            if (original->pool != disk_.inode_of(to.fd_)->pool) return make_error_code(errc::cross_device);
+            byte_buffer content(original->content.size());
+            LOCKSTEP_TRY(disk_.read_at(from.fd_, 0, content));
+            return disk_.write_at(to.fd_, 0, content);
+        });
+    }
     result<> resize(file& f, std::uint64_t size) {
         return call(fs_call::resize, {}, [&] { return disk_.resize(f.fd_, size); });
     }
@@ -282,6 +292,6 @@ private:
     disk_damage* damage_;
 };
 
-static_assert(file_system<sim_file_system>);
+static_assert(file_system<sim_file_system> && clones_files<sim_file_system>);
 
 }  // namespace lockstep::sim

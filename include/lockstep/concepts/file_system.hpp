@@ -209,6 +209,13 @@ concept finds_data = requires(F& fs, const typename F::file& file, std::uint64_t
     { fs.next_data(file, at) } -> std::same_as<result<std::uint64_t>>;
 };
 
+/// Optional: a `file_system` may give an empty file the content of another without copying the data (a reflink). Later
+/// writes to either file do not change the other. After an error, `to` may hold a part of the content.
+template <class F>
+concept clones_files = requires(F& fs, typename F::file& from, typename F::file& to) {
+    { fs.clone(from, to) } -> std::same_as<result<>>;
+};
+
 /// A file that a program has open, by the numbers of its file_status.
 struct open_inode {
     static constexpr std::uint64_t any_device = ~std::uint64_t{0};  ///< the device is not known

@@ -108,6 +108,8 @@ public:
     LOCKSTEP_DECL result<std::size_t> read_at(const file& f, std::uint64_t at, std::span<std::byte> out);
     LOCKSTEP_DECL result<std::uint64_t> next_data(const file& f, std::uint64_t at);
     LOCKSTEP_DECL result<> write_at(file& f, std::uint64_t at, byte_view in);
+    /// Fails with `unsupported` on file systems without reflinks, such as ext4 and tmpfs.
+    LOCKSTEP_DECL result<> clone(const file& from, file& to);
     LOCKSTEP_DECL result<> resize(file& f, std::uint64_t size);
     LOCKSTEP_DECL result<> sync_data(file& f);
     LOCKSTEP_DECL result<> sync_file(file& f);
@@ -128,7 +130,8 @@ private:
     std::atomic<bool> use_openat2_;
 };
 
-static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_system> && finds_data<posix_file_system>);
+static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_system> && finds_data<posix_file_system> &&
+              clones_files<posix_file_system>);
 
 }  // namespace lockstep::os
 

@@ -140,6 +140,9 @@ public:
         if (fails && torn_ != 0) (void)base_.write_at(f, at, in.first(std::min(torn_, in.size())));
         return call([&] { return write_error_ ? result<>(write_error_) : base_.write_at(f, at, in); });
     }
+    result<> clone(file& from, file& to) requires clones_files<Base> {
+        return call([&] { return write_error_ ? result<>(write_error_) : base_.clone(from, to); });
+    }
     result<> resize(file& f, std::uint64_t size) {
         return call([&] { return write_error_ ? result<>(write_error_) : base_.resize(f, size); });
     }

@@ -35,6 +35,7 @@ public:
         run("reading and writing", [this] { read_and_write(); });
         run("open modes", [this] { opening(); });
         run("resizing", [this] { resizing(); });
+        run("clone()", [this] { cloning(); });
         run("a removed file stays usable while it is open", [this] { unlinked(); });
         run("permission bits", [this] { modes(); });
         run("timestamps", [this] { times(); });
@@ -106,6 +107,22 @@ private:
         expect(content(*f) == "ab", "wrong content after shrinking");
         works(fs().resize(*f, 4), "growing");
         expect(content(*f) == std::string("ab\0\0", 4), "growing did not add zeros");
+    }
+
+    void cloning() {
+        if constexpr (clones_files<std::remove_reference_t<decltype(fs())>>) {
+            make(root(), "f", "abcdef");
+            auto from = fs().open_file(root(), "f", open_mode::read, 0);
+            auto writer = fs().open_file(root(), "f", open_mode::read_write, 0);
+            auto to = fs().open_file(root(), "g", open_mode::create_new, 0600);
+            if (!works(from, "open") || !works(writer, "open to write") || !works(to, "create_new")) return;
+            const auto cloned = fs().clone(*from, *to);
+            if (!cloned) return fails(cloned, errc::unsupported, "clone");
+            expect(content(*to) == "abcdef", "the clone has another content");
+            works(fs().write_at(*writer, 0, as_bytes("X")), "writing to the original");
+            works(fs().write_at(*to, 5, as_bytes("Y")), "writing to the clone");
+            expect(content(*from) == "Xbcdef" && content(*to) == "abcdeY", "a write changed both files");
+        }
     }
 
     void unlinked() {

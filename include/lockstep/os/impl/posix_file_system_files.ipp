@@ -140,6 +140,14 @@ LOCKSTEP_DECL result<> posix_file_system::write_at(file& f, std::uint64_t at, by
     return {};
 }
 
+LOCKSTEP_DECL result<> posix_file_system::clone(const file& from, file& to) {
+    if (!to.writable_) return make_error_code(errc::permission_denied);
+    constexpr auto request = _IOW(0x94, 9, int);  // FICLONE; linux/fs.h conflicts with sys/mount.h
+    const auto share = [&] { return ::ioctl(to.native_handle(), request, from.native_handle()); };
+    if (detail::retry_interrupted(share) == 0) return {};
+    return errno == ENOTTY || errno == EINVAL ? make_error_code(errc::unsupported) : file_error(errno);
+}
+
 LOCKSTEP_DECL result<> posix_file_system::resize(file& f, std::uint64_t size) {
     if (size > detail::offset_max) return make_error_code(errc::invalid_argument);
     if (!f.writable_) return make_error_code(errc::permission_denied);
