@@ -3,6 +3,7 @@
 
 #include <lockstep/mirror/large/file_builder.hpp>
 #include <lockstep/mirror/large/large_file.hpp>
+#include <lockstep/mirror/large/large_file_reader.hpp>
 
 using namespace lockstep;
 using namespace sync_test;
@@ -38,12 +39,43 @@ struct large_world : disk_world {
         }
         return last;
     }
+    /// Builds `wanted` as the next version of the file, and returns the number of writes. Cloning counts as one.
+    int rebuild(
+        const std::string& wanted, const std::function<void()>& before_call = [] {}) {
+        int writes = 0;
+        box().set_before_call([&](sim::fs_call call) {
+            writes += sim::is_write(call);
+            before_call();
+        });
+        sync::file_builder<files> builder(fs(), root(), "large-1", wanted.size());
+        builder.start_from("f");
+        std::vector<shared_bytes> parts;
+        for (std::size_t at = 0; at < wanted.size(); at += 50'000)
+            parts.push_back(shared_bytes::copy_of(std::string_view(wanted).substr(at, 50'000)));
+        REQUIRE(builder.append(parts, true));
+        box().set_before_call({});
+        sync::sparse_checksum sum;
+        sum.add(as_bytes(wanted));
+        CHECK(builder.finish() == sum.finish());
+        CHECK((staging().at("large-1") == wanted));
+        return writes;
+    }
     content_hash hash() const { return sha256(as_bytes(content)); }
 
     std::string content;
     int pieces = 0;
     std::size_t cut_bytes = 0;
     std::vector<content_hash> chunks;
+};
+
+/// Stores and sends nothing.
+struct no_exchange {
+    bool has(const content_hash&) { return true; }
+    void store(std::vector<content::named_chunk>, task done, unique_function<bool()>) { rt.post(std::move(done)); }
+    void send_ahead(std::span<const content::chunk_ref>) {}
+    std::uint64_t prepare(const shared_bytes&, task) { return 1; }
+    void stop_preparing(std::uint64_t) {}
+    sim::sim_runtime& rt;
 };
 
 }  // namespace
@@ -118,6 +150,33 @@ TEST_CASE("a file with untrusted timestamps is read twice, to detect a write in 
             CHECK_FALSE(found.stamps_trusted);
         }
     }
+}
+
+TEST_CASE("a very large file that was just written is read once, when its timestamps can be trusted") {
+    const int pieces = GENERATE(31, 32);
+    large_world w(static_cast<std::size_t>(pieces) << 10);
+    no_exchange exchange{w.box().system()->runtime};
+    std::optional<bool> trusted;
+    large_file_reader_callbacks callbacks;
+    callbacks.is_change = [](const sync::finding&) { return false; };
+    callbacks.found = [&](const sync::finding& found, auto&&...) { trusted = found.stamps_trusted; };
+    callbacks.progress = [] {};
+    callbacks.has_room = [] { return true; };
+    large_files_options options;
+    options.piece_bytes = 1 << 10;
+    large_file_reader reader(exchange.rt, w.fs(), exchange, w.root(), options, std::move(callbacks));
+
+    w.write("f", w.content);
+    sync::finding found;
+    found.path = "f";
+    found.disk = w.status("f");
+    int reads = 0;
+    w.box().set_before_call([&](sim::fs_call call) { reads += call == sim::fs_call::read; });
+    reader.read(std::move(found), 1, {});
+    w.wait(10s);
+    w.box().set_before_call({});
+    CHECK(trusted == (pieces == 32));
+    CHECK(reads / pieces == (pieces == 32 ? 1 : 2));
 }
 
 TEST_CASE("a file that is open for writing is read twice") {
@@ -216,6 +275,60 @@ TEST_CASE("a built file has the checksum that a read of it finds, and must have 
         REQUIRE(builder.append({shared_bytes::copy_of(w.content)}, true));
         CHECK(builder.finish() == (missing == 0 ? std::optional(cutter.checksum()) : std::nullopt));
     }
+}
+
+TEST_CASE("a new version is a clone of the old file, and only the blocks that differ are written") {
+    large_world w;
+    std::string wanted = w.content;
+    CHECK(w.rebuild(wanted + "more") == 2);
+    CHECK(w.rebuild(wanted.substr(0, 700'000)) == 1);
+    ++wanted[300'000];
+    CHECK(w.rebuild(wanted) == 2);
+    CHECK((w.picture().at("f") == "file 0644 " + w.content));
+}
+
+TEST_CASE("zeros in a new version replace the bytes of the old file") {
+    const auto zeros = GENERATE(std::size_t{20'000}, std::size_t{200'000});
+    const auto at = GENERATE(std::size_t{0}, std::size_t{310'000}, std::size_t{1'040'000});
+    large_world w;
+    w.rebuild(std::string(w.content).replace(at, zeros, zeros, '\0'));
+}
+
+TEST_CASE("a new version is right whenever a user edits, truncates or removes the old file") {
+    const int edit = GENERATE(0, 1, 2);
+    for (int call = 1, calls = 1; call <= calls; ++call) {
+        large_world w;
+        calls = 0;
+        w.rebuild(w.content + "more", [&] {
+            if (++calls != call) return;
+            if (edit == 2) w.remove("f");
+            else w.write("f", std::string(edit == 0 ? w.content.size() : 1000, 'u'));
+        });
+    }
+}
+
+TEST_CASE("a new version is right if the old file or its clone is damaged") {
+    large_world w;
+    const auto staged = [&] { return w.disk().find("/r/.lockstep/staging/large-1"); };
+    std::function<void()> damage = [] {};
+    SECTION("other bytes") { w.disk().find("/r/f")->alter(300'000, as_bytes("rotten")); }
+    SECTION("an unreadable sector") { w.disk().find("/r/f")->unreadable.insert(600); }
+    SECTION("an unreadable sector in the clone") {
+        damage = [&] {
+            if (staged() && staged()->content.size() == w.content.size()) staged()->unreadable.insert(600);
+        };
+    }
+    CHECK(w.rebuild(w.content + "more", damage) > 2);
+}
+
+TEST_CASE("a clone is given up if a long range of it differs") {
+    large_world w(12 << 20);
+    bool was_cut_off = false;
+    w.rebuild("inserted" + w.content, [&] {
+        const auto staged = w.disk().find("/r/.lockstep/staging/large-1");
+        was_cut_off = was_cut_off || (staged && staged->content.size() == 8 << 20);
+    });
+    CHECK(was_cut_off);
 }
 
 TEST_CASE("reading an open file stops early if the file keeps being overwritten") {

@@ -2,11 +2,13 @@
 // calls for the same file must not overlap.
 #pragma once
 
+#include <lockstep/base/probe.hpp>
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/sparse.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,44 +24,35 @@ public:
         : fs_(fs), root_(std::move(root)), name_(std::move(name)), size_(size), data_bytes_(size),
           volume_(std::move(volume)) {}
 
-    /// Sets how many bytes of the file are not in holes. Call before the first append(), if the number is known.
+    /// Sets how many bytes of the file are not in holes. Call before the first add(), if the number is known.
     void expect_data(std::uint64_t bytes) noexcept { data_bytes_ = bytes; }
+    /// Lets the file start as a clone of the file at `path`, if the file system can do that. Blocks that are equal in
+    /// both are then not written. Call before the first add().
+    void start_from(std::string path) { old_path_ = std::move(path); }
 
     const std::string& name() const noexcept { return name_; }
     std::uint64_t bytes() const noexcept { return written_; }
-    /// Whether the last append() failed in fsync. It is then unknown which data is durable.
+    /// Whether the last end_piece() failed in fsync. It is then unknown which data is durable.
     bool sync_failed() const noexcept { return sync_failed_; }
 
-    /// Appends chunks to the file. Calls fsync after every `sync_bytes`, and if `last` is set. The first call fails
-    /// with no_space unless the whole file fits, so that a file that cannot be completed does not fill the disk.
+    /// Appends a whole piece: add() for each chunk, and end_piece().
     result<> append(const std::vector<shared_bytes>& chunks, bool last) {
-        if (!file_) {
-            auto root = open_root(fs_, root_);
-            if (!root) return root.error();
-            auto staging = open_staging(fs_, *root, volume_, /*make=*/true);
-            if (!staging) return staging.error();
-            (void)fs_.remove_file(*staging, name_);
-            if (const auto room = fs_.available_bytes(*staging); room && *room < data_bytes_)
-                return make_error_code(errc::no_space);
-            auto file = fs_.open_file(*staging, name_, open_mode::create_new, 0600);
-            if (!file) return file.error();
-            file_.emplace(std::move(*file));
-        }
-        for (const auto& chunk : chunks) {
-            if (chunk.data() == zeros_.data()) {
-                written_ += chunk.size();
-                sum_.add_zeros(chunk.size());
-                continue;
-            }
-            const auto data = write_with_holes(fs_, *file_, written_, chunk.view());
-            if (!data) return data.error();
-            sum_.add(chunk.view());
-            if (*data == 0) zeros_ = chunk;
-            written_ += chunk.size();
-            unsynced_ += *data;
-            has_holes_ = has_holes_ || *data < chunk.size();
-        }
-        if (last && has_holes_) LOCKSTEP_TRY(fs_.resize(*file_, written_));
+        for (const auto& chunk : chunks) LOCKSTEP_TRY(add(chunk));
+        return end_piece(last);
+    }
+
+    /// Appends a chunk. The first call fails with no_space unless the whole file fits, so that a file that cannot be
+    /// completed does not fill the disk.
+    result<> add(const shared_bytes& chunk) {
+        if (!file_) LOCKSTEP_TRY(create());
+        return is_hole(chunk) ? add_hole(chunk) : add_data(chunk.view());
+    }
+
+    /// Writes all that was added. Calls fsync after every `sync_bytes`, and if `last` is set.
+    result<> end_piece(bool last) {
+        if (!file_) LOCKSTEP_TRY(create());
+        LOCKSTEP_TRY(write_block());
+        if (last && (has_holes_ || cloned_ > written_)) LOCKSTEP_TRY(fs_.resize(*file_, written_));
         if (!last && unsynced_ < sync_bytes) return {};
         unsynced_ = 0;
         auto synced = fs_.sync_data(*file_);
@@ -71,6 +64,8 @@ public:
     /// whole: each chunk was verified by its own hash when it arrived, and by a checksum when it was read.
     std::optional<std::uint64_t> finish() {
         file_.reset();
+        block_ = byte_buffer();  // many finished files may wait for the writer
+        cloned_block_ = byte_buffer();
         return written_ == size_ ? std::optional(sum_.finish()) : std::nullopt;
     }
 
@@ -84,6 +79,107 @@ public:
 private:
     /// Bytes between two fsyncs. Each fsync also writes the new file size, so frequent ones cost more than the data.
     static constexpr std::uint64_t sync_bytes = 32 << 20;
+    /// Chunks are written in aligned blocks of this size. That takes ext4 half the time of a write for each chunk.
+    static constexpr std::size_t block_bytes = 256 << 10;
+    /// The rest of a clone is given up after this many bytes in a row were different, as they are after an insertion.
+    static constexpr std::uint64_t differing_bytes_max = 8 << 20;
+
+    result<> create() {
+        auto root = open_root(fs_, root_);
+        if (!root) return root.error();
+        auto staging = open_staging(fs_, *root, volume_, /*make=*/true);
+        if (!staging) return staging.error();
+        (void)fs_.remove_file(*staging, name_);
+        if (const auto room = fs_.available_bytes(*staging); room && *room < data_bytes_)
+            return make_error_code(errc::no_space);
+        auto file = fs_.open_file(*staging, name_, open_mode::create_new, 0600);
+        if (!file) return file.error();
+        file_.emplace(std::move(*file));
+        return old_path_.empty() ? result<>() : clone_old(root->root);
+    }
+
+    /// Users can edit the old file at any time, so nothing is assumed about the clone: see write_over_clone().
+    result<> clone_old(typename FileSystem::directory& root) {
+        if constexpr (clones_files<FileSystem>) {
+            const split_path at(old_path_);
+            auto parent = fs_.open_directory_at(root, at.parent);
+            if (!parent) return {};
+            const auto found = fs_.status_at(*parent, at.name);
+            if (!found || found->type != file_type::regular) return {};
+            auto old = fs_.open_file(*parent, at.name, open_mode::read, 0);
+            if (!old) return {};
+            (void)fs_.clone(*old, *file_);  // the size shows how much was cloned, also after an error
+            const auto clone = fs_.status(*file_);
+            if (!clone) return clone.error();
+            cloned_ = clone->size;
+        }
+        return {};
+    }
+
+    /// Cuts off the clone at the current position. Only then does the rest of the file read as zeros.
+    result<> end_clone() {
+        if (cloned_ <= written_) return {};
+        cloned_ = 0;
+        return fs_.resize(*file_, written_);
+    }
+
+    bool is_hole(const shared_bytes& chunk) const {
+        return chunk.size() >= hole_bytes_min && (chunk.data() == zeros_.data() || is_zero(chunk.view()));
+    }
+
+    result<> add_hole(const shared_bytes& chunk) {
+        LOCKSTEP_TRY(write_block());
+        LOCKSTEP_TRY(end_clone());
+        zeros_ = chunk;
+        sum_.add_zeros(chunk.size());
+        written_ += chunk.size();
+        has_holes_ = true;
+        return {};
+    }
+
+    result<> add_data(byte_view bytes) {
+        while (!bytes.empty()) {
+            const auto room = static_cast<std::size_t>(block_bytes - written_ % block_bytes) - block_.size();
+            const byte_view part = bytes.first(std::min(room, bytes.size()));
+            block_.insert(block_.end(), part.begin(), part.end());
+            bytes = bytes.subspan(part.size());
+            if (part.size() == room) LOCKSTEP_TRY(write_block());
+        }
+        return {};
+    }
+
+    result<> write_block() {
+        if (block_.empty()) return {};
+        LOCKSTEP_TRY(written_ < cloned_ ? write_over_clone() : write_at_end());
+        sum_.add(block_);
+        written_ += block_.size();
+        block_.clear();
+        return {};
+    }
+
+    /// Reads the block back from the clone, which no user can change, and writes it only if it differs.
+    result<> write_over_clone() {
+        cloned_block_.resize(block_.size());
+        const auto got = fs_.read_at(*file_, written_, std::span<std::byte>(cloned_block_));
+        if (!got || differing_ >= differing_bytes_max) {
+            LOCKSTEP_TRY(end_clone());
+            return write_at_end();
+        }
+        const bool is_equal = equal(byte_view(cloned_block_).first(*got), block_);
+        sometimes(probe::block_of_old_version_reused, is_equal);
+        differing_ = is_equal ? 0 : differing_ + block_.size();
+        if (is_equal) return {};
+        unsynced_ += block_.size();
+        return fs_.write_at(*file_, written_, block_);
+    }
+
+    result<> write_at_end() {
+        const auto data = write_with_holes(fs_, *file_, written_, block_);
+        if (!data) return data.error();
+        unsynced_ += *data;
+        has_holes_ = has_holes_ || *data < block_.size();
+        return {};
+    }
 
     FileSystem& fs_;
     root_location root_;
@@ -93,10 +189,15 @@ private:
     std::string volume_;        ///< the volume whose staging directory holds the file
     std::optional<typename FileSystem::file> file_;
     sparse_checksum sum_;
-    /// The last chunk that was all zeros. Further chunks of a hole share its buffer, so append() recognises them by
+    /// The last chunk that was all zeros. Further chunks of a hole share its buffer, so is_hole() recognises them by
     /// their address.
     shared_bytes zeros_;
     std::uint64_t written_ = 0;
+    byte_buffer block_;  ///< the bytes from written_ on that are not in the file yet
+    std::string old_path_;
+    std::uint64_t cloned_ = 0;     ///< from written_ up to here, the file holds unchecked bytes of the old one
+    std::uint64_t differing_ = 0;  ///< how many bytes before written_ were different in the clone, in a row
+    byte_buffer cloned_block_;
     bool sync_failed_ = false;
     std::uint64_t unsynced_ = 0;
     bool has_holes_ = false;

@@ -33,6 +33,9 @@ bool still_there(FileSystem& fs, const root_location& where, const std::string& 
     return now && same_inode(*now, found) && now->size >= found.size;
 }
 
+/// How long after a write the timestamps of a large file could hide another write.
+inline constexpr std::int64_t cut_racy_ns = 50'000'000;
+
 /// The state of a cut just before the end of its file. If the file grows, the next cut can start from there.
 struct cut_ending {
     content::cutter cut;
@@ -264,7 +267,7 @@ private:
     void finish(cut_progress& out) {
         found_.size = found_.disk.size;
         const bool was_at_rest = !found_.has_writer && growths_ == 0;
-        if (was_at_rest && stamps_reveal_writes(found_.disk, started_ns_, racy_ns)) return done(out);
+        if (was_at_rest && stamps_reveal_writes(found_.disk, started_ns_, cut_racy_ns)) return done(out);
         verifying_ = true;
         read_again();
     }
@@ -300,7 +303,7 @@ private:
 
     void done(cut_progress& out) {
         const file_status& disk = found_.disk;
-        found_.trusted_in_ns = until_stamps_reveal_writes(disk, started_ns_, racy_ns);
+        found_.trusted_in_ns = until_stamps_reveal_writes(disk, started_ns_, cut_racy_ns);
         found_.stamps_trusted = !found_.has_writer && found_.trusted_in_ns == 0;
         out.done = true;
         // Many finished cutters may wait for peers.
@@ -308,7 +311,6 @@ private:
         buffer_ = byte_buffer();
     }
 
-    static constexpr std::int64_t racy_ns = 50'000'000;
     /// How often the end of a closed file may move during one read.
     static constexpr unsigned growths_max = 256;
     /// Limits the time that hashing a hole takes in one call.

@@ -99,11 +99,7 @@ private:
         std::uint64_t number = 0;
         std::shared_ptr<sync::file_builder<FileSystem>> builder;
         std::vector<content::chunk_ref> chunks;
-        std::size_t next = 0;             ///< index of the next chunk to read
-        std::vector<shared_bytes> ahead;  ///< chunks that were read but not written yet, at most one piece
-        bool reading = false;
-        bool writing = false;
-        bool begun = false;
+        std::size_t next = 0;  ///< index of the first chunk of the next piece
         std::uint64_t written = 0;
         bool under_way = false;
         bool whole = false;
@@ -129,7 +125,8 @@ private:
                     if (!chunks) return not_built(entry, make_error_code(errc::not_found));
                     b->chunks = std::move(*chunks);
                     b->builder->expect_data(data_bytes(b->chunks));
-                    build_on(entry, number);
+                    if (b->what.size > options_.piece_bytes) b->builder->start_from(b->what.path);
+                    write_piece(*b);
                 }));
         }
     }
@@ -148,67 +145,56 @@ private:
         return at != buildings_.end() && at->second.number == number ? &at->second : nullptr;
     }
 
-    /// Advances a build. Reads the next piece from the chunk store while the previous piece is written.
-    void build_on(entry_id entry, std::uint64_t number) {
-        building& b = *still(entry, number);
-        if (!b.writing && !b.ahead.empty()) write(b, std::exchange(b.ahead, {}));
-        if (!b.reading && b.ahead.empty() && b.next < b.chunks.size()) return read_ahead(b);
-        if (b.reading || b.writing || !b.ahead.empty()) return;
-        if (!b.begun) return write(b, {});  // an empty file has no piece, but must still be created
-        was_built(entry, number);
-    }
-
-    void read_ahead(building& b) {
-        std::vector<content_hash> piece;
-        // How many times in a row each chunk occurs. A hole is a long run of equal chunks, which is read only once.
+    struct piece {
+        std::vector<content_hash> chunks;
+        /// How many times in a row each chunk occurs. A hole is a long run of equal chunks, which is read only once.
         std::vector<std::size_t> times;
-        std::size_t bytes = 0;
-        for (; b.next < b.chunks.size() && (piece.empty() || bytes + b.chunks[b.next].bytes <= options_.piece_bytes);
-             ++b.next) {
+        std::uint64_t bytes = 0;
+        bool last = false;
+    };
+
+    piece take_piece(building& b) const {
+        piece next;
+        for (std::size_t cost = 0; b.next < b.chunks.size(); ++b.next) {
             const content::chunk_ref& chunk = b.chunks[b.next];
+            if (!next.chunks.empty() && cost + chunk.bytes > options_.piece_bytes) break;
             // Zeros become a hole and cost almost no I/O. Count them at 1/64 of their size, so that a piece covers more
             // of a hole but is still bounded.
-            bytes += chunk == *zeros_ ? chunk.bytes / 64 : chunk.bytes;
-            if (!piece.empty() && piece.back() == chunk.hash) {
-                ++times.back();
-                continue;
+            cost += chunk == *zeros_ ? chunk.bytes / 64 : chunk.bytes;
+            next.bytes += chunk.bytes;
+            if (next.chunks.empty() || next.chunks.back() != chunk.hash) {
+                next.chunks.push_back(chunk.hash);
+                next.times.push_back(0);
             }
-            piece.push_back(chunk.hash);
-            times.push_back(1);
+            ++next.times.back();
         }
-        b.reading = true;
-        const auto read = [this, entry = b.what.entry, number = b.number,
-                           times](std::vector<std::optional<shared_bytes>> chunks) {
-            building* const at = still(entry, number);
-            if (!at) return;
-            at->reading = false;
-            for (std::size_t i = 0; i < chunks.size(); ++i) {
-                if (!chunks[i]) return not_built(entry, make_error_code(errc::corrupt));
-                at->ahead.insert(at->ahead.end(), times[i], *chunks[i]);
-            }
-            build_on(entry, number);
-        };
-        exchange_.read_chunks(std::move(piece), alive_.guard(read));
+        next.last = b.next == b.chunks.size();
+        return next;
     }
 
-    void write(building& b, std::vector<shared_bytes> chunks) {
-        b.writing = b.begun = true;
-        std::size_t bytes = 0;
-        for (const auto& chunk : chunks) bytes += chunk.size();
-        const bool last = b.next == b.chunks.size();
-        offload(
-            rt_, lane::large,
-            [builder = b.builder, chunks = std::move(chunks), last] { return builder->append(chunks, last); },
-            alive_.guard([this, entry = b.what.entry, number = b.number, bytes](result<> written) {
-                building* const at = still(entry, number);
-                if (!at) return;
-                if (at->builder->sync_failed()) return callbacks_.sync_failed(at->what.path, written.error());
-                if (!written) return not_built(entry, written.error());
-                at->writing = false;
-                at->written += bytes;
-                callbacks_.progress();
-                build_on(entry, number);
-            }));
+    /// Copies the next piece in one job. Each chunk is written while it is still in the processor's cache.
+    void write_piece(building& b) {
+        const piece next = take_piece(b);
+        auto job = [builder = b.builder, times = next.times, last = next.last](auto read) -> result<> {
+            bool is_intact = true;
+            for (const std::size_t count : times) {
+                const auto chunk = read();  // also after a damaged one, so that all are fetched together
+                is_intact = is_intact && chunk;
+                for (std::size_t i = 0; is_intact && i < count; ++i) LOCKSTEP_TRY(builder->add(*chunk));
+            }
+            return is_intact ? builder->end_piece(last) : make_error_code(errc::corrupt);
+        };
+        auto done = [this, entry = b.what.entry, number = b.number, bytes = next.bytes](result<> written) {
+            building* const at = still(entry, number);
+            if (!at) return;
+            if (at->builder->sync_failed()) return callbacks_.sync_failed(at->what.path, written.error());
+            if (!written) return not_built(entry, written.error());
+            at->written += bytes;
+            if (at->next < at->chunks.size()) write_piece(*at);
+            else was_built(entry, number);
+            callbacks_.progress();
+        };
+        exchange_.stream_chunks(lane::large, next.chunks, std::move(job), alive_.guard(std::move(done)));
     }
 
     void was_built(entry_id entry, std::uint64_t number) {

@@ -204,8 +204,20 @@ private:
         while (!waiting_.empty() && has_slot() && callbacks_.has_room()) {
             const key k = std::move(waiting_.front());
             waiting_.pop_front();
-            cut_next(k);
+            start(k);
         }
+    }
+
+    /// A file that was written a moment ago must be read three times, since its timestamps could hide another write.
+    /// For a very large file, it is quicker to wait until they cannot.
+    void start(const key& k) {
+        const reading& r = readings_.at(k);
+        const duration wait(sync::until_stamps_reveal_writes(r.disk, fs_.clock_ns(), sync::cut_racy_ns));
+        const bool is_very_large = r.disk.size / options_.piece_bytes >= pieces_worth_a_wait;
+        if (r.is_open || !is_very_large || wait == duration::zero() || wait > stamps_wait_max) return cut_next(k);
+        rt_.schedule(rt_.now() + wait + clock_tick_max, alive_.guard([this, k, number = r.number] {
+            if (still(k, number)) cut_next(k);
+        }));
     }
 
     /// The state of the read of `k`, or nullptr if read `number` has ended or was replaced by a newer one.
@@ -391,6 +403,9 @@ private:
     std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
     std::uint64_t sending_bytes_ = 0;
     static constexpr duration prepared_checks = std::chrono::seconds(5);
+    static constexpr std::uint64_t pieces_worth_a_wait = 32;  ///< reading as many takes about as long as the wait
+    static constexpr duration stamps_wait_max = std::chrono::milliseconds(100);  ///< excludes coarse timestamps
+    static constexpr duration clock_tick_max = std::chrono::milliseconds(10);    ///< of the clock of file timestamps
     sync::recent_contents recent_;
     lifetime alive_;
 };
