@@ -1,4 +1,5 @@
-// Maps chunk hashes to their places: an open-addressing hash table with 44 bytes per slot. It cannot be iterated.
+// Maps chunk hashes to their places: an open-addressing hash table of indexes into a dense list, with 52 to 60 bytes
+// per chunk. It cannot be iterated.
 #pragma once
 
 #include <lockstep/base/assert.hpp>
@@ -7,6 +8,8 @@
 #include <lockstep/base/sha256.hpp>
 
 #include <cstdint>
+#include <deque>
+#include <limits>
 #include <vector>
 
 namespace lockstep::storage {
@@ -21,45 +24,58 @@ struct chunk_place {
 class chunk_table {
 public:
     /// `salt` prevents an attacker from choosing hashes that collide in the table.
-    explicit chunk_table(std::uint64_t salt = 0) : salt_(salt), slots_(size_min) {}
+    explicit chunk_table(std::uint64_t salt = 0) : salt_(salt), slots_(size_min, unused) {}
 
-    std::size_t size() const noexcept { return used_; }
+    std::size_t size() const noexcept { return items_.size(); }
 
     /// Returns nullptr if there is no such chunk. The pointer is valid until the next change.
     const chunk_place* find(const content_hash& hash) const noexcept {
-        const slot& at = slots_[position(hash)];
-        return at.place.length == 0 ? nullptr : &at.place;
+        const std::uint32_t at = slots_[position(hash)];
+        return at == unused ? nullptr : &items_[at].place;
     }
 
     void set(const content_hash& hash, const chunk_place& place) {
-        LOCKSTEP_ASSERT(place.length != 0);
-        if ((used_ + 1) * 4 > slots_.size() * 3) grow();
-        slot& at = slots_[position(hash)];
-        used_ += at.place.length == 0;
-        at = {hash, place};
+        LOCKSTEP_ASSERT(place.length != 0 && size() < unused);
+        if (2 * size() >= slots_.size()) grow();
+        std::uint32_t& at = slots_[position(hash)];
+        if (at == unused) {
+            items_.emplace_back();
+            at = static_cast<std::uint32_t>(size() - 1);
+        }
+        items_[at] = {hash, place};
     }
 
     void erase(const content_hash& hash) noexcept {
-        std::size_t hole = position(hash);
-        if (slots_[hole].place.length == 0) return;
-        --used_;
-        // Move later slots of the probe sequence into the hole, so that they can still be found.
-        for (std::size_t next = following(hole); slots_[next].place.length != 0; next = following(next)) {
-            const std::size_t home = home_of(slots_[next].hash);
-            const std::size_t mask = slots_.size() - 1;
-            if (((next - home) & mask) < ((next - hole) & mask)) continue;
-            slots_[hole] = slots_[next];
-            hole = next;
+        const std::size_t slot = position(hash);
+        const std::uint32_t at = slots_[slot];
+        if (at == unused) return;
+        free_slot(slot);
+        if (at != size() - 1) {
+            slots_[position(items_.back().hash)] = at;
+            items_[at] = items_.back();
         }
-        slots_[hole] = {};
+        items_.pop_back();
     }
 
 private:
     static constexpr std::size_t size_min = 64;
-    struct slot {
+    static constexpr std::uint32_t unused = std::numeric_limits<std::uint32_t>::max();
+    struct item {
         content_hash hash;
         chunk_place place;
     };
+
+    /// Moves later slots of the probe sequence into the hole, so that they can still be found.
+    void free_slot(std::size_t hole) noexcept {
+        const std::size_t mask = slots_.size() - 1;
+        for (std::size_t next = following(hole); slots_[next] != unused; next = following(next)) {
+            const std::size_t home = home_of(items_[slots_[next]].hash);
+            if (((next - home) & mask) < ((next - hole) & mask)) continue;
+            slots_[hole] = slots_[next];
+            hole = next;
+        }
+        slots_[hole] = unused;
+    }
 
     std::size_t home_of(const content_hash& hash) const noexcept {
         const auto bytes = std::as_bytes(std::span(hash.bytes));
@@ -70,19 +86,21 @@ private:
     /// The slot of the hash, or the empty slot where it would be inserted.
     std::size_t position(const content_hash& hash) const noexcept {
         std::size_t at = home_of(hash);
-        while (slots_[at].place.length != 0 && slots_[at].hash != hash) at = following(at);
+        while (slots_[at] != unused && items_[slots_[at]].hash != hash) at = following(at);
         return at;
     }
     void grow() {
-        std::vector<slot> old(slots_.size() * 2);
-        old.swap(slots_);
-        for (const slot& s : old)
-            if (s.place.length != 0) slots_[position(s.hash)] = s;
+        slots_.assign(slots_.size() * 2, unused);
+        for (std::uint32_t at = 0; at < size(); ++at) {
+            std::size_t slot = home_of(items_[at].hash);
+            while (slots_[slot] != unused) slot = following(slot);
+            slots_[slot] = at;
+        }
     }
 
     std::uint64_t salt_;
-    std::vector<slot> slots_;  ///< the number of slots is a power of two
-    std::size_t used_ = 0;
+    std::deque<item> items_;
+    std::vector<std::uint32_t> slots_;  ///< indexes into `items_`; the number of slots is a power of two
 };
 
 }  // namespace lockstep::storage

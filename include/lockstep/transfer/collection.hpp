@@ -193,8 +193,15 @@ private:
     /// were read. If their contents are still needed, the committed tree or a snapshot references them by now.
     void end_log() {
         callbacks_.add_roots(roots_);
-        content_roots::merge(roots_.past_manifests, roots_.manifests);
-        read_manifests(0);
+        auto job = [roots = std::move(roots_)]() mutable {
+            roots.complete();
+            content_roots::merge(roots.past_manifests, roots.manifests);
+            return std::move(roots);
+        };
+        offload(rt_, lane::reads, std::move(job), alive_.guard([this](content_roots roots) {
+            roots_ = std::move(roots);
+            read_manifests(0);
+        }));
     }
 
     void read_manifests(std::size_t at) {
@@ -303,14 +310,22 @@ private:
     }
 
     void choose_old() {
-        content_roots::merge(roots_.past_chunks, roots_.chunks);
-        if (!callbacks_.choose_old) return collect({});
-        std::vector<content_hash> needed;
-        std::ranges::set_difference(roots_.chunks, roots_.past_chunks, std::back_inserter(needed));
-        std::ranges::set_difference(roots_.manifests, roots_.past_manifests, std::back_inserter(needed));
-        content_roots::tidy(needed);
-        callbacks_.choose_old(std::move(needed),
-                              alive_.guard([this](const auto& old) { old ? collect(*old) : give_up(); }));
+        using sorted_roots = std::pair<content_roots, std::vector<content_hash>>;  // and the hashes that are needed now
+        auto job = [roots = std::move(roots_)]() mutable {
+            content_roots::merge(roots.past_chunks, roots.chunks);
+            std::vector<content_hash> needed;
+            needed.reserve(roots.chunks.size() + roots.manifests.size());
+            std::ranges::set_difference(roots.chunks, roots.past_chunks, std::back_inserter(needed));
+            std::ranges::set_difference(roots.manifests, roots.past_manifests, std::back_inserter(needed));
+            content_roots::tidy(needed);
+            return sorted_roots(std::move(roots), std::move(needed));
+        };
+        offload(rt_, lane::reads, std::move(job), alive_.guard([this](sorted_roots sorted) {
+            roots_ = std::move(sorted.first);
+            if (!callbacks_.choose_old) return collect({});
+            callbacks_.choose_old(std::move(sorted.second),
+                                  alive_.guard([this](const auto& old) { old ? collect(*old) : give_up(); }));
+        }));
     }
 
     void collect(const std::vector<content_hash>& old) {

@@ -5,6 +5,8 @@
 #include <lockstep/content/chunk.hpp>
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -21,25 +23,47 @@ struct content_roots {
     std::vector<content_hash> past_chunks{};
     log_index applied{};  ///< the last applied log entry
 
+    /// Functions that add many roots, such as those of a tree. They run outside the event loop.
+    std::vector<std::function<void(content_roots&)>> later{};
+
+    /// Calls the functions in `later`. Trees have most of their contents in common, so duplicates go after each call.
+    void complete() {
+        for (const auto& add : std::exchange(later, {})) {
+            add(*this);
+            subtract(past_chunks, chunks);
+        }
+    }
+
     /// Adds the encoded state of a snapshot, unless `manifest` is empty. It does not count as past, since a compaction
     /// would only replace it.
     void add_manifest(const shared_bytes& manifest) {
         if (!manifest.empty()) manifests.push_back(sha256(manifest.view()));
     }
 
-    /// Sorts the hashes and removes duplicates.
+    /// Sorts the hashes and removes duplicates. Takes linear time if only a few at the end are out of order.
     static void tidy(std::vector<content_hash>& names) {
-        std::sort(names.begin(), names.end());
+        const auto sorted_end = std::is_sorted_until(names.begin(), names.end());
+        std::sort(sorted_end, names.end());
+        if (sorted_end != names.end()) {
+            std::vector<content_hash> both;
+            both.reserve(names.size());
+            std::set_union(names.begin(), sorted_end, sorted_end, names.end(), std::back_inserter(both));
+            names = std::move(both);
+        }
         names.erase(std::unique(names.begin(), names.end()), names.end());
     }
-    /// Leaves in `past` only the hashes that `all` lacks, and adds them to `all`. Tidies both.
-    static void merge(std::vector<content_hash>& past, std::vector<content_hash>& all) {
+    /// Leaves in `past` only the hashes that `all` lacks. Tidies both.
+    static void subtract(std::vector<content_hash>& past, std::vector<content_hash>& all) {
         tidy(all);
         std::erase_if(past, [&all](const content_hash& name) { return std::ranges::binary_search(all, name); });
         tidy(past);
-        std::vector<content_hash> both(all.size() + past.size());
-        std::ranges::merge(all, past, both.begin());
-        all = std::move(both);
+        past.shrink_to_fit();
+    }
+    /// Like subtract(), and then adds the rest of `past` to `all`.
+    static void merge(std::vector<content_hash>& past, std::vector<content_hash>& all) {
+        subtract(past, all);
+        all.insert(all.end(), past.begin(), past.end());
+        tidy(all);
     }
 };
 

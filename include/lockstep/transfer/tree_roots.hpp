@@ -14,6 +14,7 @@ namespace lockstep {
 
 namespace detail {
 inline void add_contents(const folder::tree& tree, std::vector<content_hash>& large, std::vector<content_hash>& small) {
+    small.reserve(small.size() + tree.size());
     tree.for_each([&](const folder::entry& e) {
         if (e.manifest != content_hash{}) large.push_back(e.manifest);
         for_each_inline_content(e, [&](const content::chunk_ref& ref) { small.push_back(ref.hash); });
@@ -22,17 +23,21 @@ inline void add_contents(const folder::tree& tree, std::vector<content_hash>& la
 }  // namespace detail
 
 inline void add_current(content_roots& roots, const folder::tree& tree) {
-    detail::add_contents(tree, roots.manifests, roots.chunks);
+    roots.later.emplace_back([tree](content_roots& r) { detail::add_contents(tree, r.manifests, r.chunks); });
 }
 inline void add_past(content_roots& roots, const folder::tree& tree) {
-    detail::add_contents(tree, roots.past_manifests, roots.past_chunks);
+    roots.later.emplace_back([tree](content_roots& r) { detail::add_contents(tree, r.past_manifests, r.past_chunks); });
 }
 /// Adds the tree that the next start loads. The log entries that carried its small files may be compacted away, so
 /// those contents must be in the chunk store.
 inline void add_saved(content_roots& roots, const folder::tree& tree) {
     add_past(roots, tree);
-    tree.for_each([&](const folder::entry& e) {
-        for_each_inline_content(e, [&](const content::chunk_ref& ref) { roots.stored.push_back(ref); });
+    roots.later.emplace_back([tree](content_roots& r) {
+        r.stored.clear();  // of an older snapshot
+        r.stored.reserve(tree.size());
+        tree.for_each([&](const folder::entry& e) {
+            for_each_inline_content(e, [&](const content::chunk_ref& ref) { r.stored.push_back(ref); });
+        });
     });
 }
 
