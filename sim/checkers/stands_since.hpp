@@ -18,7 +18,7 @@ inline log_index stands_since(const folder::tree& committed, const sync::local_t
     // An earlier batch put an older entry with the same content at this path.
     if (const auto known = local.resolve(path); known && *known != e->id) return {};
     // The local parent directory is not the committed one. The file can return only after that directory is replaced.
-    const sync::local_record* const here = local.find(e->id);
+    const sync::known_record here = local.find(e->id);
     if (here && here->where.parent != e->where.parent) return {};
     // The path dates from the latest placement of the file or of any of its ancestors.
     log_index since = e->placement_version;

@@ -179,3 +179,13 @@ TEST_CASE("a tree_builder rejects entries that are too deep") {
     branched.push_back(make(1002, id_of(1001), "f"));
     CHECK(built(branched).error() == errc::corrupt);
 }
+
+TEST_CASE("a built tree shares the equal entries of a similar tree, and no others") {
+    const tree similar = built({make(1, root_entry, "a"), make(2, root_entry, "b")}).value();
+    tree_builder builder(similar);
+    REQUIRE(builder.add(make(1, root_entry, "a")));
+    REQUIRE(builder.add(make(2, root_entry, "renamed")));
+    const tree fresh = builder.finish().value();
+    CHECK(fresh.find(id_of(1)) == similar.find(id_of(1)));
+    CHECK(fresh.find(id_of(2))->where.name == "renamed");
+}

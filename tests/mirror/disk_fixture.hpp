@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/machine/machine.hpp>
+#include <tests/mirror/record_lists.hpp>
 
 #include <lockstep/mirror/displaced/examine_displaced.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
@@ -148,7 +149,7 @@ public:
         journal_.emplace(fs(), fs().open_directory("/s").value(), "synced", "synced");
         const auto opened = journal_->open();
         REQUIRE_FALSE(opened.error.code);
-        return sync::run_recovery(fs(), root_, sync::replay_journal(opened.records).value(), {});
+        return sync::run_recovery(fs(), root_, test::replay_journal(opened.records).value(), {});
     }
 
     sync::disk_result materialise(std::vector<sync::disk_action> actions) {

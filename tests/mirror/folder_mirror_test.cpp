@@ -1,5 +1,6 @@
 #include <tests/catch.hpp>
 #include <tests/mirror/mirror_world.hpp>
+#include <tests/mirror/record_lists.hpp>
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -64,12 +65,12 @@ using names = std::vector<std::string>;
 
 /// Paths of entries whose records in the journal of a node differ from the committed tree.
 names unrecorded(world& w, std::size_t i) {
-    const auto state = lockstep::sync::replay_journal(w[i].journal->records);
+    const auto state = lockstep::test::replay_journal(w[i].journal->records);
     REQUIRE(bool(state));
     names paths;
     const auto& committed = w[i].committed;
     committed.for_each([&](const lockstep::folder::entry& e) {
-        const auto* record = state->synced.find(e.id);
+        const auto record = state->synced.find(e.id);
         if (!record || record->content_version != e.content_version || record->placement_version != e.placement_version)
             paths.push_back(*committed.path_of(e.id));
     });
@@ -1356,4 +1357,49 @@ TEST_CASE("a file that is moved over one that is being sent is not removed befor
     w.settle();
     CHECK(w.same());
     CHECK((w.read(2, "target") == moved));
+}
+
+TEST_CASE("each node keeps a replicated file's entry in memory once, for both of its trees") {
+    world w(2);
+    w.write(1, "a", "hello");
+    w.settle();
+    for (std::size_t i = 1; i <= 2; ++i) {
+        const auto entry = w[i].committed.share(*w[i].committed.resolve("a"));
+        CHECK(entry->use_count() == 3);  // the third is `entry`
+    }
+}
+
+TEST_CASE("the first scan of a new directory does not collect all its files in the backlog") {
+    world w(2);
+    w[1].options.batch_actions_max = 4;
+    w[1].options.proposals_max = 8;
+    for (int file = 0; file < 100; ++file) w.write(1, "f" + std::to_string(file), "content");
+    w.restart(1);
+    std::uint64_t longest = 0;
+    for (int round = 0; round < 100 && w[1].committed.files() < 90; ++round) {
+        w.deliver(1);
+        lockstep::mirror_status status;
+        w[1].sync->fill(status);
+        longest = std::max(longest, status.to_write);
+    }
+    CHECK(w[1].committed.files() >= 90);
+    CHECK(longest < 30);
+    w.settle();
+    CHECK(w.same());
+    CHECK(unrecorded(w, 1).empty());
+}
+
+TEST_CASE("a start queues no unchanged file, but the disk counts as behind until the first scan has ended") {
+    world w(1);
+    w.write(1, "old", "content");
+    w.settle();
+    w[1].options.proposals_max = 4;  // stalls the first scan
+    for (int file = 0; file < 20; ++file) w.write(1, "new" + std::to_string(file), "content");
+    w.restart(1);
+    lockstep::mirror_status status;
+    w[1].sync->fill(status);
+    CHECK(status.to_write == 0);
+    CHECK(w[1].sync->first_behind() == lockstep::log_index(1));
+    w.settle();
+    CHECK_FALSE(w[1].sync->first_behind());
 }

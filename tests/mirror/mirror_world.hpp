@@ -9,6 +9,7 @@
 #include <lockstep/testing/faulty_file_system.hpp>
 #include <lockstep/testing/manual_runtime.hpp>
 #include <lockstep/transfer/content_exchange.hpp>
+#include <tests/mirror/record_lists.hpp>
 
 #include <tests/mirror/memory_journal.hpp>
 #include <tests/mirror/memory_store.hpp>
@@ -253,7 +254,7 @@ private:
         const sync::root_location root{s.root.string(), "marker"};
         s.sync = std::make_unique<site::sync_type>(rt_, fs_, s.watch, s.journal, exchange_, root, s.options,
                                                    s.committed, std::move(callbacks));
-        auto state = sync::replay_journal(s.journal->records);
+        auto state = test::replay_journal(s.journal->records);
         if (!state) throw std::runtime_error("journal");
         while (s.applied < log_.size()) {
             const folder::command& c = log_[s.applied++];

@@ -97,7 +97,7 @@ struct tracked {
         }
         return kinds;
     }
-    const sync::local_record& local(const std::string& path) {
+    sync::local_record local(const std::string& path) {
         return *tracker.local().find(tracker.local().resolve(path).value());
     }
 

@@ -323,10 +323,16 @@ values said(const std::vector<byte_buffer>& records) {
 }
 
 storage::journal_compaction above(std::uint64_t bytes_min) {
-    return {bytes_min, [](const std::vector<byte_buffer>& records) -> result<std::vector<byte_buffer>> {
-                std::vector<byte_buffer> shortest;
-                for (const auto& [key, r] : said(records)) shortest.push_back(r);
-                return shortest;
+    return {bytes_min, [](const record_list& records) -> result<std::vector<bool>> {
+                std::vector<bool> needed;
+                std::map<std::byte, std::size_t> last;
+                LOCKSTEP_TRY(records.for_each([&](byte_view r) {
+                    last[r.front()] = needed.size();
+                    needed.push_back(false);
+                    return result<>();
+                }));
+                for (const auto& [key, at] : last) needed[at] = true;
+                return needed;
             }};
 }
 
@@ -382,8 +388,7 @@ TEST_CASE("a journal that cannot be compacted still accepts records") {
         wanted = said({set_key(1, n)});
     }
     CHECK(said(w.reopen().records) == wanted);
-    w.it->compact_with(
-        {64, [](const auto&) -> result<std::vector<byte_buffer>> { return make_error_code(errc::corrupt); }});
+    w.it->compact_with({64, [](const auto&) -> result<std::vector<bool>> { return make_error_code(errc::corrupt); }});
     const auto records = w.it->records();
     REQUIRE(w.it->append(numbers(1, 20), true).has_value());
     CHECK(w.it->records() == records + 20);
@@ -430,4 +435,32 @@ TEST_CASE("after a crash during compaction, a journal has all synced records") {
             REQUIRE(items.value().size() == 1);
         }
     }
+}
+
+TEST_CASE("a journal of many pieces is rewritten, compacted and opened whole") {
+    std::vector<byte_buffer> records;
+    for (std::size_t key = 0; key < 9; ++key) {
+        records.push_back(set_key(key, key));
+        records.back().resize(key == 4 ? storage::journal_piece_bytes + 5 : storage::journal_piece_bytes / 3);
+    }
+    world w;
+    w.reopen();
+    REQUIRE(w.it->rewrite(records).has_value());
+    CHECK((w.reopen().records == records));
+    REQUIRE(w.it->append(records, true).has_value());
+    w.it->compact_with(above(4096));
+    REQUIRE(w.it->append(records, true).has_value());
+    CHECK(w.it->records() == records.size());
+    CHECK((w.reopen().records == records));
+}
+
+TEST_CASE("damage in a journal is found if the next intact record is in a later piece") {
+    world w;
+    w.reopen();
+    REQUIRE(w.it->append({byte_buffer(2 * storage::journal_piece_bytes)}, true).has_value());
+    REQUIRE(w.it->append(numbers(1, 1), true).has_value());
+    auto directory = w.base.open_directory(w.directory.path()).value();
+    auto file = w.base.open_file(directory, "journal", open_mode::read_write, 0).value();
+    REQUIRE(w.base.write_at(file, 1000, as_bytes("damage")).has_value());
+    CHECK(w.reopen().damaged);
 }

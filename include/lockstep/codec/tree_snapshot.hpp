@@ -48,6 +48,10 @@ private:
 /// Can be used in any thread, but only in one at a time.
 class tree_decoder {
 public:
+    tree_decoder() = default;
+    /// The new tree shares all entries that `similar` has too.
+    explicit tree_decoder(folder::tree similar) : builder_(std::move(similar)) {}
+
     /// Decodes more bytes. Errors: corrupt if no tree has this encoding; newer_format.
     LOCKSTEP_DECL result<> feed(byte_view piece);
     /// Returns the tree after all bytes were passed to feed(). Errors: truncated if the end is missing; corrupt if the

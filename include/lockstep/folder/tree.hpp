@@ -4,7 +4,8 @@
 
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/config.hpp>
-#include <lockstep/base/persistent_map.hpp>
+#include <lockstep/base/persistent_index.hpp>
+#include <lockstep/base/shared_record.hpp>
 #include <lockstep/folder/entry.hpp>
 
 #include <algorithm>
@@ -55,31 +56,33 @@ struct placement_less {
     }
 };
 
+/// An entry that several trees can have in common.
+using shared_entry = shared_record<entry>;
+
 /// A persistent data structure: copying is O(1), and copies can be used in other threads. Pointers to entries are valid
 /// until this tree is changed or destroyed.
 class tree {
 public:
     /// Returns nullptr for unknown ids, and for the root, which has no entry.
-    const entry* find(entry_id id) const noexcept {
-        const auto* found = by_id_.find(id);
-        return found ? found->get() : nullptr;
-    }
+    const entry* find(entry_id id) const noexcept { return by_id_.find(id); }
+    /// Like find(), but the result outlives this tree.
+    shared_entry share(entry_id id) const noexcept { return by_id_.find(id); }
     bool is_directory(entry_id id) const noexcept {
         const entry* e = find(id);
         return id == root_entry || (e && e->type == entry_type::directory);
     }
 
     std::optional<entry_id> child(entry_id parent, std::string_view name) const {
-        const entry_id* id = by_place_.find(placement_view{parent, name});
-        return id ? std::optional<entry_id>(*id) : std::nullopt;
+        const entry* const e = by_place_.find({parent, name});
+        return e ? std::optional(e->id) : std::nullopt;
     }
     /// Calls f(const entry&) for each entry in a directory, in order of name.
     template <class F>
     void for_each_child(entry_id parent, F f) const {
-        for (auto it = by_place_.lower_bound(placement_view{parent, {}}); it != by_place_.end(); ++it) {
-            if (it->first.parent != parent) break;
-            f(*find(it->second));
-        }
+        by_place_.visit_from({parent, {}}, [&](const entry& e) {
+            if (e.where.parent == parent) f(e);
+            return e.where.parent == parent;
+        });
     }
     std::vector<entry_id> children(entry_id parent) const {
         std::vector<entry_id> ids;
@@ -87,8 +90,8 @@ public:
         return ids;
     }
     bool has_children(entry_id parent) const {
-        auto it = by_place_.lower_bound(placement_view{parent, {}});
-        return it != by_place_.end() && it->first.parent == parent;
+        const entry* const first = by_place_.first_from({parent, {}});
+        return first && first->where.parent == parent;
     }
 
     /// The entry at a path; "" is the root.
@@ -101,16 +104,14 @@ public:
     /// Calls f(const entry&) for each entry, in order of id.
     template <class F>
     void for_each(F f) const {
-        for (const auto& item : by_id_) f(*item.second);
+        by_id_.for_each([&](const entry& e) { f(e); });
     }
 
     /// Calls f(const entry&) for the entries after `after`, in order of id, until f returns false. With root_entry,
     /// starts at the first.
     template <class F>
     void for_each_after(entry_id after, F f) const {
-        auto it = by_id_.lower_bound(after);
-        if (it != by_id_.end() && it->first == after) ++it;
-        while (it != by_id_.end() && f(*it->second)) ++it;
+        by_id_.visit_from(after, [&](const entry& e) { return e.id == after || f(e); });
     }
 
     std::size_t size() const noexcept { return by_id_.size(); }
@@ -129,12 +130,12 @@ public:
     std::span<const purge> purges() const noexcept { return purges_ ? *purges_ : std::span<const purge>(); }
 
     std::optional<session_state> session(node_id node) const {
-        const session_state* s = sessions_.find(node);
-        return s ? std::optional<session_state>(*s) : std::nullopt;
+        const node_session* const s = sessions_.find(node);
+        return s ? std::optional(s->state) : std::nullopt;
     }
     template <class F>
     void for_each_session(F f) const {
-        for (const auto& item : sessions_) f(item.first, item.second);
+        sessions_.for_each([&](const node_session& s) { f(s.node, s.state); });
     }
 
     /// Adds or replaces an entry. Precondition: no other entry has the same parent and name. The caller must ensure
@@ -146,32 +147,47 @@ public:
     /// Forgets the oldest purge if there are more than purges_max.
     LOCKSTEP_DECL void add_purge(purge newest);
 
-    /// Builds a tree in O(n) from entries sorted by id. `by_place` holds indexes into `by_id`, sorted by parent and
-    /// name. Nothing is validated: use tree_builder for untrusted input.
-    LOCKSTEP_DECL static tree from_sorted(const std::vector<std::shared_ptr<const entry>>& by_id,
+    /// Builds a tree from entries sorted by id. `by_place` holds indexes into `by_id`, sorted by parent and name.
+    /// Nothing is validated: use tree_builder for untrusted input.
+    LOCKSTEP_DECL static tree from_sorted(const std::vector<shared_entry>& by_id,
                                           const std::vector<std::size_t>& by_place);
 
     /// Calls f(id, before, after) for each entry that differs, in order of id. A missing entry is nullptr.
     template <class F>
     friend void diff(const tree& before, const tree& after, F f) {
-        diff(before.by_id_, after.by_id_, [&](entry_id id, const auto* a, const auto* b) {
-            if (a && b && **a == **b) return;
-            f(id, a ? a->get() : nullptr, b ? b->get() : nullptr);
+        diff(before.by_id_, after.by_id_, [&](const entry* a, const entry* b) {
+            if (!a || !b || *a != *b) f((a ? a : b)->id, a, b);
         });
     }
 
     friend bool operator==(const tree& a, const tree& b) {
-        bool same = a.size() == b.size() && a.sessions_ == b.sessions_ && std::ranges::equal(a.purges(), b.purges());
+        bool same = a.size() == b.size() && std::ranges::equal(a.purges(), b.purges());
+        diff(a.sessions_, b.sessions_,
+             [&](const node_session* x, const node_session* y) { same = same && x && y && x->state == y->state; });
         if (same) diff(a, b, [&](entry_id, const entry*, const entry*) { same = false; });
         return same;
     }
 
 private:
+    struct node_session {
+        node_id node;
+        session_state state;
+    };
+    struct id_of {
+        entry_id operator()(const entry& e) const noexcept { return e.id; }
+    };
+    struct place_of {
+        placement_view operator()(const entry& e) const noexcept { return view_of(e.where); }
+    };
+    struct node_of {
+        node_id operator()(const node_session& s) const noexcept { return s.node; }
+    };
+
     LOCKSTEP_DECL void account(const entry& e, bool in);
 
-    persistent_map<entry_id, std::shared_ptr<const entry>> by_id_;
-    persistent_map<placement, entry_id, placement_less> by_place_;
-    persistent_map<node_id, session_state> sessions_;
+    persistent_index<shared_entry, id_of> by_id_;
+    persistent_index<const entry*, place_of> by_place_;  ///< by_id_ keeps these entries alive
+    persistent_index<shared_record<node_session>, node_of> sessions_;
     std::shared_ptr<const std::vector<purge>> purges_;  ///< null if there are none
     std::uint64_t files_ = 0;
     std::uint64_t links_ = 0;

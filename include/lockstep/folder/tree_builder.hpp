@@ -5,17 +5,20 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/folder/tree.hpp>
 
-#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
 namespace lockstep::folder {
 
-/// Add the entries in order of id, then the sessions in order of node. Complexity: O(n log n) in total, with one
-/// allocation per tree node and a few machine words of extra memory per entry.
+/// Add the entries in order of id, then the sessions in order of node. Complexity: O(n log n) in total, with a few
+/// machine words of extra memory per entry.
 class tree_builder {
 public:
+    tree_builder() = default;
+    /// The new tree shares all entries that `similar` has too.
+    explicit tree_builder(tree similar) : similar_(std::move(similar)) {}
+
     /// Returns false and ignores the entry if it is invalid or out of order.
     [[nodiscard]] LOCKSTEP_DECL bool add(entry e);
     /// Returns false and ignores the session if it is invalid or out of order.
@@ -28,13 +31,13 @@ public:
     LOCKSTEP_DECL result<tree> finish();
 
 private:
-    using pointer = std::shared_ptr<const entry>;
     LOCKSTEP_DECL std::vector<std::size_t> by_place() const;
     LOCKSTEP_DECL std::optional<std::size_t> find(entry_id id) const;
     LOCKSTEP_DECL bool shaped(const std::vector<std::size_t>& by_place) const;
     LOCKSTEP_DECL result<tree> take() const;
 
-    std::vector<pointer> entries_;
+    tree similar_;
+    std::vector<shared_entry> entries_;
     std::vector<std::pair<node_id, session_state>> sessions_;
     std::vector<purge> purges_;
 };

@@ -71,10 +71,16 @@ public:
         tracker_.start(session, std::move(recovered.state.synced));
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), /*generation=*/0, /*asked=*/true);
         committed_.for_each([&](const folder::entry& e) {
+            if (needs_only_scan(e)) {
+                awaits_first_scan_ = true;
+                return names_.changed(e.id, &e, session.node, rt_.now());
+            }
             changed(e.id, log_index{1});
             writer_.publications().add_unordered(e.id, log_index{1});
         });
-        tracker_.local().for_each([&](const sync::local_record& r) { writer_.add(r.id, log_index{1}); });
+        tracker_.local().for_each([&](const sync::local_record& r) {
+            if (!committed_.find(r.id)) writer_.add(r.id, log_index{1});
+        });
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         proposals_.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
@@ -174,9 +180,11 @@ public:
     }
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
-    std::optional<log_index> first_behind() const { return writer_.first_behind(); }
+    std::optional<log_index> first_behind() const { return awaits_first_scan_ ? log_index{1} : writer_.first_behind(); }
     /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.
-    std::optional<log_index> first_awaited(std::set<entry_id>& passed) const { return writer_.first_awaited(passed); }
+    std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
+        return awaits_first_scan_ ? log_index{1} : writer_.first_awaited(passed);
+    }
     /// Calls f(const displaced_item&) for each replaced file that stays because a program may have it open.
     template <class F>
     void for_each_kept(F f) const {
@@ -274,6 +282,13 @@ private:
                 .sending_max = o.proposals_max / 2};
     }
 
+    /// Whether the entry is a small file that the disk held when the last run ended. The first scan checks that.
+    bool needs_only_scan(const folder::entry& e) const {
+        if (e.type != folder::entry_type::file || !e.manifest.empty()) return false;
+        const sync::known_record here = tracker_.local().find(e.id);
+        return here && !here->parked && here->held == sync::hold::none && sync::holds(*here, e);
+    }
+
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
     void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
         reader_.scan_for_barrier();
@@ -305,13 +320,16 @@ private:
                 case disk_work::scan: return !ignore_.is_starting() && reader_.scan();
                 case disk_work::write:
                     step_scans_.batch_begins(generation_);
-                    return reader_.scanned_once() && writer_.write();
+                    return reader_.scanned_once() ? writer_.write() : writer_.confirm_some();
                 case disk_work::displaced: return room_for_proposals() != 0 && displaced_.check();
             }
             return false;
         };
         callbacks.all_done = [this] {
-            if (reader_.end_first_pass(bool(turns_.paused_for()))) return true;
+            if (reader_.end_first_pass(bool(turns_.paused_for()))) {
+                if (std::exchange(awaits_first_scan_, false)) callbacks_.progress();
+                return true;
+            }
             finish_flushes();
             return false;
         };
@@ -361,10 +379,13 @@ private:
             reader_.scan_after(again.after, std::move(again.target), again.generation);
         }
         for (entry_id id : tracker_.take_stale()) {
-            writer_.add(id, committed_index_);
+            writer_.add(id, reader_.scanned_once() ? committed_index_ : log_index{1});
             writer_.plan_deferred();
         }
-        for (entry_id id : tracker_.take_unconfirmed()) writer_.confirm(id, committed_index_);
+        for (entry_id id : tracker_.take_unconfirmed()) {
+            writer_.confirm(id, committed_index_);
+            if (!reader_.scanned_once()) writer_.confirm_early(id);
+        }
         for (const auto& edit : tracker_.take_released()) displaced_.release(edit);
         for (const auto& staged : tracker_.take_refused()) displaced_.refuse(staged);
         return proposed;
@@ -523,7 +544,8 @@ private:
     const folder::tree& committed_;
     folder_mirror_callbacks callbacks_;
     log_index committed_index_{1};
-    std::uint64_t generation_ = 1;  ///< barrier generation of new scans (see edit_flushes.hpp)
+    bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
+    std::uint64_t generation_ = 1;    ///< barrier generation of new scans (see edit_flushes.hpp)
 
     sync::link_targets link_targets_{root_.native_path};
     sync::edit_tracker tracker_;

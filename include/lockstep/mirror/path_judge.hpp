@@ -38,8 +38,8 @@ public:
     path_judge(const folder::tree& committed, const edit_tracker& tracker, const write_obstacles& obstacles,
                const std::string& path, const path_on_disk& disk)
         : committed_(committed), tracker_(tracker), obstacles_(obstacles), path_(path), disk_(disk),
-          here_(tracker.local().find(tracker.local().resolve(path).value_or(root_entry))),
-          there_(committed.find(committed.resolve(path).value_or(root_entry))) {}
+          here_(tracker.local().find_path(path)), there_(committed.find(committed.resolve(path).value_or(root_entry))) {
+    }
 
     path_standing standing() const {
         path_standing out = judge();
@@ -93,9 +93,9 @@ private:
     bool has_undecided_edit() const {
         if (here_ && there_ && here_->id == there_->id) return tracker_.is_busy(here_->id);
         // A directory above may be moving.
-        const auto is_busy_from = [this](const auto& tree, const auto* at) {
+        const auto is_busy_from = [this](const auto& tree, auto at) {
             while (at && !tracker_.is_busy(at->id)) at = tree.find(at->where.parent);
-            return at != nullptr;
+            return static_cast<bool>(at);
         };
         return is_busy_from(tracker_.local(), here_) || is_busy_from(committed_, there_);
     }
@@ -127,7 +127,7 @@ private:
     const write_obstacles& obstacles_;
     const std::string& path_;
     const path_on_disk& disk_;
-    const local_record* here_;    ///< null if the local tree lacks the path
+    known_record here_;           ///< empty if the local tree lacks the path
     const folder::entry* there_;  ///< null if the committed tree lacks the path
 };
 

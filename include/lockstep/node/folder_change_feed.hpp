@@ -48,8 +48,8 @@ private:
     using record = sync::local_record;
 
     folder_change describe(sync::path_step step, const sync::local_tree& disk) const {
-        const record* const old = reported_->find(step.entry);
-        const record* const now = disk.find(step.entry);
+        const sync::known_record old = reported_->find(step.entry);
+        const sync::known_record now = disk.find(step.entry);
         folder_change change{.path = std::move(step.path), .from = std::move(step.from)};
         switch (step.what) {
             case sync::path_step::kind::write:
@@ -75,11 +75,11 @@ private:
     node_id author_of(folder::version version) const {
         return version == folder::version{} ? self_ : authors_.of(version);
     }
-    node_id author_of_write(const record* old, const record& now) const {
+    node_id author_of_write(const sync::known_record& old, const record& now) const {
         if (old && sync::same_content(*old, now)) return author_of_place(old, now);
         return old && old->content_version == now.content_version ? self_ : author_of(now.content_version);
     }
-    node_id author_of_place(const record* old, const record& now) const {
+    node_id author_of_place(const sync::known_record& old, const record& now) const {
         const bool is_own = old && old->where != now.where && old->placement_version == now.placement_version;
         return is_own ? self_ : author_of(now.placement_version);
     }

@@ -554,6 +554,7 @@ private:
         if (!tree_.is_catching_up()) session_.turn(now);
         tree_.turn(now);
         barriers_.turn();
+        if (mirror_running_) tree_.written_before(mirror_->first_behind());
         if (mirror_running_ && barriers_.waits_for_this_disk()) mirror_->disk_awaited();
     }
 

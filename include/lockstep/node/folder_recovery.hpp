@@ -74,7 +74,7 @@ public:
         auto changes = sync::changed_since(known.local, committed);
         for (auto& move : changes.moved) move.maybe_done = move.placement_version <= last_run_end_;
         for (const auto& [entry, index] : own_edits_)
-            if (const auto* record = known.local.find(entry); record && record->content_version < index)
+            if (const auto record = known.local.find(entry); record && record->content_version < index)
                 changes.own_edits.insert(entry);
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known),
                     changes = std::move(changes), older = records_are_older_, seen = seen_,
@@ -85,10 +85,12 @@ public:
                         sync::seen_files<FileSystem>(fs, opened->root, std::move(known.local)).run(changes.now, seen);
                     changes = sync::changed_since(known.local, changes.now);
                 }
+            const folder::tree tree = changes.now;
             const auto synced = std::exchange(disk.synced, known.local);
             auto recovered = sync::run_recovery(fs, root, std::move(disk), std::move(changes));
             if (recovered.root_error) return attempt{std::move(recovered), root.native_path};
             auto written = state->record(recovered, synced, std::move(known));
+            recovered.state.synced = recovered.state.synced.sharing(tree);
             if (!written) {
                 recovered.root_error = written.error();
                 recovered.final = bool(state->journal()->failed());
@@ -139,6 +141,9 @@ private:
         error_ = {};
         records_are_older_ = false;
         seen_ = {};
+        proposed_ = std::vector<sync::proposed_edit>();
+        rt_.offload(
+            lane::reads, [large = std::move(recorded_)]() mutable { large = {}; }, [] {});
         own_edits_.clear();
         is_done_ = true;
         callbacks_.recovered(std::move(recovered));

@@ -45,7 +45,7 @@ struct node_options {
     std::uint64_t kept_bytes_max = 1 << 30;
     /// How long the node keeps a replaced, unchanged file to catch late writes by a program that may still have it open.
     duration kept_for = std::chrono::hours(24);
-    /// Pause between scans of the whole directory; 0 turns them off.
+    /// Pause between scans of the whole directory; 0 turns them off. It grows with the tree beyond 50,000 entries.
     duration rescan_interval = std::chrono::seconds(60);
     /// A barrier calls stat() on every file, to find changes that caused no watcher event. With more files and
     /// directories than this limit, the barrier relies on events instead.
@@ -62,7 +62,8 @@ struct node_options {
     std::size_t content_cache_bytes = 64 << 20;  ///< memory cache for recently committed contents
     std::size_t batch_actions_max = 256;         ///< file operations in one batch of disk writes
     std::size_t batch_bytes_max = 16 << 20;
-    std::uint64_t log_bytes_max = 64 << 20;         ///< Raft log size that triggers a snapshot and compaction
+    /// Raft log size that triggers a snapshot and compaction. It grows with the tree, from 200,000 entries on.
+    std::uint64_t log_bytes_max = 64 << 20;
     std::uint64_t log_tail_bytes = 16 << 20;        ///< bytes of log that a compaction keeps for slow followers
     std::uint64_t pack_bytes = 64 << 20;            ///< size of a file of the chunk store
     std::uint64_t collect_after_bytes = 256 << 20;  ///< bytes of new chunks that trigger a garbage collection

@@ -144,7 +144,7 @@ public:
         if (was_unmarked_) LOCKSTEP_TRY(survey(recovered));
         sync::journal_state durable = recovered.state;
         durable.synced = sync::durable_part(recovered.state.synced, synced, known);
-        const auto records = sync::compact_journal(durable);
+        const auto records = sync::compact_journal(std::move(durable));
         LOCKSTEP_TRY(journal_->drawing([&] { return journal_->rewrite(records); }));
         // An error can be ignored: the next start derives the same state from the old proposal journal.
         if (proposals_)
@@ -438,7 +438,10 @@ private:
         if (!dir) return locks_.about_state(dir.error());
         journal_ = std::make_shared<journal_type>(fs_, std::move(*dir), std::string(journal_file_name),
                                                   locks_.state_path() + "/" + std::string(journal_file_name));
-        auto records = journal_->open();
+        result<> replayed;
+        const auto records = journal_->open([&](byte_view record) {
+            if (replayed) replayed = sync::replay_record(out.disk, record);
+        });
         if (records.damaged) {
             sometimes(probe::journal_begun_anew);
             out.disk = sync::replay_damaged_journal(journal_->salvage());
@@ -448,12 +451,10 @@ private:
                 return locks_.about_state(begun.error(), "/" + std::string(journal_file_name) + ": ");
         } else if (records.error.code) {
             return {records.error.code, records.error.detail + ": " + records.error.code.message()};
-        } else {
-            auto replayed = sync::replay_journal(records.records);
-            if (!replayed) return locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": ");
-            out.disk = std::move(*replayed);
+        } else if (!replayed) {
+            return locks_.about_state(replayed.error(), "/" + std::string(journal_file_name) + ": ");
         }
-        journal_->compact_with({options.journal_bytes_min, sync::shorten_journal});
+        journal_->compact_with({options.journal_bytes_min, sync::needed_records});
         return {};
     }
 
@@ -489,7 +490,7 @@ private:
         if (found.error.code && !journal->rewrite({})) return;
         out.proposed = sync::read_proposals(found.records);
         out.disk.knows_all_own_edits = is_there && !found.error.code;
-        journal->compact_with({proposals_bytes_min, sync::shorten_proposals});
+        journal->compact_with({proposals_bytes_min, sync::needed_proposals});
         proposals_ = std::move(journal);
     }
 

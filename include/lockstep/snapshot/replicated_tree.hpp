@@ -112,6 +112,10 @@ public:
               unique_function<void(std::optional<shared_bytes>)> done) {
         contents_.read(index, content, std::move(done));
     }
+    /// Call with the first index whose changes are not all on the disk. Frees the cached contents before it.
+    void written_before(std::optional<log_index> index) {
+        contents_.written_before(index.value_or(state_.applied().index + 1));
+    }
     void fetch(const raft::install_request& wanted) { keeper_.fetch(wanted); }
     /// Whether this node has had every content of the tree at `index` or later. If not, starts to check and to fetch.
     /// Precondition: `index` is applied.

@@ -9,7 +9,9 @@
 #include <lockstep/transfer/log_contents.hpp>
 #include <lockstep/transfer/tree_store.hpp>
 
+#include <algorithm>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <set>
@@ -43,7 +45,12 @@ public:
           trees_(rt, exchange, options_.cuts, options_.piece_bytes),
           logged_(member, state, rt, exchange, options_.piece_bytes) {}
 
-    std::uint64_t log_bytes_due(std::uint64_t log_bytes_max) const noexcept { return log_bytes_max; }
+    /// A snapshot encodes the whole tree. A large tree is saved less often, so that an edit costs no more in it.
+    std::uint64_t log_bytes_due(std::uint64_t log_bytes_max) const noexcept {
+        constexpr std::uint64_t entries_per_log = 200'000;
+        const std::uint64_t logs = 1 + state_.newest_snapshot().tree.size() / entries_per_log;
+        return std::min(log_bytes_max, std::numeric_limits<std::uint64_t>::max() / logs) * logs;
+    }
 
     void save(tree_snapshot& into, unique_function<void(std::string failure)> done) {
         into = {state_.applied(), {}, state_.committed()};
@@ -53,10 +60,11 @@ public:
 
     void load(tree_snapshot stored, unique_function<void(tree_snapshot, const storage_error&)> done) {
         const shared_bytes manifest = stored.manifest;
-        trees_.read(manifest, [loaded = std::move(stored), then = std::move(done)](result<folder::tree> tree) mutable {
+        auto decoded = [loaded = std::move(stored), then = std::move(done)](result<folder::tree> tree) mutable {
             if (tree) loaded.tree = std::move(*tree);
             then(std::move(loaded), {tree.error(), {}});
-        });
+        };
+        trees_.read(manifest, std::move(decoded), state_.committed());
     }
 
     /// Copies the contents of the snapshot's files from this node's log and directory to the chunk store, to avoid

@@ -6,15 +6,18 @@
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/endian.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/base/record_list.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/storage/journal_format.hpp>
+#include <lockstep/storage/journal_reader.hpp>
 #include <lockstep/storage/reserve.hpp>
 #include <lockstep/storage/write_again.hpp>
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -34,8 +37,8 @@ struct opened_journal {
 /// How to keep a journal short while it is in use.
 struct journal_compaction {
     std::uint64_t bytes_min = 4 << 20;  ///< smaller files are not compacted
-    /// Returns the shortest list of records with the same meaning.
-    unique_function<result<std::vector<byte_buffer>>(const std::vector<byte_buffer>&)> shorten;
+    /// Returns for each record whether it is needed. The needed records alone must have the same meaning.
+    unique_function<result<std::vector<bool>>(const record_list&)> needed;
 };
 
 /// The kind of failure that the records must survive.
@@ -62,6 +65,13 @@ public:
     /// detail names the file and offset), newer_format, and errors of the file system. Precondition: called once,
     /// before all other calls.
     opened_journal open() {
+        std::vector<byte_buffer> records;
+        opened_journal result = open([&](byte_view record) { records.emplace_back(record.begin(), record.end()); });
+        if (!result.error.code) result.records = std::move(records);
+        return result;
+    }
+    /// Like open(), but passes each record to `found_record` instead of returning it. After an error, discard them.
+    opened_journal open(const std::function<void(byte_view)>& found_record) {
         opened_journal result;
         if (auto removed = fs_.remove_file(dir_, unfinished()); !removed && removed.error() != errc::not_found) {
             result.error = failure(removed.error(), "cannot remove an unfinished rewrite");
@@ -73,7 +83,7 @@ public:
             return result;
         }
         if (!found) result.error = failure(found.error(), "cannot open");
-        else result = recover(*found);
+        else result = recover(*found, found_record);
         if (result.error.code) return opened_journal{{}, 0, std::move(result.error), result.damaged};
         file_.emplace(std::move(*found));
         return result;
@@ -131,7 +141,7 @@ public:
             if (auto synced = fs_.sync_data(*file_); !synced) return fail(synced.error());
             durable_ = records_;
         }
-        if (compaction_.shorten && size_ > measure_at_) compact();
+        if (compaction_.needed && size_ > measure_at_) compact();
         return failed_ ? result<>(failed_) : result<>();
     }
 
@@ -148,7 +158,7 @@ public:
 
     /// Replaces all records atomically and durably. Errors: as for append(). If the error occurs before the rename,
     /// nothing has changed and a later call may succeed.
-    result<> rewrite(const std::vector<byte_buffer>& records) {
+    result<> rewrite(const record_list& records) {
         if (failed_) return failed_;
         auto made = make_file(records);
         if (!made) {
@@ -162,7 +172,7 @@ public:
         file_.emplace(std::move(made->handle));
         salt_ = made->salt;
         size_ = made->size;
-        records_ = durable_ = records.size();
+        records_ = durable_ = made->records;
         measure_at_ = std::max(compaction_.bytes_min, 2 * size_);
         return {};
     }
@@ -197,6 +207,7 @@ private:
         file handle;
         std::uint64_t salt;
         std::uint64_t size;
+        std::uint64_t records;
     };
 
     std::string unfinished() const { return name_ + ".new"; }
@@ -224,25 +235,35 @@ private:
     /// during or after the rename that installs the shorter file.
     void compact() {
         measure_at_ = 2 * size_;  // retry later if the file cannot be shortened now
-        byte_buffer bytes(static_cast<std::size_t>(size_));
-        const auto read = fs_.read_at(*file_, 0, bytes);
-        if (!read || *read != bytes.size()) return;
-        std::vector<byte_buffer> records;
-        for (std::uint64_t at = journal_format::header_size; at < size_;) {
-            const auto record = journal_format::read_record(bytes, at, salt_);
-            if (!record) return;  // damaged: the next open() will report it
-            records.emplace_back(record->data.begin(), record->data.end());
-            at += record->size;
-        }
-        const auto shorter = compaction_.shorten(records);
-        if (!shorter) return;
+        const auto needed = compaction_.needed(stored());
+        if (!needed) return;  // if the file is damaged, the next open() will report it
+        const record_list shorter = stored().only(*needed);
         std::uint64_t live = journal_format::header_size;
-        for (const auto& record : *shorter) live += journal_format::record_size(record.size());
+        const auto measured = shorter.for_each([&live](byte_view record) {
+            live += journal_format::record_size(record.size());
+            return result<>();
+        });
+        if (!measured) return;
         measure_at_ = std::max(compaction_.bytes_min, 2 * live);
-        if (size_ > measure_at_ && !rewrite(*shorter)) measure_at_ = 2 * size_;
+        if (size_ > measure_at_ && !rewrite(shorter)) measure_at_ = 2 * size_;
     }
 
-    result<new_file> make_file(const std::vector<byte_buffer>& records) {
+    /// The records in the file.
+    record_list stored() {
+        return record_list([this](const record_sink& sink) -> result<> {
+            journal_reader<FileSystem> reader(fs_, *file_, size_);
+            for (std::uint64_t at = journal_format::header_size; at < size_;) {
+                const auto record = reader.record_at(at, salt_);
+                if (!record) return record.error();
+                if (!*record) return make_error_code(errc::corrupt);
+                LOCKSTEP_TRY(sink((*record)->data));
+                at += (*record)->size;
+            }
+            return {};
+        });
+    }
+
+    result<new_file> make_file(const record_list& records) {
         if (auto removed = fs_.remove_file(dir_, unfinished()); !removed && removed.error() != errc::not_found) {
             return removed.error();
         }
@@ -257,68 +278,78 @@ private:
         append_le(seed, status->inode);
         const std::uint64_t salt = checksum(seed);
         byte_buffer bytes = journal_format::encode_header(salt);
-        std::uint64_t number = 0;
-        for (const auto& record : records) {
+        std::uint64_t written = 0, number = 0;
+        const auto add = [&](byte_view record) -> result<> {
             if (record.size() > journal_format::record_max) return make_error_code(errc::too_large);
+            if (bytes.size() >= journal_piece_bytes) {
+                LOCKSTEP_TRY(fs_.write_at(*made, written, bytes));
+                written += bytes.size();
+                bytes.clear();
+            }
             ++number;
-            journal_format::append_record(bytes, bytes.size(), salt, number, number - 1, record);
-        }
-        LOCKSTEP_TRY(fs_.write_at(*made, 0, bytes));
+            journal_format::append_record(bytes, written + bytes.size(), salt, number, number - 1, record);
+            return {};
+        };
+        LOCKSTEP_TRY(records.for_each(add));
+        LOCKSTEP_TRY(fs_.write_at(*made, written, bytes));
         LOCKSTEP_TRY(ignore_error_if_optional(fs_.sync_file(*made)));
-        return new_file{std::move(*made), salt, bytes.size()};
+        return new_file{std::move(*made), salt, written + bytes.size(), number};
     }
 
-    opened_journal recover(file& f) {
-        opened_journal result;
+    opened_journal recover(file& f, const std::function<void(byte_view)>& found_record) {
         const auto status = fs_.status(f);
         if (!status) return {{}, 0, failure(status.error(), "cannot read its size")};
-        byte_buffer bytes(static_cast<std::size_t>(status->size));
-        const auto read = fs_.read_at(f, 0, bytes);
-        if (!read) return {{}, 0, failure(read.error(), "cannot read"), read.error() == errc::io_error};
-        bytes.resize(*read);
-        const auto salt = journal_format::decode_header(bytes);
+        journal_reader<FileSystem> reader(fs_, f, status->size);
+        const auto header = reader.bytes_at(0, journal_format::header_size);
+        if (!header) return unreadable(header.error());
+        const auto salt = journal_format::decode_header(*header);
         if (!salt && salt.error() == errc::newer_format) {
             return {{}, 0, failure(salt.error(), "its format is newer than this program supports")};
         }
-        if (!salt) return {{}, 0, failure(errc::corrupt, "at offset 0: the header is damaged"), true};
+        if (!salt) return damaged("the header is damaged");
         salt_ = *salt;
         size_ = journal_format::header_size;
         std::deque<std::pair<std::uint64_t, std::uint64_t>> unsynced;  // number and offset of possibly unsynced records
-        while (const auto record = journal_format::read_record(bytes, size_, salt_)) {
-            if (record->number != records_ + 1) {
-                return {{},
-                        0,
-                        corruption("expected record " + std::to_string(records_ + 1) + ", found record " +
-                                   std::to_string(record->number)),
-                        true};
-            }
-            result.records.emplace_back(record->data.begin(), record->data.end());
-            unsynced.emplace_back(record->number, size_);
-            while (!unsynced.empty() && unsynced.front().first <= record->durable) unsynced.pop_front();
-            size_ += record->size;
+        for (;;) {
+            const auto next = reader.record_at(size_, salt_);
+            if (!next) return unreadable(next.error());
+            if (!*next) break;
+            const journal_format::record_view& record = **next;
+            if (record.number != records_ + 1)
+                return damaged("expected record " + std::to_string(records_ + 1) + ", found record " +
+                               std::to_string(record.number));
+            found_record(record.data);
+            unsynced.emplace_back(record.number, size_);
+            while (!unsynced.empty() && unsynced.front().first <= record.durable) unsynced.pop_front();
+            size_ += record.size;
             ++records_;
         }
-        if (has_later_record(bytes))
-            return {{}, 0, corruption("a record is damaged, but later records are intact"), true};
-        result.torn_bytes = bytes.size() - size_;
-        sometimes(probe::journal_tail_torn, result.torn_bytes != 0);
-        result.error = make_durable(f, unsynced.empty() ? size_ : unsynced.front().second, result.torn_bytes != 0);
+        // A later record may say that the invalid one had been fsynced. Then that was once complete, so it is damaged.
+        const auto synced = durable_according_to_rest(reader);
+        if (!synced) return unreadable(synced.error());
+        if (*synced > records_) return damaged("a record is damaged, but later records are intact");
+        const std::uint64_t torn_bytes = reader.size() - size_;
+        sometimes(probe::journal_tail_torn, torn_bytes != 0);
         durable_ = records_;
-        return result;
+        return {{}, torn_bytes, make_durable(f, unsynced.empty() ? size_ : unsynced.front().second, torn_bytes != 0)};
     }
 
-    storage_error corruption(const std::string& what) const {
-        return failure(errc::corrupt, "at offset " + std::to_string(size_) + ": " + what);
+    opened_journal unreadable(const error_code& why) const {
+        return {{}, 0, failure(why, "cannot read"), why == errc::io_error};
+    }
+    opened_journal damaged(const std::string& what) const {
+        return {{}, 0, failure(errc::corrupt, "at offset " + std::to_string(size_) + ": " + what), true};
     }
 
-    /// Tells damage from an unfinished write, after recovery stopped at an invalid record. Returns true if a later
-    /// record says that the invalid record had been fsynced. Then that record was once complete, so it is damaged.
-    bool has_later_record(byte_view bytes) const {
-        for (std::uint64_t at = size_; at < bytes.size(); at += journal_format::alignment) {
-            const auto record = journal_format::read_record(bytes, at, salt_);
-            if (record && record->durable > records_) return true;
+    /// The highest number of fsynced records that any intact record after the first `size_` bytes reports.
+    result<std::uint64_t> durable_according_to_rest(journal_reader<FileSystem>& reader) const {
+        std::uint64_t durable = 0;
+        for (std::uint64_t at = size_; at < reader.size() && durable <= records_; at += journal_format::alignment) {
+            const auto record = reader.record_at(at, salt_);
+            if (!record) return record.error();
+            if (*record) durable = std::max(durable, (*record)->durable);
         }
-        return false;
+        return durable;
     }
 
     storage_error make_durable(file& f, std::uint64_t unsynced, bool cut) {

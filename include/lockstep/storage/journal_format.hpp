@@ -40,6 +40,9 @@ struct record_view {
 LOCKSTEP_DECL void append_record(byte_buffer& to, std::uint64_t offset, std::uint64_t salt, std::uint64_t number,
                                  std::uint64_t durable, byte_view data);
 
+/// The size in the file that a record has according to its header, with which `bytes` begin; 0 if there is none.
+LOCKSTEP_DECL std::size_t claimed_size(byte_view bytes) noexcept;
+
 /// Returns the record at `offset`, if there is a complete one. `file` is the content of the whole file.
 LOCKSTEP_DECL std::optional<record_view> read_record(byte_view file, std::uint64_t offset, std::uint64_t salt);
 

@@ -22,6 +22,8 @@ public:
 
     /// Call when a command with this content was applied.
     void put(log_index index, shared_bytes content) { cache_.put(index, std::move(content)); }
+    /// Call when the disk holds all changes before `index`.
+    void written_before(log_index index) { cache_.drop_before(index); }
 
     /// Reads the file content that the log entry at `index` carried. `done` gets nullopt if it cannot be read now.
     void read(log_index index, const content::chunk_ref& content,

@@ -19,10 +19,11 @@ public:
     void put(log_index index, shared_bytes content) {
         bytes_ += content.size();
         contents_.emplace(index, std::move(content));
-        while (bytes_ > bytes_max_ && !contents_.empty()) {
-            bytes_ -= contents_.begin()->second.size();
-            contents_.erase(contents_.begin());
-        }
+        while (bytes_ > bytes_max_ && !contents_.empty()) drop_oldest();
+    }
+
+    void drop_before(log_index index) {
+        while (!contents_.empty() && contents_.begin()->first < index) drop_oldest();
     }
 
     std::optional<shared_bytes> find(log_index index) const {
@@ -33,6 +34,11 @@ public:
     std::size_t bytes() const noexcept { return bytes_; }
 
 private:
+    void drop_oldest() {
+        bytes_ -= contents_.begin()->second.size();
+        contents_.erase(contents_.begin());
+    }
+
     std::size_t bytes_max_;
     std::size_t bytes_ = 0;
     std::map<log_index, shared_bytes> contents_;

@@ -41,15 +41,15 @@ public:
     void add_roots(std::vector<content_hash>& chunks) const { writer_.add_roots(chunks); }
 
     /// Reads a tree from the local store. Errors: corrupt (unreadable chunks or invalid encoding), newer_format.
-    void read(const shared_bytes& manifest, unique_function<void(result<folder::tree>)> done) {
-        exchange_.list_chunks(sha256(manifest.view()),
-                              alive_.guard([this, done = std::move(done)](auto chunks) mutable {
-                                  if (!chunks) return done(make_error_code(errc::corrupt));
-                                  auto r = std::make_shared<reading>();
-                                  r->chunks = std::move(*chunks);
-                                  r->done = std::move(done);
-                                  read_on(std::move(r));
-                              }));
+    /// The tree shares all entries that `similar` has too.
+    void read(const shared_bytes& manifest, unique_function<void(result<folder::tree>)> done,
+              folder::tree similar = {}) {
+        auto r = std::make_shared<reading>(reading{{}, 0, tree_decoder(std::move(similar)), std::move(done)});
+        exchange_.list_chunks(sha256(manifest.view()), alive_.guard([this, r](auto chunks) {
+            if (!chunks) return r->done(make_error_code(errc::corrupt));
+            r->chunks = std::move(*chunks);
+            read_on(r);
+        }));
     }
 
 private:

@@ -326,7 +326,9 @@ private:
                                      " is on a network or shared file system (" + kind +
                                      "), where the kernel reports no changes made by other machines: ";
             if (options_.polls_shared) start_polling(what + "scanning for them every few seconds");
-            else tell(what + "scanning for them once a minute (the automatic watcher would scan every few seconds)");
+            else
+                tell(what +
+                     "only the periodic full scan finds them (the automatic watcher would scan every few seconds)");
         }
     }
 

@@ -617,7 +617,7 @@ struct claims {
         record.disk = on_disk(other);
         tracker.placed(record);
     }
-    bool knows(std::uint64_t which) const { return tracker.local().find(id(which)) != nullptr; }
+    bool knows(std::uint64_t which) const { return tracker.local().contains(id(which)); }
 
     sync::edit_tracker tracker;
 };

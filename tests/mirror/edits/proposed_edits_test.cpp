@@ -70,9 +70,9 @@ TEST_CASE("a synced record supersedes earlier proposals, also in a shortened jou
     const auto third = edit_of(3, operation::write, record_of("third", 3)),
                fourth = edit_of(4, operation::write, record_of("fourth", 4));
     CHECK(read_proposals(encoded({first, edit_recorded{file}, second, third})) == std::vector{second, third});
-    CHECK(shorten_proposals(encoded({first, edit_recorded{file}, second, third, fourth})).value() ==
-          encoded({third, fourth}));
-    CHECK(shorten_proposals(encoded({first, edit_recorded{file}})).value().empty());
+    CHECK(needed_proposals(encoded({first, edit_recorded{file}, second, third, fourth})).value() ==
+          std::vector{false, false, false, true, true});
+    CHECK(needed_proposals(encoded({first, edit_recorded{file}})).value() == std::vector{false, false});
 }
 
 TEST_CASE("a proposed edit that the cluster accepted updates the local record") {

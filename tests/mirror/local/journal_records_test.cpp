@@ -1,5 +1,6 @@
 // Journal records: encoding and decoding, rejection of damaged records, and replay after compaction or a crash.
 #include <tests/mirror/disk_fixture.hpp>
+#include <tests/mirror/record_lists.hpp>
 
 #include <random>
 
@@ -34,7 +35,9 @@ sync::intent_record intent(const std::string& staged, std::uint64_t n) {
 }
 
 /// The whole state, in a form that can be compared.
-std::vector<byte_buffer> said(const sync::journal_state& state) { return sync::compact_journal(state); }
+std::vector<byte_buffer> said(const sync::journal_state& state) {
+    return test::vector_of(sync::compact_journal(state));
+}
 
 std::vector<byte_buffer> encoded(const std::vector<sync::journal_record>& records) {
     std::vector<byte_buffer> all;
@@ -108,10 +111,10 @@ TEST_CASE("a record is written in the lowest format version that can represent i
 TEST_CASE("the status of the replicated directory itself is kept, also in a shortened journal") {
     const sync::root_status first{record(1, "").disk, 12}, last{record(1, "").disk, 15};
     const auto records = encoded({first, record(1, "a"), last});
-    CHECK(sync::replay_journal(records).value().synced.root() == last);
-    const auto shorter = sync::shorten_journal(records).value();
+    CHECK(test::replay_journal(records).value().synced.root() == last);
+    const auto shorter = test::shorten_journal(records).value();
     CHECK(shorter.size() == 2);
-    CHECK(said(sync::replay_journal(shorter).value()) == said(sync::replay_journal(records).value()));
+    CHECK(said(test::replay_journal(shorter).value()) == said(test::replay_journal(records).value()));
 }
 
 TEST_CASE("after a power failure, the timestamps of recorded files are not trusted") {
@@ -148,13 +151,13 @@ TEST_CASE("a record is refused if it is truncated, has trailing bytes or has a n
     byte_buffer unknown = sync::encode_record(sync::erased_record{id(5)});
     unknown[1] = std::byte{99};
     CHECK(sync::decode_record(unknown).error() == errc::corrupt);
-    CHECK(sync::replay_journal({unknown}).error() == errc::corrupt);
+    CHECK(test::replay_journal({unknown}).error() == errc::corrupt);
 }
 
 TEST_CASE("replay keeps the last record of each entry and drops completed intents") {
     auto moved = record(1, "b");
     auto in_its_place = record(2, "a");
-    const auto state = sync::replay_journal(
+    const auto state = test::replay_journal(
                            encoded({record(1, "a"), intent("new-1-1", 2), moved, in_its_place, record(3, "c"),
                                     sync::erased_record{id(3)}, intent("new-1-2", 4),
                                     sync::intent_done_record{"new-1-1"}, sync::loosened_record{"mode-1-0", "d", {}},
@@ -179,16 +182,16 @@ TEST_CASE("replay of a damaged journal keeps only unfinished intents and mode ch
     CHECK(state.intents.size() == 1);
     CHECK(state.intents.contains("new-1-2"));
     CHECK(state.loosened.size() == 1);
-    CHECK_FALSE(sync::replay_journal({}).value().damaged);
+    CHECK_FALSE(test::replay_journal({}).value().damaged);
 }
 
 TEST_CASE("a record replaces the entry that was recorded at its place, unless it is parked") {
-    const auto state = sync::replay_journal(encoded({record(1, "a"), record(2, "a")})).value();
+    const auto state = test::replay_journal(encoded({record(1, "a"), record(2, "a")})).value();
     CHECK(state.synced.size() == 1);
     CHECK(state.synced.resolve("a") == id(2));
     auto parked = record(3, "a");
     parked.parked = true;
-    const auto both = sync::replay_journal(encoded({record(1, "a"), parked})).value();
+    const auto both = test::replay_journal(encoded({record(1, "a"), parked})).value();
     CHECK(both.synced.size() == 2);
 }
 
@@ -196,11 +199,11 @@ TEST_CASE("a shortened journal replays to the same state, and shortening it agai
     std::vector<sync::journal_record> records = samples();
     for (std::uint64_t n = 10; n < 300; ++n) records.push_back(record(n % 40 + 10, "f" + std::to_string(n % 17)));
     const auto all = encoded(records);
-    const auto shorter = sync::shorten_journal(all).value();
+    const auto shorter = test::shorten_journal(all).value();
     CHECK(shorter.size() < all.size() / 4);
-    CHECK(said(sync::replay_journal(shorter).value()) == said(sync::replay_journal(all).value()));
-    CHECK(sync::shorten_journal(shorter).value() == shorter);
-    CHECK(sync::shorten_journal({byte_buffer{std::byte{1}}}).error() == errc::corrupt);
+    CHECK(said(test::replay_journal(shorter).value()) == said(test::replay_journal(all).value()));
+    CHECK(test::shorten_journal(shorter).value() == shorter);
+    CHECK(test::shorten_journal({byte_buffer{std::byte{1}}}).error() == errc::corrupt);
 }
 
 TEST_CASE("a shortened journal of random records replays to the same state") {
@@ -221,9 +224,9 @@ TEST_CASE("a shortened journal of random records replays to the same state") {
             }
         }
         const auto all = encoded(records);
-        const auto shorter = sync::shorten_journal(all).value();
-        CHECK(said(sync::replay_journal(shorter).value()) == said(sync::replay_journal(all).value()));
-        CHECK(shorter.size() == said(sync::replay_journal(all).value()).size());
+        const auto shorter = test::shorten_journal(all).value();
+        CHECK(said(test::replay_journal(shorter).value()) == said(test::replay_journal(all).value()));
+        CHECK(shorter.size() == said(test::replay_journal(all).value()).size());
     }
 }
 
@@ -235,7 +238,7 @@ TEST_CASE("after a crash at any call, a compacted journal replays to the last sy
     };
     const auto run = [](disk_world& w, progress& p) {
         std::vector<byte_buffer> all;
-        w.journal().compact_with({2048, sync::shorten_journal});
+        w.journal().compact_with({2048, sync::needed_records});
         for (std::uint64_t n = 1; n <= 12; ++n) {
             const std::string staged = "new-" + std::to_string(n) + "-0";
             for (const bool sync_it : {true, false}) {
@@ -243,12 +246,12 @@ TEST_CASE("after a crash at any call, a compacted journal replays to the last sy
                 if (sync_it) more = encoded({intent(staged, n % 3 + 1)});
                 else more = encoded({record(n % 3 + 1, "f" + std::to_string(n % 2)), sync::intent_done_record{staged}});
                 all.insert(all.end(), more.begin(), more.end());
-                p.after.push_back(said(sync::replay_journal(all).value()));
+                p.after.push_back(said(test::replay_journal(all).value()));
                 // A crash may leave only the first of the two records.
                 if (!sync_it) {
                     auto first = all;
                     first.pop_back();
-                    p.after.insert(p.after.end() - 1, said(sync::replay_journal(first).value()));
+                    p.after.insert(p.after.end() - 1, said(test::replay_journal(first).value()));
                 }
                 if (!w.journal().append(more, sync_it)) return;
                 if (sync_it) p.synced = p.after.size() - 1;
@@ -277,7 +280,7 @@ TEST_CASE("after a crash at any call, a compacted journal replays to the last sy
                 const auto opened = again.open();
                 INFO(opened.error.detail);
                 REQUIRE_FALSE(opened.error.code);
-                const auto state = said(sync::replay_journal(opened.records).value());
+                const auto state = said(test::replay_journal(opened.records).value());
                 bool one_of_them = false;
                 for (std::size_t i = p.synced; i < p.after.size(); ++i)
                     one_of_them = one_of_them || state == p.after[i];

@@ -41,7 +41,7 @@ TEST_CASE("an updated record is found only by its new place and inode", "[sync]"
     const file_status before = r.disk;
     r.disk.inode = 11;
     tree.put(r);
-    CHECK(tree.find_inode(before) == nullptr);
+    CHECK(tree.find_inode(before) == std::nullopt);
     CHECK(tree.find_inode(r.disk) == tree.find(r.id));
     r.parked = true;
     tree.put(r);
@@ -96,7 +96,7 @@ TEST_CASE("a local tree matches a simple model after random changes", "[sync]") 
     for (const auto& [n, r] : model) {
         REQUIRE(tree.find(r.id));
         CHECK(*tree.find(r.id) == r);
-        const local_record* same = tree.find_inode(r.disk);
+        const known_record same = tree.find_inode(r.disk);
         REQUIRE(same);
         CHECK(same->disk.inode == r.disk.inode);
         if (r.parked) continue;
@@ -127,4 +127,89 @@ TEST_CASE("the other names of an inode are found", "[sync]") {
     tree.put(record_of(3, "c", 11));
     CHECK(tree.other_paths_of(*tree.find(id_of(1))) == std::vector<std::string>{"b"});
     CHECK(tree.other_paths_of(*tree.find(id_of(3))).empty());
+}
+
+namespace {
+
+/// A record in which no field has its default value.
+local_record full_record() {
+    local_record r = record_of(1, "a name that is too long for a short string", 10);
+    r.where.parent = id_of(9);
+    r.type = folder::entry_type::symlink;
+    r.mode = 0640;
+    r.mtime_ns = -5;
+    r.hash = sha256(as_bytes("content"));
+    r.size = 7;
+    r.content_version = log_index(3);
+    r.placement_version = log_index(2);
+    r.disk = {file_type::symlink, 0777, 7, 1, 10, 2, -5, 6, 4, mount_point::no};
+    r.held = hold::stranded;
+    r.listed_ns = 11;
+    r.volume = 12;
+    return r;
+}
+
+folder::tree committed_with(const local_record& r) {
+    folder::tree committed;
+    committed.put({r.id, r.where, r.type, r.mode, r.mtime_ns, r.hash, r.size, sha256(as_bytes("manifest")),
+                   r.content_version, r.placement_version});
+    return committed;
+}
+
+/// How many local records point to the committed entry.
+unsigned sharers(const folder::tree& committed, entry_id id) { return committed.share(id)->use_count() - 2; }
+
+}  // namespace
+
+TEST_CASE("the local tree returns every field of a record as it was stored", "[sync]") {
+    for (unsigned flags = 0; flags < 32; ++flags) {
+        local_record r = full_record();
+        r.parked = (flags & 1) != 0;
+        r.stamps_trusted = (flags & 2) != 0;
+        r.doubted = (flags & 4) != 0;
+        r.maybe_open = (flags & 8) != 0;
+        r.subvolume = (flags & 16) != 0;
+        local_tree tree;
+        tree.put(r);
+        CHECK(tree.find(r.id) == r);
+        CHECK(tree.sharing(committed_with(r)).find(r.id) == r);
+    }
+}
+
+TEST_CASE("a local record shares the committed entry for as long as the disk holds it", "[sync]") {
+    local_record r = full_record();
+    const folder::tree committed = committed_with(r);
+    local_tree tree;
+    tree.put(r);
+    CHECK(sharers(committed, r.id) == 0);
+    tree.share(r.id, committed);
+    CHECK(sharers(committed, r.id) == 1);
+    r.disk.ctime_ns += 1;
+    tree.put(r);
+    CHECK(sharers(committed, r.id) == 1);
+    tree.check_invariants();
+    r.size += 1;
+    tree.put(r);
+    CHECK(sharers(committed, r.id) == 0);
+}
+
+TEST_CASE("a local record that differs from the committed entry in any field does not share it", "[sync]") {
+    const folder::tree committed = committed_with(full_record());
+    std::vector<local_record> others(9, full_record());
+    others[0].where.name += "2";
+    others[1].where.parent = root_entry;
+    others[2].type = folder::entry_type::file;
+    others[3].mode = 0600;
+    others[4].mtime_ns = 0;
+    others[5].hash = {};
+    others[6].size = 8;
+    ++others[7].content_version;
+    ++others[8].placement_version;
+    for (const local_record& other : others) {
+        local_tree tree;
+        tree.put(other);
+        tree.share(other.id, committed);
+        CHECK(tree.find(other.id) == other);
+        CHECK(tree.sharing(committed).find(other.id) == other);
+    }
 }

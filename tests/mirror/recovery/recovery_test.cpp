@@ -156,8 +156,8 @@ TEST_CASE("a file that moved keeps its entry, unless its old path holds a newer 
         committed.put(committed_file(newer ? "decided, and not recorded" : "recorded"));
         auto changes = changed_since(state.synced, committed);
         const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
-        const local_record* at_v = recovered.state.synced.find_inode(w.status("v"));
-        CHECK((at_v == nullptr) == newer);  // otherwise a scan would report a move
+        const known_record at_v = recovered.state.synced.find_inode(w.status("v"));
+        CHECK(!at_v == newer);  // otherwise a scan would report a move
         REQUIRE(recovered.state.synced.find(lost));
         CHECK(recovered.state.synced.find(lost)->stamps_trusted != newer);
     }
@@ -179,7 +179,7 @@ TEST_CASE("an edit from another node follows a moved file, unless the edit may b
     auto changes = changed_since(state.synced, committed);
     if (is_own) changes.own_edits.insert(lost);
     const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
-    const bool follows = recovered.state.synced.find_inode(w.status("v")) != nullptr;
+    const bool follows = recovered.state.synced.find_inode(w.status("v")).has_value();
     CHECK(follows == (knows_own && !is_own));
 }
 
@@ -206,7 +206,7 @@ TEST_CASE("after a power failure, a new file at the old path of a moved file is 
     REQUIRE(changes.moved.size() == 1);
     changes.moved.front().maybe_done = maybe_done;
     const auto recovered = run_recovery(w.fs(), w.root(), std::move(state), std::move(changes));
-    CHECK((recovered.state.synced.find(lost) == nullptr) == (doubted && maybe_done));
+    CHECK(!recovered.state.synced.contains(lost) == (doubted && maybe_done));
 }
 
 TEST_CASE("recovery syncs the directory of a completed step before it records the step") {

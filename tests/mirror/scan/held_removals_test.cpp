@@ -121,7 +121,7 @@ TEST_CASE("a held file is written to the disk again when it is restored") {
     (void)w.tracker.take_stale();
     CHECK(w.tracker.restore_removals("") == 1);
     CHECK(w.tracker.take_commands().empty());
-    CHECK(w.tracker.local().find(w.at("media/photo")) == nullptr);
+    CHECK_FALSE(w.tracker.local().contains(w.at("media/photo")));
     CHECK(w.tracker.take_stale().contains(w.at("media/photo")));
 }
 

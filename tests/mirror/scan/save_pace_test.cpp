@@ -21,7 +21,7 @@ unsigned sent_of(save_pace& pace, unsigned saves, std::uint64_t bytes) {
         const time_point now = start + i * 10ms;
         ++found.disk.ctime_ns;
         pace.scanned(found.path);
-        if (pace.due(found, &known, now) > now) continue;
+        if (pace.due(found, known, now) > now) continue;
         pace.sent(found.path, bytes, /*is_new=*/false, now);
         ++sent;
     }

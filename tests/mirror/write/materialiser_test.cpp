@@ -222,7 +222,7 @@ TEST_CASE("a user's edit is synced before it is recorded, and is not recorded if
         REQUIRE(w.journal().append({}, true).has_value());
         w.box().crash(crash_kind::power);
         const auto recovered = w.restart();
-        const auto* record = recovered.state.synced.find(id(1));
+        const auto record = recovered.state.synced.find(id(1));
         REQUIRE(record);
         CHECK((record->content_version == log_index(100)) == stays);
         if (stays) CHECK(w.picture().at("a").find("decided") != std::string::npos);
@@ -243,7 +243,7 @@ TEST_CASE("a user's edit is synced before the move of its file is recorded") {
         REQUIRE(w.journal().append({}, true).has_value());
         w.box().crash(crash_kind::power);
         const auto recovered = w.restart();
-        const auto* record = recovered.state.synced.find(id(7));
+        const auto record = recovered.state.synced.find(id(7));
         REQUIRE(record);
         const auto inode =
             w.disk().find(record->parked ? "/r/.lockstep/staging/" + sync::parked_name(id(7)) : "/r/d/m");

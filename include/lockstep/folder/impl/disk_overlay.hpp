@@ -17,10 +17,11 @@ namespace lockstep::folder {
 
 /// The known state of a disk: entries by id, and by parent and name. A parked entry (one that was moved temporarily
 /// to the staging directory) is found only by id. children() returns the ids of the entries in a directory, in a
-/// stable order.
+/// stable order. find() returns a pointer or an optional.
 template <class V>
 concept disk_view = requires(const V& view, entry_id id, std::string_view name) {
-    { view.find(id) } -> std::convertible_to<const local_entry*>;
+    static_cast<bool>(view.find(id));
+    { *view.find(id) } -> std::convertible_to<const local_entry&>;
     { view.child(id, name) } -> std::same_as<std::optional<entry_id>>;
     { view.children(id) } -> std::same_as<std::vector<entry_id>>;
 };
@@ -35,7 +36,10 @@ public:
     const local_entry* find(entry_id id) const {
         if (const auto changed = entries_.find(id); changed != entries_.end())
             return changed->second ? &*changed->second : nullptr;
-        return under_.find(id);
+        const auto [at, is_new] = unchanged_.try_emplace(id);
+        if (is_new)
+            if (auto found = under_.find(id)) at->second = std::move(*found);
+        return at->second ? &*at->second : nullptr;
     }
 
     std::optional<entry_id> child(const placement& where) const {
@@ -111,6 +115,7 @@ private:
     }
 
     const View& under_;
+    mutable std::map<entry_id, std::optional<local_entry>> unchanged_;  ///< what find() has copied from `under_`
     std::map<entry_id, std::optional<local_entry>> entries_;
     std::map<placement, std::optional<entry_id>> names_;
 };

@@ -120,45 +120,40 @@ LOCKSTEP_DECL void tree::put(const entry& e) {
     LOCKSTEP_ASSERT(e.id != root_entry);
     const entry* old = find(e.id);
     const bool stays = old && old->where == e.where;
-    LOCKSTEP_ASSERT(stays || !by_place_.find(e.where));
+    LOCKSTEP_ASSERT(stays || !by_place_.find(view_of(e.where)));
     // Copy `e` before releasing the old entry, because `e` may refer to the old entry.
-    auto fresh = std::make_shared<const entry>(e);
+    shared_entry fresh = make_record(e);
     if (old) {
         account(*old, /*in=*/false);
-        if (!stays) by_place_.erase(old->where);
+        if (!stays) by_place_.erase(view_of(old->where));
     }
     account(*fresh, /*in=*/true);
-    if (!stays) by_place_.assign(fresh->where, fresh->id);
-    const entry_id id = fresh->id;
-    by_id_.assign(id, std::move(fresh));
+    by_place_.put(fresh.get());
+    by_id_.put(std::move(fresh));
 }
 
 LOCKSTEP_DECL void tree::erase(entry_id id) {
     const entry* old = find(id);
     LOCKSTEP_ASSERT(old);
     account(*old, /*in=*/false);
-    by_place_.erase(old->where);
+    by_place_.erase(view_of(old->where));
     by_id_.erase(id);
 }
 
-LOCKSTEP_DECL tree tree::from_sorted(const std::vector<std::shared_ptr<const entry>>& by_id,
-                                     const std::vector<std::size_t>& by_place) {
+LOCKSTEP_DECL tree tree::from_sorted(const std::vector<shared_entry>& by_id, const std::vector<std::size_t>& by_place) {
     tree t;
-    for (const auto& e : by_id) t.account(*e, /*in=*/true);
-    t.by_id_ =
-        decltype(t.by_id_)::from_sorted(by_id.size(), [&](std::size_t i) { return std::pair(by_id[i]->id, by_id[i]); });
-    t.by_place_ = decltype(t.by_place_)::from_sorted(by_place.size(), [&](std::size_t i) {
-        const entry& e = *by_id[by_place[i]];
-        return std::pair(e.where, e.id);
-    });
+    for (const shared_entry& e : by_id) {
+        t.account(*e, /*in=*/true);
+        t.by_id_.put(e);
+    }
+    for (const std::size_t at : by_place) t.by_place_.put(by_id[at].get());
     return t;
 }
 
 LOCKSTEP_DECL void tree::set_session(node_id node, session_state state) {
-    if (const session_state* old = sessions_.find(node))
-        detail::add_to_sum(sum_, detail::digest_bytes(node, *old), /*in=*/false);
+    if (const auto old = session(node)) detail::add_to_sum(sum_, detail::digest_bytes(node, *old), /*in=*/false);
     detail::add_to_sum(sum_, detail::digest_bytes(node, state), /*in=*/true);
-    sessions_.assign(node, state);
+    sessions_.put(make_record(node_session{node, state}));
 }
 
 LOCKSTEP_DECL void tree::add_purge(purge newest) {

@@ -31,7 +31,8 @@ inline bool all_end_at_the_root(const std::vector<std::size_t>& parents) {
 
 LOCKSTEP_DECL bool tree_builder::add(entry e) {
     if (!find_fault(e).empty() || (!entries_.empty() && !(entries_.back()->id < e.id))) return false;
-    entries_.push_back(std::make_shared<const entry>(std::move(e)));
+    shared_entry known = similar_.share(e.id);
+    entries_.push_back(known && e == *known ? std::move(known) : make_record(std::move(e)));
     return true;
 }
 
@@ -60,7 +61,7 @@ LOCKSTEP_DECL std::vector<std::size_t> tree_builder::by_place() const {
 
 LOCKSTEP_DECL std::optional<std::size_t> tree_builder::find(entry_id id) const {
     const auto at = std::lower_bound(entries_.begin(), entries_.end(), id,
-                                     [](const pointer& e, entry_id wanted) { return e->id < wanted; });
+                                     [](const shared_entry& e, entry_id wanted) { return e->id < wanted; });
     if (at == entries_.end() || (*at)->id != id) return std::nullopt;
     return static_cast<std::size_t>(at - entries_.begin());
 }

@@ -168,7 +168,7 @@ private:
     }
 
     bool is_parked(entry_id entry) const {
-        const auto* record = tracker_.local().find(entry);
+        const auto record = tracker_.local().find(entry);
         return record && record->parked;
     }
 
@@ -225,8 +225,8 @@ private:
     /// program still writes. Returns false if this case does not apply.
     bool defer_to_hard_link(const sync::displaced_file& file, const sync::finding& found) {
         const entry_id top = tracker_.local().resolve(found.volume).value_or(root_entry);
-        const auto* other =
-            found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk, top) : nullptr;
+        const auto other =
+            found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk, top) : std::nullopt;
         const auto path = other ? tracker_.local().path_of(other->id) : std::nullopt;
         if (!path) return false;
         callbacks_.scan(*path, file.generation);

@@ -126,11 +126,10 @@ private:
     /// The delayed moves that must come before this one.
     std::vector<entry_id> needs(entry_id id, const local_tree& local) const {
         std::vector<entry_id> before;
-        const local_record* const record = local.find(id);
+        const known_record record = local.find(id);
         if (!record) return before;
         if (const auto other = leaving(record->where); other && *other != id) before.push_back(*other);
-        for (const local_record* above = local.find(record->where.parent); above;
-             above = local.find(above->where.parent))
+        for (known_record above = local.find(record->where.parent); above; above = local.find(above->where.parent))
             if (moves_.contains(above->id)) before.push_back(above->id);
         return before;
     }

@@ -154,9 +154,11 @@ public:
         drifted_.erase(entry);
         unseen_.erase(entry);
     }
+    /// Call when the disk holds the committed state of the entry. See local_tree::share().
+    void share(entry_id entry, const folder::tree& committed) { local_.share(entry, committed); }
     /// Stores the volume number (volume_identity.hpp) in the local record of the volume's top directory.
     void identified(entry_id mount, std::uint64_t volume, bool subvolume) {
-        const local_record* const known = local_.find(mount);
+        const known_record known = local_.find(mount);
         if (!known || (known->volume == volume && known->subvolume == subvolume)) return;
         local_record record = *known;
         record.volume = volume;
@@ -177,7 +179,7 @@ public:
     /// held_entry) without a pending edit.
     bool may_be_recorded(entry_id entry) const { return held_.contains(entry) ? !has_edit(entry) : !is_busy(entry); }
     bool is_contested(entry_id entry) const {
-        const local_record* record = local_.find(entry);
+        const known_record record = local_.find(entry);
         return record && record->type != folder::entry_type::directory && local_.rival(*record);
     }
     /// Call when a scan found that the file at `path` matches its local record. A second local record with the same

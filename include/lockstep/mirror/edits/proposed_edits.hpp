@@ -48,9 +48,9 @@ LOCKSTEP_DECL result<proposal_record> decode_proposal(byte_view bytes);
 /// entries: the old one and the new one.
 LOCKSTEP_DECL std::vector<proposed_edit> edits_of(const folder::command& command, const local_tree& local);
 
-/// Compacts the file `proposed`. Keeps the last two proposals of each entry: the last may never be committed, and then
-/// the one before it describes the disk.
-LOCKSTEP_DECL result<std::vector<byte_buffer>> shorten_proposals(const std::vector<byte_buffer>& records);
+/// Which records of the file `proposed` to keep. These are the last two proposals of each entry: the last may never be
+/// committed, and then the one before it describes the disk.
+LOCKSTEP_DECL result<std::vector<bool>> needed_proposals(const record_list& records);
 
 /// Decodes the proposals that no later edit_recorded has made obsolete, in order. Skips unreadable records.
 LOCKSTEP_DECL std::vector<proposed_edit> read_proposals(const std::vector<byte_buffer>& records);

@@ -28,7 +28,7 @@ public:
     /// and returns the step that writes it to the journal.
     std::optional<sync::disk_action> take_step(entry_id id, const folder::tree& committed,
                                                const sync::local_tree& local) {
-        const sync::local_record* const record = local.find(id);
+        const sync::known_record record = local.find(id);
         const folder::entry* const entry = committed.find(id);
         const auto path = record ? local.path_of(id) : std::nullopt;
         if (ids_.erase(id) == 0) return std::nullopt;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
+#include <lockstep/base/record_list.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 
 #include <map>
@@ -57,8 +58,8 @@ struct journal_state {
     bool knows_all_own_edits = false;
 };
 
-/// Replays records in order. Returns corrupt if a record cannot be read.
-LOCKSTEP_DECL result<journal_state> replay_journal(const std::vector<byte_buffer>& records);
+/// Applies the next record of a journal. Errors: those of decode_record().
+LOCKSTEP_DECL result<> replay_record(journal_state& state, byte_view bytes);
 
 /// Replays the readable records of a damaged journal. Keeps the intents and the list of directories that were made
 /// writable. Drops all local records, since a lost journal record may have superseded any of them.
@@ -69,10 +70,11 @@ LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer
 LOCKSTEP_DECL void doubt_contents(journal_state& state);
 
 /// The shortest journal that replays to the same state.
-LOCKSTEP_DECL std::vector<byte_buffer> compact_journal(const journal_state& state);
+LOCKSTEP_DECL record_list compact_journal(journal_state state);
 
-/// The shortest list of records that replays to the same state as `records`.
-LOCKSTEP_DECL result<std::vector<byte_buffer>> shorten_journal(const std::vector<byte_buffer>& records);
+/// For each record, whether no later one supersedes it. Those records alone replay to the same state. Memory: at most
+/// 32 bytes for each record.
+LOCKSTEP_DECL result<std::vector<bool>> needed_records(const record_list& records);
 
 }  // namespace lockstep::sync
 

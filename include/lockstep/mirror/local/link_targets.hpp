@@ -65,7 +65,7 @@ private:
     }
 
     /// Finds the first component of `path` that is a link. Returns its entry and the offset in `path` at which its name
-    /// ends. Returns null and path.size() if there is no link.
+    /// ends. Returns no entry and path.size() if there is no link.
     template <class Tree>
     static auto first_link(const Tree& tree, const std::string& path)
         -> std::pair<decltype(tree.find(root_entry)), std::size_t> {
@@ -73,10 +73,9 @@ private:
             end = std::min(path.find('/', end + 1), path.size());
             const auto id = tree.resolve(path.substr(0, end));
             if (!id) break;
-            if (const auto* const entry = tree.find(*id); entry->type == folder::entry_type::symlink)
-                return {entry, end};
+            if (const auto entry = tree.find(*id); entry->type == folder::entry_type::symlink) return {entry, end};
         }
-        return {nullptr, path.size()};
+        return {{}, path.size()};
     }
 
     std::string root_;

@@ -4,14 +4,11 @@
 #pragma once
 
 #include <lockstep/base/assert.hpp>
-#include <lockstep/base/persistent_map.hpp>
-#include <lockstep/concepts/file_system.hpp>
-#include <lockstep/folder/local_entry.hpp>
-#include <lockstep/folder/tree.hpp>
+#include <lockstep/base/persistent_index.hpp>
+#include <lockstep/mirror/local/packed_record.hpp>
 #include <lockstep/mirror/local/time_grain.hpp>
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,72 +16,6 @@
 #include <vector>
 
 namespace lockstep::sync {
-
-/// Why a file or directory is held: it is missing on this node, but there is no evidence that a user removed it. The
-/// node proposes no removal for it, so the other nodes keep it.
-enum class hold : std::uint8_t {
-    none,
-    disk_absent,  ///< the entry is on a volume that is not mounted
-    covered,      ///< another file system is mounted over the entry
-    unexplained,  ///< the name is missing, but the timestamps of its directory show no removal
-    stranded,     ///< the entry was moved into the mount point of an absent volume
-};
-
-/// Whether the hold ends by itself once the right file systems are mounted.
-inline bool is_hold_of_mount(hold why) noexcept { return why == hold::disk_absent || why == hold::covered; }
-
-/// What this node last saw or wrote of one file, directory or link. `disk` is the stat result from that time.
-/// `stamps_trusted`: any later write changes the timestamps in `disk`. If false, the next scan hashes the file again.
-/// `doubted`: the machine has rebooted since, or the files were restored from a backup. A different content without a
-/// later ctime may then be damage instead of an edit.
-struct local_record : folder::local_entry {
-    file_status disk;
-    bool stamps_trusted = true;
-    bool doubted = false;
-    bool maybe_open = false;  ///< the kernel could not say whether the file is open; not stored in the journal
-    hold held = hold::none;
-    /// For a directory: its mtime when a scan last found all its known children. 0: unknown.
-    std::int64_t listed_ns = 0;
-    /// For the top directory of a volume: the number that identifies the volume (volume_identity.hpp). 0: unknown.
-    std::uint64_t volume = 0;
-    bool subvolume = false;  ///< `volume` identifies a Btrfs subvolume, not a mounted file system
-    friend bool operator==(const local_record&, const local_record&) = default;
-};
-
-/// The inode number of the top directory of each Btrfs subvolume, and of each mounted Btrfs.
-inline constexpr std::uint64_t btrfs_top_inode = 256;
-
-/// Whether the record describes the top directory of a Btrfs subvolume. Unlike other volumes, a subvolume is part of
-/// the file system around it, and cannot be unmounted.
-inline bool is_subvolume(const local_record& record) noexcept { return record.subvolume && record.volume != 0; }
-
-/// Whether two stat results are of the same inode. The birth time reveals a reused inode number.
-inline bool same_inode(const file_status& a, const file_status& b) noexcept {
-    return a.inode == b.inode && a.birth_ns == b.birth_ns && a.type == b.type;
-}
-
-/// Whether no write or chmod happened between two stat results. Ignores the ctime, which a rename changes too.
-inline bool same_state_but_ctime(const file_status& a, const file_status& b) noexcept {
-    return same_inode(a, b) && a.size == b.size && a.mode == b.mode && a.mtime_ns == b.mtime_ns;
-}
-/// Whether no write, chmod or rename happened between two stat results.
-inline bool same_state(const file_status& a, const file_status& b) noexcept {
-    return same_state_but_ctime(a, b) && a.ctime_ns == b.ctime_ns;
-}
-
-/// Whether the same file may be at another path too, through a hard link or a bind mount.
-inline bool may_have_more_names(const file_status& disk) noexcept {
-    return disk.links > 1 || (disk.type == file_type::regular && disk.mount == mount_point::yes);
-}
-
-/// Whether two stat results show the same, unchanged file or the same directory. For a directory only the inode is
-/// compared, since its timestamps and size change whenever a name is added or removed.
-inline bool same_thing(const file_status& a, const file_status& b) noexcept {
-    return a.type == file_type::directory ? same_inode(a, b) : same_state(a, b);
-}
-inline bool same_thing_but_ctime(const file_status& a, const file_status& b) noexcept {
-    return a.type == file_type::directory ? same_inode(a, b) : same_state_but_ctime(a, b);
-}
 
 /// Whether `path` is `directory` or below it. The empty path is the root.
 inline bool lies_in(std::string_view path, std::string_view directory) noexcept {
@@ -105,6 +36,8 @@ struct root_status {
     friend bool operator==(const root_status&, const root_status&) = default;
 };
 
+/// Lookups return copies, since the records are stored in packed form.
+///
 /// Thread safety: a value. Copies share structure and may be read on other threads.
 class local_tree {
 public:
@@ -115,79 +48,79 @@ public:
     /// include that child, so the listing cannot tell later whether the child was removed.
     void doubt_listing(entry_id directory) {
         if (directory == root_entry) root_.listed_ns = 0;
-        const local_record* const known = directory == root_entry ? nullptr : find(directory);
+        known_record known = find(directory);
         if (!known || known->listed_ns == 0) return;
-        local_record record = *known;
-        record.listed_ns = 0;
-        put(record);
+        known->listed_ns = 0;
+        put(*known);
     }
 
-    const local_record* find(entry_id id) const {
-        const auto* record = by_id_.find(id);
-        return record ? record->get() : nullptr;
-    }
+    known_record find(entry_id id) const { return unpacked(by_id_.find(id)); }
+    bool contains(entry_id id) const noexcept { return by_id_.find(id) != nullptr; }
+    /// The record at a path. The root has none.
+    known_record find_path(std::string_view path) const { return find(resolve(path).value_or(root_entry)); }
 
     std::optional<entry_id> child(entry_id parent, std::string_view name) const {
-        const auto* id = children_.find(folder::placement_view{parent, name});
-        return id ? std::optional<entry_id>(*id) : std::nullopt;
+        const packed_record* const record = children_.find({parent, name});
+        return record ? std::optional(record->id()) : std::nullopt;
     }
 
     /// Ids of the entries in a directory, in order of name. Excludes parked entries, which are temporarily in staging.
     std::vector<entry_id> children(entry_id parent) const {
         std::vector<entry_id> ids;
-        for (auto it = children_.lower_bound(folder::placement{parent, {}}); it != children_.end(); ++it) {
-            if (it->first.parent != parent) break;
-            ids.push_back(it->second);
-        }
+        children_.visit_from({parent, {}}, [&](const packed_record& record) {
+            if (record.where().parent == parent) ids.push_back(record.id());
+            return record.where().parent == parent;
+        });
         return ids;
     }
     bool has_children(entry_id parent) const {
-        auto it = children_.lower_bound(folder::placement{parent, {}});
-        return it != children_.end() && it->first.parent == parent;
+        const packed_record* const first = children_.first_from({parent, {}});
+        return first && first->where().parent == parent;
     }
 
     /// The top directory of the volume that contains `id`, or root_entry for the root's own file system.
     entry_id volume_of(entry_id id) const {
         if (!has_mount_or_held()) return root_entry;
         for (std::size_t steps = 0; id != root_entry && steps <= size(); ++steps) {
-            const local_record* const record = find(id);
+            const packed_record* const record = by_id_.find(id);
             if (!record) break;
-            if (record->disk.mount == mount_point::yes && record->type == folder::entry_type::directory) return id;
-            id = record->where.parent;
+            const bool is_directory = record->entry()->type == folder::entry_type::directory;
+            if (record->disk().mount == mount_point::yes && is_directory) return id;
+            id = record->where().parent;
         }
         return root_entry;
     }
 
-    /// The local record with the inode of `status`, or null. Among several, prefers one with the same size, mode and
-    /// mtime. `directory` is where the inode was found. Only records on the volume of `directory` match, since inode
-    /// numbers are unique only within a file system.
-    const local_record* find_inode(const file_status& status, entry_id directory) const {
-        const auto is_here = [&](const local_record& r) {
+    /// The local record with the inode of `status`. Among several, prefers one with the same size, mode and mtime.
+    /// `directory` is where the inode was found. Only records on the volume of `directory` match, since inode numbers
+    /// are unique only within a file system.
+    known_record find_inode(const file_status& status, entry_id directory) const {
+        const auto is_here = [&](const packed_record& r) {
             if (!has_mount_or_held()) return true;
-            const bool is_mount = status.mount == mount_point::yes, was_mount = r.disk.mount == mount_point::yes;
-            return is_mount == was_mount && (is_mount || volume_of(r.where.parent) == volume_of(directory));
+            const bool is_mount = status.mount == mount_point::yes, was_mount = r.disk().mount == mount_point::yes;
+            return is_mount == was_mount && (is_mount || volume_of(r.where().parent) == volume_of(directory));
         };
-        const local_record* as_recorded =
-            claimant(status, [&](const local_record& r) { return same_state_but_ctime(r.disk, status) && is_here(r); });
-        return as_recorded ? as_recorded : claimant(status, is_here);
+        const packed_record* const as_recorded = claimant(
+            status, [&](const packed_record& r) { return same_state_but_ctime(r.disk(), status) && is_here(r); });
+        return unpacked(as_recorded ? as_recorded : claimant(status, is_here));
     }
-    const local_record* find_inode(const file_status& status) const { return find_inode(status, root_entry); }
+    known_record find_inode(const file_status& status) const { return find_inode(status, root_entry); }
 
-    /// Another local record with the same inode as `record`, or null. One of the two is then out of date: its file was
-    /// moved or removed. Returns null for hard links and bind mounts, which share an inode legitimately.
-    const local_record* rival(const local_record& record) const {
-        if (may_have_more_names(record.disk)) return nullptr;
-        return claimant(record.disk, [&](const local_record& r) {
-            return r.id != record.id && volume_of(r.id) == volume_of(record.id);
-        });
+    /// Another local record with the same inode as `record`. One of the two is then out of date: its file was moved or
+    /// removed. Returns nothing for hard links and bind mounts, which share an inode legitimately.
+    known_record rival(const local_record& record) const {
+        if (may_have_more_names(record.disk)) return std::nullopt;
+        return unpacked(claimant(record.disk, [&](const packed_record& r) {
+            return r.id() != record.id && volume_of(r.id()) == volume_of(record.id);
+        }));
     }
 
     /// The paths of other local records with the same inode. They are hard links, or are out of date.
     std::vector<std::string> other_paths_of(const local_record& record) const {
         std::vector<std::string> paths;
-        (void)claimant(record.disk, [&](const local_record& r) {
-            if (r.id == record.id || volume_of(r.id) != volume_of(record.id)) return false;
-            if (auto path = path_of(r.id)) paths.push_back(std::move(*path));
+        (void)claimant(record.disk, [&](const packed_record& r) {
+            if (r.id() == record.id || volume_of(r.id()) != volume_of(record.id)) return false;
+            if (auto path = path_of(r.id())) paths.push_back(std::move(*path));
             return false;
         });
         return paths;
@@ -220,82 +153,85 @@ public:
 
     /// Adds or replaces the record of `record.id`. Precondition: no other entry has the same parent and name.
     void put(const local_record& record) {
-        const local_record* old = find(record.id);
-        const bool stays = old && !old->parked && !record.parked && old->where == record.where;
-        if (old && !old->parked && !stays) children_.erase(old->where);
-        if (!record.parked && !stays) {
-            LOCKSTEP_ASSERT(!children_.find(record.where));
-            children_.assign(record.where, record.id);
-        }
-        const bool same_number = old && old->disk.inode == record.disk.inode;
-        if (old && !same_number) by_inode_.erase({old->disk.inode, record.id});
-        if (!same_number) by_inode_.assign({record.disk.inode, record.id}, true);
-        if (is_mount_or_held(record)) marked_.assign(record.id, true);
-        else if (old && is_mount_or_held(*old)) marked_.erase(record.id);
-        by_id_.assign(record.id, std::make_shared<const local_record>(record));
+        const packed_record* const old = by_id_.find(record.id);
+        store(record, old ? old->entry() : nullptr);
     }
 
     void erase(entry_id id) {
-        const local_record* record = find(id);
+        const packed_record* const record = by_id_.find(id);
         if (!record) return;
-        if (!record->parked) children_.erase(record->where);
-        by_inode_.erase({record->disk.inode, id});
-        if (is_mount_or_held(*record)) marked_.erase(id);
+        if (!record->parked()) children_.erase(place_of{}(*record));
+        by_inode_.erase(inode_of{}(*record));
+        marked_.erase(id);
         by_id_.erase(id);
     }
 
-    /// "Marked" entries are mount points and held entries (see `hold`). They are few, and have an index of their own.
-    static bool is_mount_or_held(const local_record& record) noexcept {
-        return record.held != hold::none || record.disk.mount == mount_point::yes;
+    /// If the disk holds the committed entry `id`, keeps that entry in memory only once. Changes no record.
+    void share(entry_id id, const folder::tree& committed) {
+        const packed_record* const old = by_id_.find(id);
+        folder::shared_entry entry = committed.share(id);
+        if (!old || !entry || old->entry() == entry) return;
+        if (const local_record record = old->unpacked(); holds(record, *entry)) store(record, std::move(entry));
     }
+    /// An equal tree in which all such entries are shared. It has no memory in common with this one, so the allocator
+    /// gets whole pages back. Complexity: O(n log n).
+    local_tree sharing(const folder::tree& committed) const {
+        local_tree shared;
+        shared.root_ = root_;
+        for_each([&](const local_record& record) { shared.store(record, committed.share(record.id)); });
+        return shared;
+    }
+
+    /// "Marked" entries are mount points and held entries (see `hold`). They are few, and have an index of their own.
     bool has_mount_or_held() const noexcept { return !marked_.empty(); }
     /// Calls f(record, path) for each mount point and each held entry (see `hold`) that has a path.
     template <class F>
     void for_each_mount_or_held(F f) const {
-        for (auto at = marked_.begin(); at != marked_.end(); ++at)
-            if (const auto path = path_of(at->first)) f(*find(at->first), *path);
+        marked_.for_each([&](const packed_record& record) {
+            if (const auto path = path_of(record.id())) f(record.unpacked(), *path);
+        });
     }
 
     /// Whether the chain of parents leads from `id` to the root, or to an entry that is parked in staging.
     bool is_rooted(entry_id id) const {
         for (std::size_t steps = 0; id != root_entry; ++steps) {
-            const local_record* record = find(id);
+            const packed_record* const record = by_id_.find(id);
             if (!record || steps > size()) return false;
-            if (record->parked) return true;
-            id = record->where.parent;
+            if (record->parked()) return true;
+            id = record->where().parent;
         }
         return true;
     }
 
     std::size_t size() const { return by_id_.size(); }
 
+    /// Calls f(const local_record&) with a temporary copy of each record, in order of id.
     template <class F>
     void for_each(F f) const {
-        for (auto it = by_id_.begin(); it != by_id_.end(); ++it) f(*it->second);
+        by_id_.for_each([&](const packed_record& record) { f(record.unpacked()); });
     }
 
-    /// Calls f(id, before, after) for each record that was stored anew, in order of id. A missing record is nullptr.
+    /// Calls f(id, before, after) with two known_records for each record that was stored anew, in order of id.
     template <class F>
     friend void diff(const local_tree& before, const local_tree& after, F f) {
         diff(before.by_id_, after.by_id_,
-             [&](entry_id id, const auto* a, const auto* b) { f(id, a ? a->get() : nullptr, b ? b->get() : nullptr); });
+             [&](const packed_record* a, const packed_record* b) { f((a ? a : b)->id(), unpacked(a), unpacked(b)); });
     }
 
     /// Asserts that the indexes by place, by inode and by mark list exactly the records. Complexity: O(n log n).
     void check_invariants() const {
         std::size_t placed = 0, marked = 0;
-        for (const auto& [id, record] : by_id_) {
-            LOCKSTEP_ASSERT(record->id == id);
-            LOCKSTEP_ASSERT(by_inode_.find(std::pair(record->disk.inode, id)));
-            if (!record->parked) {
-                LOCKSTEP_ASSERT(child(record->where.parent, record->where.name) == id);
+        by_id_.for_each([&](const packed_record& record) {
+            LOCKSTEP_ASSERT(by_inode_.find(inode_of{}(record)) == &record);
+            if (!record.parked()) {
+                LOCKSTEP_ASSERT(children_.find(place_of{}(record)) == &record);
                 ++placed;
             }
-            if (is_mount_or_held(*record)) {
-                LOCKSTEP_ASSERT(marked_.find(id));
+            if (is_mount_or_held(record)) {
+                LOCKSTEP_ASSERT(marked_.find(record.id()) == &record);
                 ++marked;
             }
-        }
+        });
         // Each record is in its indexes, so a larger index has an item without a record.
         LOCKSTEP_ASSERT(by_inode_.size() == size());
         LOCKSTEP_ASSERT(children_.size() == placed);
@@ -303,33 +239,67 @@ public:
     }
 
 private:
+    using shared_packed = boost::intrusive_ptr<const packed_record>;
+    struct id_of {
+        entry_id operator()(const packed_record& r) const noexcept { return r.id(); }
+    };
+    struct place_of {
+        folder::placement_view operator()(const packed_record& r) const noexcept { return view_of(r.where()); }
+    };
+    struct inode_of {
+        std::pair<std::uint64_t, entry_id> operator()(const packed_record& r) const noexcept {
+            return {r.disk().inode, r.id()};
+        }
+    };
+
+    static known_record unpacked(const packed_record* r) { return r ? known_record(r->unpacked()) : std::nullopt; }
+    static bool is_mount_or_held(const packed_record& r) noexcept {
+        return r.held() != hold::none || r.disk().mount == mount_point::yes;
+    }
+
+    void store(const local_record& record, folder::shared_entry candidate) {
+        shared_packed fresh(new packed_record(record, std::move(candidate)));
+        const packed_record* const old = by_id_.find(record.id);
+        const bool stays = old && !old->parked() && !record.parked && old->where() == record.where;
+        if (old && !old->parked() && !stays) children_.erase(place_of{}(*old));
+        if (!record.parked) {
+            LOCKSTEP_ASSERT(stays || !children_.find(place_of{}(*fresh)));
+            children_.put(fresh.get());
+        }
+        if (old && old->disk().inode != record.disk.inode) by_inode_.erase(inode_of{}(*old));
+        by_inode_.put(fresh.get());
+        if (is_mount_or_held(*fresh)) marked_.put(fresh.get());
+        else marked_.erase(record.id);
+        by_id_.put(std::move(fresh));
+    }
+
     std::optional<std::string> build_path(entry_id id, bool through_parked) const {
         std::string path;
         for (std::size_t steps = 0; id != root_entry; ++steps) {
-            const local_record* record = find(id);
-            if (!record || (record->parked && !through_parked) || steps > size()) return std::nullopt;
-            path = path.empty() ? record->where.name : record->where.name + "/" + path;
-            id = record->where.parent;
+            const packed_record* const record = by_id_.find(id);
+            if (!record || (record->parked() && !through_parked) || steps > size()) return std::nullopt;
+            path = path.empty() ? record->where().name : record->where().name + "/" + path;
+            id = record->where().parent;
         }
         return path;
     }
 
     template <class F>
-    const local_record* claimant(const file_status& status, F wanted) const {
+    const packed_record* claimant(const file_status& status, F wanted) const {
         if (status.inode == 0) return nullptr;  // the inode is unknown
-        for (auto it = by_inode_.lower_bound(std::pair(status.inode, entry_id{})); it != by_inode_.end(); ++it) {
-            if (it->first.first != status.inode) break;
-            const local_record* record = find(it->first.second);
-            if (same_inode(record->disk, status) && wanted(*record)) return record;
-        }
-        return nullptr;
+        const packed_record* found = nullptr;
+        by_inode_.visit_from({status.inode, entry_id{}}, [&](const packed_record& record) {
+            if (same_inode(record.disk(), status) && wanted(record)) found = &record;
+            return !found && record.disk().inode == status.inode;
+        });
+        return found;
     }
 
     root_status root_;
-    persistent_map<entry_id, std::shared_ptr<const local_record>> by_id_;
-    persistent_map<folder::placement, entry_id, folder::placement_less> children_;
-    persistent_map<std::pair<std::uint64_t, entry_id>, bool> by_inode_;  // a set; the values are unused
-    persistent_map<entry_id, bool> marked_;                              // a set: mount points and held entries
+    persistent_index<shared_packed, id_of> by_id_;  ///< keeps the records of the other indexes alive
+    persistent_index<const packed_record*, place_of> children_;
+    persistent_index<const packed_record*, inode_of> by_inode_;
+    persistent_index<const packed_record*, id_of> marked_;  ///< mount points and held entries
 };
 
 }  // namespace lockstep::sync

@@ -78,7 +78,7 @@ template <file_system FileSystem>
 bool is_new_mount_point(FileSystem& fs, typename FileSystem::directory& root, const local_tree& local,
                         const folder::tree& committed, const std::string& path) {
     const auto id = local.has_mount_or_held() ? committed.resolve(path) : std::nullopt;
-    const local_record* const known = id ? local.find(*id) : nullptr;
+    const known_record known = id ? local.find(*id) : std::nullopt;
     if (!known || known->type != folder::entry_type::directory || known->disk.mount != mount_point::yes) return false;
     const auto old_path = local.path_of(*id);
     if (!old_path || mount_away(fs, root, *old_path, *known) != hold::disk_absent) return false;
@@ -105,7 +105,7 @@ void mark_mounts(local_tree& tree, F is_plain_now) {
     constexpr std::size_t weight_of_proof = 1000;
     std::map<std::uint64_t, std::size_t> weights{{0, 0}};
     for (const entry_id id : tree.children(root_entry)) {
-        const local_record& record = *tree.find(id);
+        const local_record record = *tree.find(id);
         if (record.disk.mount == mount_point::yes) continue;
         if (!is_candidate(record) || is_plain_now(record)) weights[record.disk.device] += weight_of_proof;
         else if (record.disk.inode > top_inode_max) ++weights[record.disk.device];
@@ -115,7 +115,7 @@ void mark_mounts(local_tree& tree, F is_plain_now) {
     std::vector<local_record> mounts;
     tree.for_each([&](const local_record& record) {
         if (!is_candidate(record) || record.disk.inode == 0) return;
-        const local_record* const above = tree.find(record.where.parent);
+        const known_record above = tree.find(record.where.parent);
         if (record.where.parent != root_entry && !above) return;
         if (record.disk.device != (above ? above->disk.device : top) && !is_plain_now(record)) mounts.push_back(record);
     });

@@ -143,7 +143,7 @@ inline void compare_with(finding& found, const local_record& known, bool content
 /// files would be removed.
 inline bool is_another(const file_status& disk, const local_record& known, const local_tree& local) {
     if (may_have_more_names(disk) || same_inode(disk, known.disk)) return false;
-    const local_record* other = local.find_inode(disk, known.where.parent);
+    const known_record other = local.find_inode(disk, known.where.parent);
     return other && other->id != known.id && other->type == known.type;
 }
 
@@ -153,8 +153,8 @@ inline bool is_new_content(const finding& found, const local_record& known, cons
            is_another(found.disk, known, local);
 }
 
-/// Sets the kind of the finding for a file or link that was read. `known` is the local record of its path, or null.
-inline void compare_content(finding& found, const local_record* known, const local_tree& local) {
+/// Sets the kind of the finding for a file or link that was read. `known` is the local record of its path, if any.
+inline void compare_content(finding& found, const known_record& known, const local_tree& local) {
     if (known && known->type == entry_type_of(found.disk.type))
         return compare_with(found, *known, is_new_content(found, *known, local));
     found.what = known ? finding::kind::changed : finding::kind::appeared;

@@ -57,7 +57,7 @@ private:
 
     void run() {
         std::vector<entry_id> changed;
-        diff(now_, after_, [&](entry_id id, const local_record* a, const local_record* b) {
+        diff(now_, after_, [&](entry_id id, const known_record& a, const known_record& b) {
             if (!a || !b || a->where != b->where || a->parked != b->parked || !same_content(*a, *b))
                 changed.push_back(id);
         });
@@ -73,7 +73,7 @@ private:
     /// Whether the entry and all directories above it have their final places. No later step disturbs it then.
     bool has_arrived(entry_id id) const {
         while (id != root_entry) {
-            const local_record* const here = now_.find(id);
+            const known_record here = now_.find(id);
             if (!here || here->parked || here->where != after_.find(id)->where) return false;
             id = here->where.parent;
         }
@@ -85,7 +85,7 @@ private:
         if (is_full() || !is_in(after_, id)) return false;
         if (has_arrived(id)) return true;
         if (!under_way_.insert(id).second) return false;
-        const local_record& goal = *after_.find(id);
+        const local_record goal = *after_.find(id);
         const bool arrived = arrive(goal.where.parent) && (has_arrived(id) || take_place(goal));
         under_way_.erase(id);
         return arrived;

@@ -67,7 +67,7 @@ struct recovering_disk {
     void put(const local_record& record) {
         auto other = out.state.synced.child(record.where.parent, record.where.name);
         if (!record.parked && other && *other != record.id) out.state.synced.erase(*other);
-        const local_record* const before = out.state.synced.find(record.id);
+        const known_record before = out.state.synced.find(record.id);
         if (!before || before->parked || before->where != record.where)
             out.state.synced.doubt_listing(record.where.parent);
         out.state.synced.put(record);

@@ -35,7 +35,7 @@ public:
         if (nothing_happened) return disk_.discard(intent.staged, in_staging->type);
         const auto at_path = disk_.status_of(intent.path);
         disk_.unsynced.insert(split_path(intent.path).parent);
-        const local_record* const known = records_.find(intent.record.id);
+        const known_record known = records_.find(intent.record.id);
         // A local record with a later version normally overrides the intent. The exception: that record describes
         // another inode, and the file that the intent built is at the path. The disk then holds the intent's version.
         const bool replaced = known && !intent.removal && at_path && same_inode(*at_path, intent.built) &&
@@ -69,7 +69,7 @@ private:
     }
 
     std::uint64_t number_of(const std::string& volume) const {
-        const local_record* const top = records_.find(records_.resolve(volume).value_or(root_entry));
+        const known_record top = records_.find(records_.resolve(volume).value_or(root_entry));
         return top ? top->volume : 0;
     }
 

@@ -32,17 +32,19 @@ public:
                 loosened.disk.inode = now->inode, loosened.disk.birth_ns = now->birth_ns;
         struct placed {
             std::string path;
-            local_record record;
+            entry_id id;
         };
         std::vector<placed> all;
         state.synced.for_each([&](const local_record& r) {
-            all.push_back({state.synced.path_of(r.id).value_or(""), r});
+            all.push_back({state.synced.path_of(r.id).value_or(""), r.id});
         });
         std::ranges::sort(all, {}, &placed::path);  // so that names of one directory are together
         state.synced.set_root({});
         std::vector<std::string> absent;  // volumes whose files are not in the copy; their records stay unchanged
         const local_tree recorded = state.synced;
-        for (auto& [path, record] : all) {
+        for (const placed& at : all) {
+            const std::string& path = at.path;
+            local_record record = *recorded.find(at.id);
             if (std::ranges::any_of(absent, [&](const std::string& mount) { return path.starts_with(mount + "/"); }))
                 continue;
             const auto now = record.parked  ? status_in(staging_, parked_name(record.id))

@@ -75,7 +75,7 @@ public:
         for (const auto& [path, entry] : entries) {
             const auto now = paths_.find(path);
             if (!now || entry_type_of(now->type) != entry->type) continue;
-            const local_record* const known = local_.find(entry->id);
+            const known_record known = local_.find(entry->id);
             if (known && known->where == entry->where && known->stamps_trusted && same_thing(known->disk, *now))
                 continue;
             if (entry->type == folder::entry_type::directory) put(*entry, *now);

@@ -37,7 +37,7 @@ private:
         std::map<std::string, local_record> found;  // in order of path, so that parents come first
         std::vector<entry_id> unknown;
         for (const auto& move : changes_.moved) {
-            const local_record* old = records_.find(move.entry);
+            const known_record old = records_.find(move.entry);
             if (!old) continue;
             local_record record = *old;
             const auto at_path = disk_.status_of(move.path);
@@ -97,7 +97,7 @@ private:
             const auto id = entry_of_parked(item.name);
             const auto status = id ? fs_.status_at(*disk_.staging, item.name) : make_error_code(errc::not_found);
             if (!status) continue;
-            const local_record* const record = records_.find(*id);
+            const known_record record = records_.find(*id);
             const auto path = record && !record->parked ? records_.path_of(*id) : std::nullopt;
             const auto at_path = path ? disk_.status_of(*path) : std::nullopt;
             if (at_path && status->type != file_type::directory && same_inode(*at_path, *status)) {
@@ -150,7 +150,7 @@ private:
     void forget_removed() {
         std::vector<entry_id> elsewhere;
         for (entry_id id : changes_.removed) {
-            const local_record* record = records_.find(id);
+            const known_record record = records_.find(id);
             const auto path = records_.path_of(id);
             if (!record || !path || disk_.is_away(*path)) continue;
             const auto now = disk_.status_of(*path);
@@ -171,7 +171,7 @@ private:
     /// have really moved the file, and the change belongs at the new path.
     void forget_replaced() {
         for (entry_id id : changes_.written) {
-            const local_record* known = records_.find(id);
+            const known_record known = records_.find(id);
             const auto path = known && !known->parked ? records_.path_of(id) : std::nullopt;
             if (!path || disk_.is_away(*path)) continue;
             const auto now = disk_.status_of(*path);

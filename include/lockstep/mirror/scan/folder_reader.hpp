@@ -167,7 +167,7 @@ public:
 
     /// Queues the scheduled scans whose time has come, and those that a barrier waits for.
     void prepare() {
-        queue_.schedule_full_scan(rt_.now(), options_.rescan_interval);
+        queue_.schedule_full_scan(rt_.now(), sync::full_scan_pause(options_.rescan_interval, committed_.size()));
         if (const auto generation = ignore_.expire(rt_.now())) request_scan(sync::whole_directory(), *generation);
         for (std::string& path : listings_.take_due(rt_.now())) {
             const auto id = tracker_.local().resolve(path);
@@ -252,7 +252,7 @@ public:
     // --- large files: see large_file_reader_callbacks ---------------------------------------------------------------
 
     bool is_change(const sync::finding& found) const {
-        const auto known = known_at(found.path);
+        const auto known = tracker_.local().find_path(found.path);
         return !known || sync::is_new_content(found, *known, tracker_.local());
     }
 
@@ -261,7 +261,7 @@ public:
     /// now, so the finding is dropped and the path is scanned again.
     void found_large(sync::finding found, std::uint64_t generation, const std::optional<sync::local_record>& before) {
         using kind = sync::finding::kind;
-        const auto known = known_at(found.path);
+        const auto known = tracker_.local().find_path(found.path);
         if (known != before) {
             request_scan({.path = found.path}, generation);
             return callbacks_.turn();
@@ -272,12 +272,12 @@ public:
             saves_.sent(found.path, found.disk.size, !known, rt_.now());
         barrier_scans_.add_if_unreadable(found);
         found.entry = known ? known->id : root_entry;
-        if (found.what == kind::large) sync::compare_content(found, known ? &*known : nullptr, tracker_.local());
+        if (found.what == kind::large) sync::compare_content(found, known, tracker_.local());
         const bool learned = has_new_stat_result(found);
         tell_tracker(found, generation);
         // The file may have changed since it was read, so scan it again if a stat can reveal that. Otherwise a scan now
         // would read the whole file in vain; the tracker requests one at a better time.
-        const auto now_known = known_at(found.path);
+        const auto now_known = tracker_.local().find_path(found.path);
         if (now_known && now_known->stamps_trusted && sync::same_state(now_known->disk, found.disk))
             request_scan({.path = found.path}, generation);
         tracker_.scan_ended();
@@ -379,7 +379,7 @@ private:
             learned = has_new_stat_result(found) || learned;
             const std::uint64_t proposed = tracker_.last_proposed();
             tell_tracker(found, generation);
-            if (tracker_.last_proposed() != proposed && sync::is_save(found, nullptr))
+            if (tracker_.last_proposed() != proposed && sync::is_save(found, std::nullopt))
                 saves_.sent(found.path, found.size, found.what == sync::finding::kind::appeared, rt_.now());
         }
         for (std::string& path : sync::release_copies(saves_, result.findings, tracker_.local()))
@@ -468,7 +468,7 @@ private:
 
     /// Returns true, and schedules another scan, if the finding is a save of a file that was sent too often.
     bool waits_for_its_turn(const sync::finding& found, std::uint64_t generation) {
-        const sync::local_record* const known = tracker_.local().find(found.entry);
+        const sync::known_record known = tracker_.local().find(found.entry);
         if (!sync::is_save(found, known) || is_awaited_by_barrier(generation)) return false;
         if (known && sync::is_overtaken(*known, committed_, tracker_)) return false;
         const time_point now = rt_.now();
@@ -492,7 +492,7 @@ private:
             if (!in_background) tracker_.read_later(found, generation);
             return;
         }
-        const auto known = known_at(found.path);
+        const auto known = tracker_.local().find_path(found.path);
         large_.read(std::move(found), generation, known);
         ++files_read_;
     }
@@ -524,7 +524,7 @@ private:
     /// Whether the finding gives an unchanged file a new stat result, so that postponed writes are worth retrying. A
     /// known stat result must not count: the write would fail again and request another scan, in an endless loop.
     bool has_new_stat_result(const sync::finding& found) const {
-        const auto* known = tracker_.local().find(found.entry);
+        const auto known = tracker_.local().find(found.entry);
         return found.what == sync::finding::kind::refreshed && known && !sync::same_state(known->disk, found.disk);
     }
 
@@ -532,18 +532,12 @@ private:
     /// After `mv a b` over an existing b, the edit of b must be proposed before the removal of a. Otherwise the other
     /// nodes would have the content under neither name for a while.
     bool is_being_read_elsewhere(entry_id gone) const {
-        const sync::local_record* const missing = tracker_.local().find(gone);
+        const sync::known_record missing = tracker_.local().find(gone);
         return missing && large_.any_read([&](const file_status& disk) {
-            const auto* known = tracker_.local().find_inode(disk, missing->where.parent);
+            auto known = tracker_.local().find_inode(disk, missing->where.parent);
             while (known && known->id != gone) known = tracker_.local().find(known->where.parent);
-            return known != nullptr;
+            return known.has_value();
         });
-    }
-
-    std::optional<sync::local_record> known_at(const std::string& path) const {
-        const auto id = tracker_.local().resolve(path);
-        const auto* known = id ? tracker_.local().find(*id) : nullptr;
-        return known ? std::optional(*known) : std::nullopt;
     }
 
     Runtime& rt_;

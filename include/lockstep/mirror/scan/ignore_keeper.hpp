@@ -71,7 +71,7 @@ private:
         const auto id = committed_.child(root_entry, folder::ignore_file_name);
         const folder::entry* const file = id ? committed_.find(*id) : nullptr;
         if (!file || file->type != folder::entry_type::file || !file->manifest.empty()) return nullptr;
-        const sync::local_record* const here = local_.find(*id);
+        const sync::known_record here = local_.find(*id);
         return file->size > folder::ignore_file_bytes_max || (here && here->hash == file->hash) ? nullptr : file;
     }
 

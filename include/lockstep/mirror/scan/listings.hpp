@@ -33,7 +33,7 @@ bool was_replaced(FileSystem& fs, typename FileSystem::directory& parent, const 
 /// not stored, since a removal in the same clock tick would not change it.
 template <file_system FileSystem>
 bool is_new_listing(FileSystem& fs, const scan_request& request, entry_id id, const file_status& disk) {
-    const local_record* const known = request.local.find(id);
+    const known_record known = request.local.find(id);
     const std::int64_t before = id == root_entry ? request.local.root().listed_ns : known->listed_ns;
     const bool is_known = id == root_entry || same_inode(known->disk, disk);
     return is_known && before != disk.mtime_ns && is_far_from_now(disk.mtime_ns, fs.clock_ns(), request.racy_ns);

@@ -31,7 +31,7 @@ public:
         if constexpr (lists_mounts<FileSystem>) {
             for (std::string& path : fs_.mounts_below(*root_)) {
                 const auto id = local_.resolve(path);
-                const local_record* const known = id ? local_.find(*id) : nullptr;
+                const known_record known = id ? local_.find(*id) : std::nullopt;
                 const bool is_known = known && (known->disk.mount == mount_point::yes || known->held != hold::none);
                 if (!is_known && !lies_in(path, std::string(control_directory))) paths_->push_back(std::move(path));
             }

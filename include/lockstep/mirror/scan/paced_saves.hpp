@@ -13,8 +13,8 @@
 
 namespace lockstep::sync {
 
-/// Whether a finding is a new content of a closed file. `known` is the local record of its path, or null.
-inline bool is_save(const finding& found, const local_record* known) {
+/// Whether a finding is a new content of a closed file. `known` is the local record of its path, if any.
+inline bool is_save(const finding& found, const known_record& known) {
     if (found.disk.type != file_type::regular || found.has_writer) return false;
     // A large file with the known stat result is read only because its timestamps were too recent.
     if (found.what == finding::kind::large) return !known || !same_state(known->disk, found.disk);
@@ -41,7 +41,7 @@ inline std::vector<std::string> release_copies(save_pace& pace, const std::vecto
     std::set<content_hash> hashes;
     std::set<std::uint64_t> inodes;
     while (!missing.empty()) {
-        const local_record* const record = local.find(missing.back());
+        const known_record record = local.find(missing.back());
         missing.pop_back();
         if (!record) continue;
         for (entry_id child : local.children(record->id)) missing.push_back(child);

@@ -34,8 +34,8 @@ public:
                    const scan_target& target)
         : fs_(fs), handles_(handles), request_(request), target_(target) {}
 
-    /// `known` is the local record of this path, or null.
-    read_outcome read(directory& parent, const std::string& name, finding& found, const local_record* known) {
+    /// `known` is the local record of this path, if any.
+    read_outcome read(directory& parent, const std::string& name, finding& found, const known_record& known) {
         return found.disk.type == file_type::symlink ? read_link(parent, name, found)
                                                      : read_file(parent, name, found, known);
     }
@@ -57,7 +57,7 @@ private:
         return read_outcome::read;
     }
 
-    read_outcome read_file(directory& parent, const std::string& name, finding& found, const local_record* known) {
+    read_outcome read_file(directory& parent, const std::string& name, finding& found, const known_record& known) {
         auto file = handles_.checked(fs_.open_file(parent, name, open_mode::read, 0));
         // `busy`: a program such as a file server holds a lease. The failed open has asked it to give the lease up.
         const bool will_pass = !file && (file.error() == errc::not_found || file.error() == errc::busy);
@@ -88,7 +88,7 @@ private:
     }
 
     read_outcome read_whole(directory& parent, const std::string& name, typename FileSystem::file& file,
-                            const file_status& before, finding& found, const local_record* known) {
+                            const file_status& before, finding& found, const known_record& known) {
         byte_buffer bytes(static_cast<std::size_t>(before.size));
         const std::int64_t now = fs_.clock_ns();
         auto got = fs_.read_at(file, 0, std::span<std::byte>(bytes));
@@ -125,7 +125,7 @@ private:
 
     /// Whether `bytes` begins with the content of `known`, so that the file was only appended to, like a log. Such a
     /// file can be replicated at any moment. A file that is being overwritten may be half old and half new.
-    static bool has_grown(const byte_buffer& bytes, const local_record* known) {
+    static bool has_grown(const byte_buffer& bytes, const known_record& known) {
         return known && known->type == folder::entry_type::file && known->size <= bytes.size() &&
                sha256(byte_view(bytes).first(static_cast<std::size_t>(known->size))) == known->hash;
     }

@@ -100,7 +100,7 @@ public:
         if (before != hold::none) return before;
         // A temporary name of this kind was never on the disk, so the directory's timestamps cannot show its removal.
         if (is_name_of_command(missing.where.name, missing.id)) return hold::none;
-        const local_record* const above = local_.find(missing.where.parent);
+        const known_record above = local_.find(missing.where.parent);
         const bool is_covered = above && directory_now && directory_now->mount == mount_point::yes &&
                                 above->disk.mount != mount_point::yes && !same_inode(above->disk, *directory_now);
         if (is_covered) return hold::covered;
@@ -117,7 +117,7 @@ public:
     /// Whether the parent directory's ctime is earlier than the last known ctime of the missing file. A removal would
     /// have made it later. So the file was not removed, and the disk may have been rolled back.
     bool is_older_copy(const local_record& missing, const result<file_status>& directory_now) const {
-        const local_record* const above = local_.find(missing.where.parent);
+        const known_record above = local_.find(missing.where.parent);
         return directory_now && (!above || same_inode(above->disk, *directory_now)) &&
                has_gone_back(missing.disk.ctime_ns, *directory_now);
     }
@@ -127,7 +127,7 @@ public:
         for (;;) {
             if (!now) return true;
             if (id == root_entry) return changed_since(local_.root().listed_ns, *now);
-            const local_record* const known = local_.find(id);
+            const known_record known = local_.find(id);
             if (!known) return true;
             if (same_inode(known->disk, *now) || was_copied_up(known->disk, *now))
                 return changed_since(known->listed_ns, *now);

@@ -33,7 +33,7 @@ root_survey survey_root(FileSystem& fs, typename FileSystem::directory& root, co
         const place above = std::move(open.back());
         open.pop_back();
         for (const entry_id id : local.children(above.id)) {
-            const local_record& record = *local.find(id);
+            const local_record record = *local.find(id);
             if (record.held != hold::none) continue;
             std::string path = folder::join(above.path, record.where.name);
             const bool exists = above.exists && paths.find(path).has_value();

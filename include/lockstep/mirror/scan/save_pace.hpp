@@ -37,8 +37,8 @@ public:
     explicit save_pace(const save_pace_options& options) : options_(options) {}
 
     /// When to scan the closed file of `found` again, or `now` if it may be sent. `known` is the local record of its
-    /// path, or null. After a later time, the save counts as waiting until scanned() or release().
-    time_point due(const finding& found, const local_record* known, time_point now) {
+    /// path, if any. After a later time, the save counts as waiting until scanned() or release().
+    time_point due(const finding& found, const known_record& known, time_point now) {
         forget_old(now);
         if (!known) add_if_temporary(found.path, now);
         const auto at = files_.find(found.path);

@@ -36,7 +36,7 @@ public:
     void write(sync::edit_tracker& tracker, bool all_seen) {
         std::vector<byte_buffer> records;
         const auto add = [&](entry_id id, bool listed) {
-            const auto* record = tracker.local().find(id);
+            const auto record = tracker.local().find(id);
             const bool still =
                 record && !record->parked && (record->stamps_trusted || record->held != sync::hold::none);
             if (!still || !tracker.may_be_recorded(id) || unconfirmed_.contains(id)) return;

@@ -172,11 +172,12 @@ private:
         if (auto id = request_.local.resolve(target.path)) {
             bool complete = true;
             for (entry_id child : request_.local.children(*id)) {
-                const auto& name = request_.local.find(child)->where.name;
+                const local_record known = *request_.local.find(child);
+                const std::string& name = known.where.name;
                 const bool there = std::binary_search(items->begin(), items->end(), directory_item{name, {}, 0},
                                                       [](const auto& a, const auto& b) { return a.name < b.name; });
                 if (!there) vanished(*here, join(target.path, name), child, target);
-                complete = complete && there && !was_replaced(fs_, *here, *items, *request_.local.find(child));
+                complete = complete && there && !was_replaced(fs_, *here, *items, known);
             }
             if (complete && before && is_new_listing(fs_, request_, *id, *before))
                 out_.complete.push_back({target.path, *before});
@@ -204,7 +205,7 @@ private:
     void note_ignored(const std::string& parent_path, const std::string& path, const file_status& disk) {
         if (is_uncommitted(parent_path)) out_.holds_ignored[parent_path] = true;
         if (disk.type != file_type::directory) return;
-        const local_record* const from = request_.local.find_inode(disk, parent_entry(request_.local, path));
+        const known_record from = request_.local.find_inode(disk, parent_entry(request_.local, path));
         const auto old_path = from ? request_.local.path_of(from->id) : std::nullopt;
         if (old_path && !renames_.is_at_old_path(*from)) out_.moved_to_ignored.push_back(*old_path);
     }
@@ -221,8 +222,7 @@ private:
                    bool listed = false) {
         ++out_.names_seen;
         const std::string path = join(parent_path, name);
-        const auto known_id = request_.local.resolve(path);
-        const local_record* known = known_id ? request_.local.find(*known_id) : nullptr;
+        const known_record known = request_.local.find_path(path);
         if (!folder::valid_name(name) || !folder::is_within_limits(path))
             return note(finding::kind::invalid_name, path, root_entry);
         auto status = status_at(fs_, parent, name, known && known->stamps_trusted ? &known->disk : nullptr);
@@ -305,7 +305,7 @@ private:
     }
 
     /// Directories are recognised by their inode first: a known one at another path was moved.
-    void scan_directory(finding found, const local_record* known, bool deep) {
+    void scan_directory(finding found, const known_record& known, bool deep) {
         const std::string path = found.path;
         if (is_used_by_node(fs_, *root_, path))
             return note(finding::kind::in_use_by_node, path, known ? known->id : root_entry);
@@ -327,7 +327,7 @@ private:
             // Even without a chmod since the last scan, `known->mode` may differ from the disk. Report that too.
             if (is_back || is_mount_now || changed != 0 || known->mode != (found.disk.mode & 0777))
                 add_change(std::move(found), *known, /*content=*/false);
-        } else if (const local_record* from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
+        } else if (const known_record from = request_.local.find_inode(found.disk, parent_entry(request_.local, path));
                    from && from->type == folder::entry_type::directory && renames_.has_left(*from, found)) {
             found.what = finding::kind::moved;
             found.entry = from->id;
@@ -390,7 +390,7 @@ private:
                                    [&](const scan_target& t) { return t.moved_here && t.path == path; });
     }
 
-    void scan_content(directory& parent, const std::string& name, finding found, const local_record* known,
+    void scan_content(directory& parent, const std::string& name, finding found, const known_record& known,
                       const scan_target& how) {
         const auto type = entry_type_of(found.disk.type);
         const bool is_held = known && known->held != hold::none;
@@ -400,8 +400,8 @@ private:
                 watch(found.path, name, found.disk.inode);
             return;
         }
-        const local_record* from =
-            known ? nullptr : request_.local.find_inode(found.disk, parent_entry(request_.local, found.path));
+        const known_record from =
+            known ? std::nullopt : request_.local.find_inode(found.disk, parent_entry(request_.local, found.path));
         if (from && from->type == type && renames_.has_left(*from, found)) {
             found.what = finding::kind::moved;
             found.entry = from->id;
@@ -419,7 +419,7 @@ private:
         add_content(std::move(found), known, outcome);
     }
 
-    void add_content(finding found, const local_record* known, read_outcome outcome) {
+    void add_content(finding found, const known_record& known, read_outcome outcome) {
         const entry_id id = known ? known->id : root_entry;
         switch (outcome) {
             case read_outcome::unchanged: return;
@@ -445,8 +445,7 @@ private:
     /// Whether `found.path` is only another spelling of a known file, such as `A` for `a` where case is ignored. If so,
     /// requests a scan of the known spelling instead.
     bool is_other_spelling(const finding& found, const scan_target& how) {
-        const local_record* const from =
-            request_.local.find_inode(found.disk, parent_entry(request_.local, found.path));
+        const known_record from = request_.local.find_inode(found.disk, parent_entry(request_.local, found.path));
         if (!from || !renames_.is_other_spelling(found, *from)) return false;
         scan_target listed = how;
         listed.path = join(split_path(found.path).parent, from->where.name);

@@ -27,7 +27,7 @@ std::vector<std::string> unseen_changes(FileSystem& fs, const root_location& whe
         auto opened = fs.open_directory_at(root->root, path);
         if (!opened) continue;
         for (entry_id child : known.children(id)) {
-            const local_record& record = *known.find(child);
+            const local_record record = *known.find(child);
             std::string name = folder::join(path, record.where.name);
             if (record.type == folder::entry_type::directory) {
                 directories.emplace_back(child, std::move(name));

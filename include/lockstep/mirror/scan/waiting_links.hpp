@@ -47,7 +47,7 @@ public:
             waiting_link& known = waiting_.try_emplace(link.path, waiting_link{now}).first->second;
             known.seen = now;
             known.way = std::move(way);
-            const sync::local_record* const old = local_.find(link.entry);
+            const sync::known_record old = local_.find(link.entry);
             if (old && old->type == folder::entry_type::symlink)
                 known.old_way = targets_.way(local_, link.path, old->hash);
             if (now - known.since < (waits_for_large ? large_wait_max : wait_max)) return true;

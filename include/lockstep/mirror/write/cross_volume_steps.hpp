@@ -91,7 +91,7 @@ private:
         if (!move.path.empty() && left != tracker_.skipped().end() && sync::lies_in(left->first, move.path))
             return callbacks_.fail(move, errc::cross_device);
         for (auto id = ids.rbegin(); id != ids.rend() && actions.size() < actions_max_; ++id) {
-            const sync::local_record& record = *local.find(*id);
+            const sync::local_record record = *local.find(*id);
             const auto path = local.path_of(*id);
             if (!path && !record.parked) return callbacks_.put_off(move);  // a directory above it is in staging
             sync::disk_action removal;

@@ -28,7 +28,7 @@ std::vector<sync::disk_action> disk_steps(const std::vector<folder::action>& pla
     std::map<entry_id, sync::local_record> latest;  // each entry's local record after the steps converted so far
     for (const auto& step : planned) {
         const auto before = latest.find(step.entry);
-        const sync::local_record* local = before != latest.end() ? &before->second : tracker.local().find(step.entry);
+        const sync::known_record local = before != latest.end() ? before->second : tracker.local().find(step.entry);
         sync::local_record record = local ? *local : sync::local_record{};
         static_cast<folder::local_entry&>(record) = step.result;
         if (step.what == planned_kind::write_content) record.doubted = false;

@@ -26,6 +26,7 @@
 #include <lockstep/mirror/write/write_obstacles.hpp>
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -90,6 +91,8 @@ public:
 
     /// Plans and starts a batch. Returns false if there was nothing to do on the disk.
     bool write() {
+        has_written_ = true;
+        early_.clear();
         names_.free(tracker_.local(), [this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); });
         // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
         // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
@@ -97,6 +100,28 @@ public:
         for (auto rounds = backlog_.size() / planned_max + 2; rounds > 0 && backlog_.has_ready(); --rounds)
             if (write_some(planned_max)) return true;
         return false;
+    }
+
+    /// Call after confirm() for an edit that the first scan has found. confirm_some() may then take it.
+    void confirm_early(entry_id id) { early_.push_back(id); }
+    /// Like write(), during the first scan: changes no file, and only confirms edits, once a batch of them waits.
+    /// Otherwise all files of a new directory would be in the backlog at once.
+    bool confirm_some() {
+        std::vector<sync::disk_action> actions;
+        while (actions.size() < 4 * options_.batch_actions_max && early_.size() >= options_.batch_actions_max) {
+            const auto end = early_.begin() + static_cast<std::ptrdiff_t>(options_.batch_actions_max);
+            const std::vector<entry_id> entries(early_.begin(), end);
+            early_.erase(early_.begin(), end);
+            const folder::plan plan = plan_for(committed_, entries);
+            if (!plan.actions.empty()) continue;
+            for (entry_id id : entries)
+                if (committed_.find(id) && !std::ranges::binary_search(plan.deferred, id))
+                    confirm_or_forget(id, actions);
+        }
+        volumes_.keep_one_volume(actions);
+        if (actions.empty()) return false;
+        begin_batch(std::move(actions));
+        return true;
     }
 
     /// Call when the large file of an entry was built in staging, or could not be built.
@@ -187,10 +212,7 @@ private:
         const folder::tree published =
             publishes ? publications_.next_tree([this](entry_id id) { return obstacles_.arrival_of(id); }) : committed_;
         const folder::tree next = obstacles_.with_left_overs_aside(names_.next_tree(published, committed_), entries);
-        auto plan = folder::make_plan(
-            next, tracker_.local(), entries,
-            [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id); },
-            folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
+        const folder::plan plan = plan_for(next, entries);
         for (entry_id id : plan.deferred) {
             todo.erase(id);
             backlog_.defer(id);
@@ -224,10 +246,21 @@ private:
             callbacks_.progress();
             return false;
         }
+        begin_batch(std::move(actions));
+        return true;
+    }
+
+    folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries) const {
+        return folder::make_plan(
+            wanted, tracker_.local(), entries,
+            [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id); },
+            folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
+    }
+
+    void begin_batch(std::vector<sync::disk_action> actions) {
         callbacks_.begun();
         is_writing_ = true;
         contents_.find(std::move(actions), volumes_.volume());
-        return true;
     }
 
     /// Takes directories that stay for their ignored files out of `entries` and of the backlog. The edit tracker asks
@@ -253,8 +286,8 @@ private:
     /// Call when the local tree has `id` and another entry with the same inode. One of the two local records is
     /// outdated, and scans of both paths show which.
     void scan_rivals(entry_id id) {
-        const auto* record = tracker_.local().find(id);
-        for (const auto* claims : {record, tracker_.local().rival(*record)})
+        const auto record = tracker_.local().find(id);
+        for (const auto& claims : {record, tracker_.local().rival(*record)})
             if (auto path = tracker_.local().path_of(claims->id)) scans_.scan({.path = *path});
         if (tracker_.forget_if_unreachable(id)) callbacks_.collect();
     }
@@ -272,6 +305,7 @@ private:
         }
         // A file under a temporary name (taken_names.hpp) stays in the backlog until it has its committed name.
         if (!names_.contains(id)) backlog_.done(id);
+        tracker_.share(id, committed_);
         callbacks_.recorded(id);
         unwritable_.erase(id);
         unconfirmed_.done(id);
@@ -298,7 +332,7 @@ private:
         for (auto& action : actions) action.record.listed_ns = 0;
         sync::disk_request request{root_, std::move(actions), nonce_++, volumes_.volume()};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
-        if (const auto* top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
+        if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
         std::set<std::string> renamed_to;
         for (const auto& action : request.actions) {
@@ -386,6 +420,7 @@ private:
 
     void confirmed(entry_id entry, const sync::local_record& record) {
         unconfirmed_.done(entry);
+        if (!has_written_) early_.push_back(entry);  // so that it leaves the backlog
         tracker_.recorded(entry);
         if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
     }
@@ -429,7 +464,7 @@ private:
         const folder::entry* const wanted = committed_.find(action.entry);
         if (!wanted) return false;
         const sync::local_tree& local = tracker_.local();
-        const auto* other = outcome.taken_by ? local.find_inode(*outcome.taken_by, wanted->where.parent) : nullptr;
+        const auto other = outcome.taken_by ? local.find_inode(*outcome.taken_by, wanted->where.parent) : std::nullopt;
         const bool is_known = other && !other->parked && other->where.parent == wanted->where.parent &&
                               sync::may_be_one_name(other->where.name, wanted->where.name);
         const bool is_new = !names_.contains(wanted->id);
@@ -475,6 +510,8 @@ private:
     sync::backlog backlog_;
     sync::publications publications_;
     std::vector<entry_id> lost_;
+    std::deque<entry_id> early_;  // for confirm_some()
+    bool has_written_ = false;    // write() was called, so the first scan is over
     unwritable_paths unwritable_;
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};

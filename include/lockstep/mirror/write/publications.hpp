@@ -86,7 +86,7 @@ private:
         return e.type == folder::entry_type::directory && e.placement_version > e.content_version;
     }
     bool is_change(const folder::entry& wanted) const {
-        const local_record* const here = local_.find(wanted.id);
+        const known_record here = local_.find(wanted.id);
         return !here || here->where != wanted.where || here->hash != wanted.hash;
     }
 
@@ -156,7 +156,7 @@ private:
 
     /// Resets the link in `next` to its state on this disk. A link that is not on this disk yet is erased from `next`.
     void delay_link(folder::tree& next, const folder::entry& wanted) {
-        const local_record* const here = local_.find(wanted.id);
+        const known_record here = local_.find(wanted.id);
         if (here && here->parked) return;
         const bool has_moved = here && here->where != wanted.where;
         if (has_moved && !next.is_directory(here->where.parent)) return;
@@ -172,7 +172,7 @@ private:
     /// is new on this disk. The old release stays at the final path, including files that the cluster has removed
     /// since.
     void delay_directory(folder::tree& next, const folder::entry& wanted, const publication& p) {
-        const local_record* const here = local_.find(wanted.id);
+        const known_record here = local_.find(wanted.id);
         if (here && here->parked) return;
         const placement before =
             here ? here->where : folder::placement{wanted.where.parent, temporary_name(wanted.where.name, wanted.id)};
@@ -225,7 +225,7 @@ private:
     }
 
     bool is_in_old_release(entry_id id) const {
-        for (const local_record* here = local_.find(id); here && !here->parked; here = local_.find(here->where.parent))
+        for (known_record here = local_.find(id); here && !here->parked; here = local_.find(here->where.parent))
             if (whole_.contains(here->id) || whole_.contains(here->where.parent)) return true;
         return false;
     }
@@ -233,7 +233,7 @@ private:
     /// Adds a removed entry and its removed ancestors to `next` again. Returns false if one of their names is taken.
     bool put_back(folder::tree& next, entry_id id) {
         if (next.is_directory(id)) return true;
-        const local_record* const here = local_.find(id);
+        const known_record here = local_.find(id);
         if (!here || here->parked || next.find(id)) return false;
         if (!put_back(next, here->where.parent) || next.child(here->where.parent, here->where.name)) return false;
         next.put(entry_of(*here));

@@ -48,7 +48,7 @@ public:
     /// that is not replicated, such as a socket or an ignored file. The directory of a mounted disk does not count: a
     /// user can unmount the disk.
     bool is_left_over(entry_id id) const {
-        const sync::local_record* const here = tracker_.local().find(id);
+        const sync::known_record here = tracker_.local().find(id);
         if (!here || here->type != folder::entry_type::directory || committed_.find(id)) return false;
         if (is_mounted_disk(*here)) return false;
         const auto path = tracker_.local().path_of(id);
@@ -68,7 +68,7 @@ public:
 
     /// Whether the entry was removed under a temporary name, as after `rm -r app; mv new app`, in a directory that stays.
     bool has_lasting_temporary_name(entry_id id) const {
-        const sync::local_record* const here = tracker_.local().find(id);
+        const sync::known_record here = tracker_.local().find(id);
         return here && committed_.is_directory(here->where.parent) && sync::name_before_temporary(here->where.name);
     }
 
@@ -80,7 +80,7 @@ public:
             const folder::entry* const wanted = next.find(id);
             const auto there = wanted ? tracker_.local().child(wanted->where.parent, wanted->where.name) : id;
             if (!there || next.find(*there) || !stays_for_ignored(*there)) continue;
-            const sync::local_record& record = *tracker_.local().find(*there);
+            const sync::local_record record = *tracker_.local().find(*there);
             const std::string name = sync::name_before_temporary(record.where.name).value_or(record.where.name);
             folder::entry aside;
             aside.id = record.id;
@@ -169,7 +169,7 @@ public:
         std::string text = ", unwritable " + std::to_string(unwritable_.items().size());
         backlog_.for_each([&](entry_id id, log_index index) {
             const auto* wanted = committed_.find(id);
-            const auto* local = tracker_.local().find(id);
+            const auto local = tracker_.local().find(id);
             text += "; behind since " + std::to_string(index.value) + ": ";
             text += wanted ? "committed at " + committed_.path_of(id).value_or("?") : "removed in the cluster";
             if (!local) text += ", not here";
@@ -260,7 +260,7 @@ private:
     const sync::held_entry* held_above(entry_id id) const {
         const auto& held = tracker_.held();
         const auto in = [&](const auto& tree) -> const sync::held_entry* {
-            const auto* at = tree.find(id);
+            auto at = tree.find(id);
             for (std::size_t steps = 0; at && steps <= folder::depth_max; ++steps, at = tree.find(at->where.parent))
                 if (const auto found = held.find(at->id); found != held.end()) return &found->second;
             return nullptr;

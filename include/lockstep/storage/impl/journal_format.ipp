@@ -43,14 +43,19 @@ LOCKSTEP_DECL void append_record(byte_buffer& to, std::uint64_t offset, std::uin
     store_le(head, checksum(byte_view(to).subspan(at + 8), salt + offset));
 }
 
+LOCKSTEP_DECL std::size_t claimed_size(byte_view bytes) noexcept {
+    if (bytes.size() < record_header_size || load_le<std::uint32_t>(bytes.data() + 12) != record_magic) return 0;
+    const std::size_t length = load_le<std::uint32_t>(bytes.data() + 8);
+    return length > record_max ? 0 : record_size(length);
+}
+
 LOCKSTEP_DECL std::optional<record_view> read_record(byte_view file, std::uint64_t offset, std::uint64_t salt) {
-    if (offset > file.size() || file.size() - offset < record_header_size) return std::nullopt;
+    if (offset > file.size()) return std::nullopt;
     const byte_view bytes = file.subspan(static_cast<std::size_t>(offset));
+    const std::size_t size = claimed_size(bytes);
+    if (size == 0 || size > bytes.size()) return std::nullopt;
     const std::byte* head = bytes.data();
-    if (load_le<std::uint32_t>(head + 12) != record_magic) return std::nullopt;
     const std::size_t length = load_le<std::uint32_t>(head + 8);
-    const std::size_t size = record_size(length);
-    if (length > record_max || size > bytes.size()) return std::nullopt;
     if (load_le<std::uint64_t>(head) != checksum(bytes.first(size).subspan(8), salt + offset)) return std::nullopt;
     return record_view{load_le<std::uint64_t>(head + 16), load_le<std::uint64_t>(head + 24),
                        bytes.subspan(record_header_size, length), size};

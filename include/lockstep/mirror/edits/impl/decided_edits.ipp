@@ -43,7 +43,7 @@ LOCKSTEP_DECL void edit_tracker::decided(log_index index, const folder::command&
     if (command.what == operation::write && outcome.kind == kind::merged && outcome.entry != command.entry &&
         change_id(command.entry, outcome.entry, committed))
         return;
-    const local_record* record = local_.find(command.entry);
+    const known_record record = local_.find(command.entry);
     if (!record && !committed.find(command.entry)) unconfirmed_.insert(command.entry);
     if (!record) return;
     // A local user moved the file while another node removed or replaced it. The move wins: erase the local record, so
@@ -111,7 +111,7 @@ LOCKSTEP_DECL void edit_tracker::decided_create(log_index, const folder::command
                                                 const folder::outcome& outcome, const folder::tree& committed) {
     using kind = folder::outcome_kind;
     const entry_id fresh{command.session, command.sequence};
-    const local_record* record = local_.find(fresh);
+    const known_record record = local_.find(fresh);
     if (!record) return;
     if (outcome.kind == kind::invalid || outcome.kind == kind::refused) return skip_refused(fresh);
     // Another node created an equal file or directory at this path first. The local one takes over that id.
@@ -130,8 +130,8 @@ LOCKSTEP_DECL void edit_tracker::skip_refused(entry_id entry) {
 /// Changes the id of a file or directory in the local tree from `id` to `other`; a directory keeps its children.
 /// Returns false if `id` is unknown, or if the local tree already has `other` with a different inode.
 LOCKSTEP_DECL bool edit_tracker::change_id(entry_id id, entry_id other, const folder::tree& committed) {
-    const local_record* record = local_.find(id);
-    const local_record* known = local_.find(other);
+    const known_record record = local_.find(id);
+    const known_record known = local_.find(other);
     if (!record || (known && !same_inode(known->disk, record->disk))) return false;
     local_record same = *record;
     drop(id);
@@ -162,7 +162,7 @@ LOCKSTEP_DECL bool edit_tracker::adopt_directory(entry_id anew, const folder::tr
 
 /// Copies the committed placement version to the local record, and the content version too if the contents are equal.
 LOCKSTEP_DECL void edit_tracker::take_versions(entry_id entry, const folder::tree& committed) {
-    const local_record* record = local_.find(entry);
+    const known_record record = local_.find(entry);
     const folder::entry* now = committed.find(entry);
     if (!record || !now) return;
     local_record updated = *record;
@@ -174,7 +174,7 @@ LOCKSTEP_DECL void edit_tracker::take_versions(entry_id entry, const folder::tre
 LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
     drifted_.erase(record.id);
     unseen_.erase(record.id);
-    const local_record* const old = local_.find(record.id);
+    const known_record old = local_.find(record.id);
     local_record now = record;
     now.listed_ns = old ? old->listed_ns : 0;  // `record.listed_ns` dates from planning and may be outdated
     put(now);
@@ -182,7 +182,7 @@ LOCKSTEP_DECL void edit_tracker::placed(const local_record& record) {
 }
 
 LOCKSTEP_DECL void edit_tracker::adopted(const local_record& record) {
-    const local_record* old = local_.find(record.id);
+    const known_record old = local_.find(record.id);
     if (old && old->content_version != record.content_version) unseen_.try_emplace(record.id, old->content_version);
     drifted_.erase(record.id);
     put(record);

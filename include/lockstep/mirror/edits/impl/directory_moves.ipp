@@ -41,12 +41,12 @@ LOCKSTEP_DECL bool edit_tracker::wait_for_records_above(const finding& found, st
     if (found.directory.inode == 0) return false;
     const std::string parent = split_path(found.path).parent;
     const auto there = parent.empty() ? std::nullopt : local_.resolve(parent);
-    const local_record* const known = there ? local_.find(*there) : nullptr;
+    const known_record known = there ? local_.find(*there) : std::nullopt;
     if (!known || known->disk.inode == 0 || same_inode(known->disk, found.directory)) return false;
     sometimes(probe::found_in_another_directory);
     scan_target again{.path = found.path, .grace_over = found.grace_over};
     again.moved_here = found.moved_here;
-    for (const local_record* above = known; above; above = local_.find(above->where.parent)) {
+    for (known_record above = known; above; above = local_.find(above->where.parent)) {
         if (!by_entry_.contains(above->id)) continue;
         scan_when_decided(above->id, std::move(again), generation);
         return true;
@@ -68,7 +68,7 @@ LOCKSTEP_DECL bool edit_tracker::is_in_delayed(entry_id directory) const {
 /// inside `old` must wait, or those nodes would see `current` lose files. Returns the directory in the role of `old`,
 /// if that is `entry` or an ancestor of it.
 LOCKSTEP_DECL std::optional<entry_id> edit_tracker::kept_for_successor(entry_id entry) const {
-    for (const local_record* above = local_.find(entry); above; above = local_.find(above->where.parent)) {
+    for (known_record above = local_.find(entry); above; above = local_.find(above->where.parent)) {
         if (!delayed_.contains(above->id)) continue;
         const folder::placement& place = delayed_.place(above->id);
         const auto next = local_.child(place.parent, place.name);
@@ -119,7 +119,7 @@ LOCKSTEP_DECL void edit_tracker::propose_moves(time_point now,
         return move.due <= now;
     };
     for (const auto& step : delayed_.ready(local_, is_complete)) {
-        const local_record& record = *local_.find(step.directory);
+        const local_record record = *local_.find(step.directory);
         folder::command command = move_to(record.where, record);
         if (step.is_last) {
             delayed_.erase(record.id);
@@ -141,7 +141,7 @@ LOCKSTEP_DECL void edit_tracker::move_skipped(const std::string& from, const std
 }
 
 LOCKSTEP_DECL void edit_tracker::restore_name(entry_id entry, const folder::tree& committed, std::uint64_t generation) {
-    const local_record* const here = local_.find(entry);
+    const known_record here = local_.find(entry);
     const folder::entry* const there = committed.find(entry);
     if (!here || !there || here->where != there->where || has_edit(entry)) return;
     auto name = name_before_temporary(there->where.name);

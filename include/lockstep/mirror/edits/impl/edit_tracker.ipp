@@ -72,7 +72,7 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
 /// Updates the local tree if a volume was mounted over an empty directory. This cannot wait for the directory's
 /// undecided edits, since the next findings below the directory already come from the new volume.
 LOCKSTEP_DECL void edit_tracker::take_mount(const finding& found) {
-    const local_record* const known = local_.find(found.entry);
+    const known_record known = local_.find(found.entry);
     const bool is_new = found.disk.mount == mount_point::yes && found.disk.type == file_type::directory &&
                         known->type == folder::entry_type::directory && known->disk.mount != mount_point::yes;
     if (found.what == finding::kind::moved || !is_new || local_.has_children(known->id)) return;
@@ -97,7 +97,7 @@ LOCKSTEP_DECL bool edit_tracker::scan_new_path_first(const finding& found, std::
 /// the other nodes get it late instead of never.
 LOCKSTEP_DECL void edit_tracker::scan_between_writes(const finding& found, std::uint64_t generation) {
     const auto id = local_.resolve(found.path);
-    const auto* const known = id ? local_.find(*id) : nullptr;
+    const auto known = id ? local_.find(*id) : std::nullopt;
     scan_target target{.path = found.path,
                        .written = open_file::between_writes,
                        .changing = 1,
@@ -387,7 +387,7 @@ LOCKSTEP_DECL void edit_tracker::set_holds_ignored(entry_id directory, bool hold
 
 /// Has a directory and all above it planned again. They may have stayed on the disk only for ignored files in it.
 LOCKSTEP_DECL void edit_tracker::plan_from(entry_id directory) {
-    for (const local_record* above = local_.find(directory); above; above = local_.find(above->where.parent))
+    for (known_record above = local_.find(directory); above; above = local_.find(above->where.parent))
         stale_.insert(above->id);
 }
 
@@ -471,7 +471,7 @@ LOCKSTEP_DECL local_record edit_tracker::record_of(const finding& found, entry_i
 
 /// Stores a local record. If the local tree has another entry at that path, erases that entry and all below it.
 LOCKSTEP_DECL void edit_tracker::put(const local_record& record) {
-    const local_record* const old = local_.find(record.id);
+    const known_record old = local_.find(record.id);
     const bool stays = old && !old->parked && old->where == record.where;
     if (old && old->where.name != record.where.name) made_up_.erase(record.id);
     if (old && !stays && !with_ignored_.empty()) plan_from(old->where.parent);

@@ -184,7 +184,7 @@ LOCKSTEP_DECL bool edit_tracker::remove_below(entry_id directory, std::uint64_t 
 /// yet. If so, `top` (the directory being removed) is scanned again after the decision.
 LOCKSTEP_DECL bool edit_tracker::wait_for_busy_below(entry_id directory, entry_id top, std::uint64_t generation) {
     for (entry_id left : delayed_.leaving_from(directory)) {
-        const local_record* above = local_.find(left);
+        known_record above = local_.find(left);
         while (above && above->id != top) above = local_.find(above->where.parent);
         if (above) continue;
         scan_when_decided(left, local_.path_of(top).value_or(""), generation);

@@ -80,7 +80,7 @@ public:
             if (other) known.local.erase(*other);
             known.local.put(record);
             known.unsynced.insert(record.id);
-            const local_record* const before = synced_.find(record.id);
+            const known_record before = synced_.find(record.id);
             if (!before || before->where != record.where) known.local.doubt_listing(record.where.parent);
         }
         sometimes(probe::edits_decided_unrecorded, !found.empty());
@@ -113,7 +113,7 @@ private:
 
     /// Whether the local record in the journal is newer than the proposed edit, which is then obsolete.
     bool is_recorded(const proposed_edit& edit) const {
-        const local_record* const record = synced_.find(edit.entry);
+        const known_record record = synced_.find(edit.entry);
         if (!record) return false;
         if (record->content_version > edit.content_base || record->placement_version > edit.placement_base) return true;
         // Mode and mtime have no version number, so compare ctimes for set_attributes. Other edits rely on versions
@@ -158,7 +158,7 @@ private:
         const folder::entry* const other = there ? committed_.find(*there) : nullptr;
         if (other && (makes_new || edit.what == operation::write) && has_content(*other, record)) {
             merged_[edit.entry] = other->id;
-            const local_record* const known = synced_.find(other->id);
+            const known_record known = synced_.find(other->id);
             if (newest_.contains(other->id) || (known && !same_inode(known->disk, record.disk))) return std::nullopt;
             record.id = other->id;
             record.placement_version = other->placement_version;
@@ -228,7 +228,7 @@ LOCKSTEP_DECL std::vector<proposed_edit> edits_of(const folder::command& command
     const auto add = [&](entry_id id) {
         proposed_edit edit{
             command.session, command.sequence, command.what, id, command.content_base, command.placement_base, {}};
-        if (const local_record* const record = local.find(id)) {
+        if (const known_record record = local.find(id)) {
             edit.record = *record;
             edit.content_base = record->content_version;
             edit.placement_base = record->placement_version;
@@ -240,25 +240,26 @@ LOCKSTEP_DECL std::vector<proposed_edit> edits_of(const folder::command& command
     return edits;
 }
 
-LOCKSTEP_DECL result<std::vector<byte_buffer>> shorten_proposals(const std::vector<byte_buffer>& records) {
+LOCKSTEP_DECL result<std::vector<bool>> needed_proposals(const record_list& records) {
     std::map<entry_id, std::vector<std::size_t>> last;
-    for (std::size_t at = 0; at < records.size(); ++at) {
-        const auto record = decode_proposal(byte_view(records[at]));
+    std::size_t count = 0;
+    LOCKSTEP_TRY(records.for_each([&](byte_view bytes) -> result<> {
+        const std::size_t at = count++;
+        const auto record = decode_proposal(bytes);
         if (!record) return record.error();
         if (const auto* recorded = std::get_if<edit_recorded>(&*record)) {
             last.erase(recorded->entry);
-            continue;
+            return {};
         }
         auto& places = last[std::get<proposed_edit>(*record).entry];
         if (places.size() == 2) places.erase(places.begin());
         places.push_back(at);
-    }
-    std::vector<std::size_t> kept;
-    for (const auto& [entry, places] : last) kept.insert(kept.end(), places.begin(), places.end());
-    std::ranges::sort(kept);
-    std::vector<byte_buffer> shorter;
-    for (const std::size_t at : kept) shorter.push_back(records[at]);
-    return shorter;
+        return {};
+    }));
+    std::vector<bool> needed(count);
+    for (const auto& [entry, places] : last)
+        for (const std::size_t at : places) needed[at] = true;
+    return needed;
 }
 
 LOCKSTEP_DECL std::vector<proposed_edit> read_proposals(const std::vector<byte_buffer>& records) {
@@ -284,14 +285,14 @@ LOCKSTEP_DECL local_tree durable_part(const local_tree& now, const local_tree& s
     local_tree durable = now;
     std::vector<local_record> old;
     std::erase_if(known.unsynced, [&](entry_id id) {
-        const local_record* const is = now.find(id);
-        const local_record* const was = known.local.find(id);
+        const known_record is = now.find(id);
+        const known_record was = known.local.find(id);
         const bool still = is && was ? same_inode(is->disk, was->disk) && is->hash == was->hash &&
                                            is->content_version == was->content_version
                                      : !is && !was;
         if (!still) return true;
         durable.erase(id);
-        if (const local_record* const record = synced.find(id)) old.push_back(*record);
+        if (const known_record record = synced.find(id)) old.push_back(*record);
         return false;
     });
     for (const local_record& record : old)
@@ -305,11 +306,11 @@ LOCKSTEP_DECL std::vector<byte_buffer> encode_unsynced(const local_tree& now, co
     for (const entry_id id : unsynced) {
         proposed_edit edit;
         edit.entry = id;
-        const local_record* const record = now.find(id);
+        const known_record record = now.find(id);
         // The local record already has the committed versions. With set_attributes, the next start leaves them alone.
         edit.what = record ? operation::set_attributes : operation::remove;
         if (record) edit.record = *record;
-        if (const local_record* const known = record ? record : synced.find(id)) {
+        if (const known_record known = record ? record : synced.find(id)) {
             edit.content_base = known->content_version;
             edit.placement_base = known->placement_version;
         }

@@ -42,7 +42,7 @@ LOCKSTEP_DECL void edit_tracker::check_undecided() const {
 /// A hold is stored twice: in held_, which keeps the writer away, and in the local record, which survives a restart.
 LOCKSTEP_DECL void edit_tracker::check_held() const {
     for (const auto& [entry, held] : held_) {
-        const local_record* const record = local_.find(entry);
+        const known_record record = local_.find(entry);
         LOCKSTEP_ASSERT(record && record->held == held.why && held.why != hold::none);
     }
     local_.for_each([this](const local_record& record) {

@@ -5,7 +5,9 @@
 #include <lockstep/base/byte_reader.hpp>
 
 #include <algorithm>
-#include <map>
+#include <array>
+#include <deque>
+#include <limits>
 #include <utility>
 
 namespace lockstep::sync {
@@ -213,63 +215,63 @@ inline void replay(journal_state& state, journal_record record) {
     }
 }
 
-/// Finds the journal records that no later record supersedes. Follows the rules of replay(), but avoids the cost of
-/// building a local tree.
+/// Finds the journal records that no later record supersedes, by the rules of replay(). Each record is about one or two
+/// subjects: an entry, a name in a directory, a name in staging, or the root. It is needed if it is the last record
+/// about each of them, unless it only ends an earlier one.
 class surviving_records {
 public:
-    void add(std::size_t at, const journal_record& record) {
+    result<> add(const journal_record& record) {
+        if (needed_.size() == std::numeric_limits<std::uint32_t>::max()) return make_error_code(errc::too_large);
+        bool only_ends = false;
         if (const auto* r = std::get_if<local_record>(&record)) {
-            erase(r->id);
-            if (!r->parked) {
-                if (const auto other = by_place_.find(r->where); other != by_place_.end())
-                    erase(entry_id(other->second));
-                by_place_[r->where] = r->id;
-            }
-            by_id_[r->id] = {at, r->where, r->parked};
+            is_about(subject::entry, r->id, {});
+            if (!r->parked) is_about(subject::place, r->where.parent, r->where.name);
         } else if (const auto* e = std::get_if<erased_record>(&record)) {
-            erase(e->entry);
+            is_about(subject::entry, e->entry, {});
+            only_ends = true;
         } else if (const auto* i = std::get_if<intent_record>(&record)) {
-            intents_[i->staged] = at;
+            is_about(subject::intent, {}, i->staged);
         } else if (const auto* l = std::get_if<loosened_record>(&record)) {
-            loosened_[l->key] = at;
-        } else if (std::holds_alternative<root_status>(record)) {
-            root_ = at;
+            is_about(subject::loosened, {}, l->key);
+        } else if (const auto* done = std::get_if<intent_done_record>(&record)) {
+            is_about(subject::intent, {}, done->staged);
+            is_about(subject::loosened, {}, done->staged);
+            only_ends = true;
         } else {
-            intents_.erase(std::get<intent_done_record>(record).staged);
-            loosened_.erase(std::get<intent_done_record>(record).staged);
+            is_about(subject::root, {}, {});
         }
+        needed_.push_back(!only_ends);
+        return {};
     }
 
-    /// Positions of the records that are still needed, in the order of the journal.
-    std::vector<std::size_t> places() const {
-        std::vector<std::size_t> all;
-        for (const auto& [id, last] : by_id_) all.push_back(last.at);
-        for (const auto& [name, at] : intents_) all.push_back(at);
-        for (const auto& [key, at] : loosened_) all.push_back(at);
-        if (root_) all.push_back(*root_);
-        std::sort(all.begin(), all.end());
-        return all;
+    std::vector<bool> take() {
+        std::sort(mentions_.begin(), mentions_.end());
+        for (std::size_t next = 1; next < mentions_.size(); ++next)
+            if (mentions_[next - 1].about == mentions_[next].about) needed_[mentions_[next - 1].position] = false;
+        return std::move(needed_);
     }
 
 private:
-    struct standing {
-        std::size_t at;
-        folder::placement where;
-        bool parked;
+    enum class subject : std::uint8_t { entry, place, intent, loosened, root };
+    struct mention {
+        std::array<std::uint32_t, 3> about;  ///< the first 96 bits of the subject's SHA-256 hash
+        std::uint32_t position;
+        friend auto operator<=>(const mention&, const mention&) = default;
     };
 
-    void erase(entry_id id) {
-        const auto there = by_id_.find(id);
-        if (there == by_id_.end()) return;
-        if (!there->second.parked) by_place_.erase(there->second.where);
-        by_id_.erase(there);
+    void is_about(subject kind, entry_id id, std::string_view name) {
+        scratch_.clear();
+        append_le(scratch_, static_cast<std::uint8_t>(kind));
+        write(scratch_, id);
+        append_bytes(scratch_, as_bytes(name));
+        mention m{{}, static_cast<std::uint32_t>(needed_.size())};
+        std::memcpy(m.about.data(), sha256(scratch_).bytes.data(), sizeof m.about);
+        mentions_.push_back(m);
     }
 
-    std::map<entry_id, standing> by_id_;
-    std::map<folder::placement, entry_id> by_place_;
-    std::map<std::string, std::size_t> intents_;
-    std::map<std::string, std::size_t> loosened_;
-    std::optional<std::size_t> root_;
+    std::vector<bool> needed_;
+    std::deque<mention> mentions_;
+    byte_buffer scratch_;
 };
 
 }  // namespace detail
@@ -301,62 +303,57 @@ LOCKSTEP_DECL result<journal_record> decode_record(byte_view bytes) {
     return record;
 }
 
-LOCKSTEP_DECL result<journal_state> replay_journal(const std::vector<byte_buffer>& records) {
-    journal_state state;
-    for (const auto& bytes : records) {
-        auto record = decode_record(byte_view(bytes));
-        if (!record) return record.error();
-        detail::replay(state, std::move(*record));
-    }
-    return state;
+LOCKSTEP_DECL result<> replay_record(journal_state& state, byte_view bytes) {
+    auto record = decode_record(bytes);
+    if (!record) return record.error();
+    detail::replay(state, std::move(*record));
+    return {};
 }
 
 LOCKSTEP_DECL journal_state replay_damaged_journal(const std::vector<byte_buffer>& records) {
     journal_state state;
-    for (const auto& bytes : records)
-        if (auto record = decode_record(byte_view(bytes))) detail::replay(state, std::move(*record));
+    for (const auto& bytes : records) (void)replay_record(state, bytes);
     state.synced = {};
     state.damaged = true;
     return state;
 }
 
 LOCKSTEP_DECL void doubt_contents(journal_state& state) {
-    std::vector<local_record> doubted;
-    state.synced.for_each([&](const local_record& r) {
-        if (r.type == folder::entry_type::file && !r.doubted) doubted.push_back(r);
-    });
     const auto doubt = [](local_record& r) {
         r.stamps_trusted = false;
         r.doubted = true;
     };
-    for (local_record& record : doubted) {
+    const local_tree before = state.synced;
+    before.for_each([&](local_record record) {
+        if (record.type != folder::entry_type::file || record.doubted) return;
         doubt(record);
         state.synced.put(record);
-    }
+    });
     for (auto& [name, intent] : state.intents)
         if (intent.expected && intent.expected->type == folder::entry_type::file) doubt(*intent.expected);
 }
 
-LOCKSTEP_DECL std::vector<byte_buffer> compact_journal(const journal_state& state) {
-    std::vector<byte_buffer> records;
-    records.reserve(state.synced.size() + state.intents.size() + state.loosened.size() + 1);
-    if (state.synced.root() != root_status{}) records.push_back(encode_record(state.synced.root()));
-    state.synced.for_each([&](const local_record& r) { records.push_back(encode_record(r)); });
-    for (const auto& [name, intent] : state.intents) records.push_back(encode_record(intent));
-    for (const auto& [key, loosened] : state.loosened) records.push_back(encode_record(loosened));
-    return records;
+LOCKSTEP_DECL record_list compact_journal(journal_state state) {
+    return record_list([state = std::move(state)](const record_sink& sink) {
+        result<> all;
+        const auto pass = [&](const journal_record& record) {
+            if (all) all = sink(encode_record(record));
+        };
+        if (state.synced.root() != root_status{}) pass(state.synced.root());
+        state.synced.for_each(pass);
+        for (const auto& [name, intent] : state.intents) pass(intent);
+        for (const auto& [key, loosened] : state.loosened) pass(loosened);
+        return all;
+    });
 }
 
-LOCKSTEP_DECL result<std::vector<byte_buffer>> shorten_journal(const std::vector<byte_buffer>& records) {
+LOCKSTEP_DECL result<std::vector<bool>> needed_records(const record_list& records) {
     detail::surviving_records survivors;
-    for (std::size_t at = 0; at < records.size(); ++at) {
-        const auto record = decode_record(byte_view(records[at]));
-        if (!record) return record.error();
-        survivors.add(at, *record);
-    }
-    std::vector<byte_buffer> shorter;
-    for (const std::size_t at : survivors.places()) shorter.push_back(records[at]);
-    return shorter;
+    LOCKSTEP_TRY(records.for_each([&](byte_view bytes) {
+        const auto record = decode_record(bytes);
+        return record ? survivors.add(*record) : result<>(record.error());
+    }));
+    return survivors.take();
 }
 
 }  // namespace lockstep::sync
