@@ -38,7 +38,7 @@ add_to_suites(thorough example_kv_simulate NEEDS lockstep-kv-simulate)
 add_library(lockstep_disk_jobs STATIC lockstep/disk_jobs.cpp)
 target_link_libraries(lockstep_disk_jobs PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
 
-set(node_sources lockstep/real_node.cpp lockstep/describe_entry.cpp)
+set(node_sources lockstep/real_node.cpp lockstep/describe_entry.cpp lockstep/process_limits.cpp lockstep/spare_memory.cpp)
 add_library(lockstep_real_node STATIC ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled lockstep_disk_jobs PRIVATE lockstep_warnings)

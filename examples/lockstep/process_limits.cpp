@@ -41,11 +41,10 @@ std::terminate_handler default_terminate = nullptr;
     std::abort();
 }
 
-void save_address_space() {
+/// glibc would give each thread an arena of its own. Each reserves 64 MiB of addresses, and keeps as much free memory.
+void share_one_arena() {
 #ifdef M_ARENA_MAX
-    // glibc reserves 64 MiB of addresses for the malloc arena of each thread.
-    rlimit space{};
-    if (::getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY) ::mallopt(M_ARENA_MAX, 1);
+    ::mallopt(M_ARENA_MAX, 1);
 #endif
 }
 
@@ -64,7 +63,7 @@ void reuse_large_buffers() {
 
 void use_process_limits(lockstep::node_options& node) {
     default_terminate = std::set_terminate(explain_termination);
-    save_address_space();
+    share_one_arena();
     reuse_large_buffers();
     rlimit files{};
     // The default soft limit protects programs that use select(), which fails beyond 1024 files. We can raise it.

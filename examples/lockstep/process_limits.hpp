@@ -6,8 +6,8 @@
 namespace program {
 
 /// Raises the limit of open files to its maximum, and keeps the files of the chunk store below the limit of file sizes.
-/// Saves address space if that is limited. If memory runs out nevertheless, the process ends with one line and status 1.
-/// Lets malloc keep some freed memory. Call it before any thread starts.
+/// Lets all threads share one heap, in which malloc keeps some freed memory. If memory runs out, the process ends with
+/// one line and status 1. Call it before any thread starts.
 void use_process_limits(lockstep::node_options& node);
 
 }  // namespace program

@@ -1,6 +1,7 @@
 #include "real_node.hpp"
 
 #include "describe_entry.hpp"
+#include "spare_memory.hpp"
 
 #include <lockstep/default_tls_policies.hpp>
 #include <lockstep/node/folder_node.hpp>
@@ -24,13 +25,14 @@ struct real_node::parts {
     parts(lockstep::asio_runtime& rt, lockstep::node_options options,
           std::function<void(const lockstep::report&)> observe)
         : streams(rt), kernel(rt.context()), watching{std::move(observe)},
-          node(std::move(options), rt, fs, streams, kernel, watching) {}
+          node(std::move(options), rt, fs, streams, kernel, watching), memory(rt) {}
 
     lockstep::os::posix_file_system fs;
     lockstep::tls_streams streams;
     lockstep::linux_kernel_events kernel;
     observer watching;
     lockstep::folder_node<policies> node;
+    spare_memory memory;
 };
 
 real_node::real_node(lockstep::asio_runtime& rt, lockstep::node_options options,
