@@ -1,5 +1,6 @@
 // many_files: measures three nodes with growing numbers of small files. The phases are the first scan, creating as many
-// files again, a restart, and single edits. The time per file reveals costs that grow faster than linearly.
+// files again, a restart, a rest, and single edits. The time per file reveals costs that grow faster than linearly.
+#include "goals.hpp"
 #include "run.hpp"
 
 #include <bench/replication_latency/child.hpp>
@@ -16,6 +17,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,7 +34,9 @@ int complain(const std::string& text, int code) {
 struct arguments {
     std::vector<std::size_t> files{1000, 10'000, 30'000, 100'000};
     int edits = 20;
+    bool whole_rest = false;
     bool json = false;
+    std::string state_directory;
     std::string directory = std::filesystem::temp_directory_path().string();
 };
 
@@ -58,10 +62,29 @@ void print_row(const many_files_result& r) {
                     r.per_file_us(step->cpu_seconds), most_mib(step->peak_bytes));
     std::printf(" %5.1f ms %7.1f ms | %4.0f M %4.0f M %4.0f M\n", r.edit.p50_us / 1e3, r.edit.max_us / 1e3,
                 mib(r.log_bytes), mib(r.chunk_bytes), mib(r.tree_bytes));
+    std::printf("%8s   at rest for %.0f s: %.0f M after the copy, %.0f M after the restart, "
+                "%.2f %% of a core, %llu files written\n",
+                "", r.rest.seconds, most_mib(r.copied_resident_bytes), most_mib(r.resident_bytes), r.rest.core_percent,
+                static_cast<unsigned long long>(r.rest.files_written));
+    if (r.terms > 1) std::printf("%8s   the copy took %llu terms\n", "", static_cast<unsigned long long>(r.terms));
     if (r.restart_read != 0)
         std::printf("%8s   at the restart, a node reread %llu unchanged files\n", "",
                     static_cast<unsigned long long>(r.restart_read));
     std::fflush(stdout);
+}
+
+void print_goals(const std::vector<goal>& goals, const summary& among_ten, std::size_t files) {
+    std::printf("\none edit among ten files, p50: %.2f ms\n", among_ten.p50_us / 1e3);
+    if (!goals.empty())
+        std::printf("\n%-50s %9s %9s  met\n", (std::to_string(files) + " files").c_str(), "measured", "at most");
+    for (const goal& g : goals)
+        std::printf("%-50s %9.2f %9.2f  %s\n", g.what.c_str(), g.measured, g.limit, g.is_met() ? "yes" : "NO");
+}
+
+boost::json::object to_object(const std::vector<goal>& goals) {
+    boost::json::object all;
+    for (const goal& g : goals) all[g.key] = {{"measured", g.measured}, {"limit", g.limit}, {"met", g.is_met()}};
+    return all;
 }
 
 boost::json::object to_object(const many_files_result& r) {
@@ -85,7 +108,13 @@ boost::json::object to_object(const many_files_result& r) {
                                          {"p50_us", r.edit.p50_us},
                                          {"p99_us", r.edit.p99_us},
                                          {"max_us", r.edit.max_us}}},
+            {"rest", boost::json::object{{"seconds", r.rest.seconds},
+                                         {"core_percent", r.rest.core_percent},
+                                         {"files_written", r.rest.files_written},
+                                         {"peak_bytes", list(r.rest.peak_bytes)}}},
+            {"copied_resident_bytes", list(r.copied_resident_bytes)},
             {"resident_bytes", list(r.resident_bytes)},
+            {"terms", r.terms},
             {"log_bytes", r.log_bytes},
             {"chunk_bytes", r.chunk_bytes},
             {"tree_bytes", r.tree_bytes}};
@@ -98,21 +127,35 @@ int run(const arguments& given) {
     if (given.edits < 1) return complain("--edits " + std::to_string(given.edits) + ": want at least 1", 2);
     if (!std::filesystem::is_directory(given.directory))
         return complain("--directory " + given.directory + ": no such directory", 2);
+    if (!given.state_directory.empty() && !std::filesystem::is_directory(given.state_directory))
+        return complain("--state-directory " + given.state_directory + ": no such directory", 2);
     catch_interrupts();
     const work_directory work(given.directory);
-    boost::json::array sizes;
+    std::optional<work_directory> states;
+    if (!given.state_directory.empty()) states.emplace(given.state_directory);
+    const many_files_options options{given.edits, given.whole_rest, work.path() / "files",
+                                     states ? states->path() / "states" : std::filesystem::path()};
+    std::vector<many_files_result> results;
     if (!given.json) print_head();
     for (const auto files : given.files) {
-        const auto r = measure_many_files(files, given.edits, work.path() / std::to_string(files));
-        if (given.json) sizes.push_back(to_object(r));
-        else print_row(r);
+        results.push_back(measure_many_files(files, options));
+        if (!given.json) print_row(results.back());
     }
-    if (given.json)
-        std::printf("%s\n", boost::json::serialize(boost::json::object{{"program", program_name},
-                                                                       {"format", 1},
-                                                                       {"version", LOCKSTEP_VERSION},
-                                                                       {"sizes", std::move(sizes)}})
-                                .c_str());
+    const summary among_ten = measure_edits_among_ten(options);
+    const std::vector<goal> goals = goals_of(results, among_ten);
+    if (!given.json) {
+        print_goals(goals, among_ten, 2 * results.back().files);
+        return 0;
+    }
+    boost::json::array sizes;
+    for (const many_files_result& r : results) sizes.push_back(to_object(r));
+    const boost::json::object all{{"program", program_name},
+                                  {"format", 1},
+                                  {"version", LOCKSTEP_VERSION},
+                                  {"sizes", std::move(sizes)},
+                                  {"edit_among_ten_p50_us", among_ten.p50_us},
+                                  {"goals", to_object(goals)}};
+    std::printf("%s\n", boost::json::serialize(all).c_str());
     return 0;
 }
 
@@ -121,12 +164,14 @@ int main(int argc, char** argv) {
     if (argc > 2 && std::string(argv[1]) == "--node" && std::string(argv[2]) == "file")
         return run_file_node({argv + 3, argv + argc});
     arguments given;
-    CLI::App app{"Measures many small files on three nodes: first scan, live creation, restart, one edit.",
+    CLI::App app{"Measures many small files on three nodes: first scan, live creation, restart, rest, one edit.",
                  program_name};
     app.add_option("--files", given.files, "file counts to measure, such as 1000,10000")->delimiter(',');
     app.add_option("--edits", given.edits, "number of single-file edits to measure at the end");
     app.add_flag("--json", given.json, "print JSON, as described in docs/performance.md");
     app.add_option("--directory", given.directory, "directory for the nodes' files, on the disk to be measured");
+    app.add_option("--state-directory", given.state_directory, "directory for the nodes' state, if not the same");
+    app.add_flag("--whole-rest", given.whole_rest, "rest until a full scan has run: a minute for each 50,000 files");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {

@@ -2,10 +2,8 @@
 
 #include <boost/json/parse.hpp>
 
-#include <unistd.h>
-
+#include <ctime>
 #include <fstream>
-#include <sstream>
 #include <string>
 #include <utility>
 
@@ -21,7 +19,9 @@ std::uint64_t kib_field(const std::string& line) {
 
 }  // namespace
 
-node_set::node_set(const std::filesystem::path& directory) : ports_(free_ports(count)) {
+node_set::node_set(const std::filesystem::path& directory, std::filesystem::path states)
+    : states_(std::move(states)), ports_(free_ports(count)) {
+    if (!states_.empty()) std::filesystem::create_directories(states_);
     for (std::size_t node = 0; node < count; ++node) {
         roots_.push_back(directory / std::to_string(node + 1));
         std::filesystem::create_directories(roots_.back());
@@ -35,6 +35,7 @@ void node_set::start(const std::function<std::string(std::size_t from, std::size
         for (std::size_t peer = 0; peer < count; ++peer)
             if (peer != node)
                 arguments.push_back(std::to_string(peer + 1) + "=" + (route ? route(node, peer) : address(peer)));
+        if (!states_.empty()) arguments.push_back(std::filesystem::absolute(states_ / std::to_string(node + 1)));
         nodes_.push_back(std::make_unique<child>(arguments));
     }
     for (auto& node : nodes_)
@@ -72,15 +73,23 @@ node_set::usage node_set::usage_of(std::size_t node) const {
         if (line.starts_with("VmHWM:")) found.peak_bytes = kib_field(line);
         if (line.starts_with("VmRSS:")) found.resident_bytes = kib_field(line);
     }
-    std::string text;
-    std::getline(std::ifstream(process + "/stat"), text);
-    // Field 3 follows the process name in parentheses. Fields 14 and 15 are user and system time, in ticks.
-    std::istringstream fields(text.substr(text.rfind(')') + 1));
-    std::string skipped;
-    for (int field = 3; field < 14; ++field) fields >> skipped;
-    double user = 0, kernel = 0;
-    fields >> user >> kernel;
-    found.cpu_seconds = (user + kernel) / static_cast<double>(::sysconf(_SC_CLK_TCK));
+    clockid_t its_clock{};
+    timespec used{};
+    if (::clock_getcpuclockid(nodes_[node]->pid(), &its_clock) != 0 || ::clock_gettime(its_clock, &used) != 0)
+        throw failure("node " + std::to_string(node + 1) + " has ended");
+    found.cpu_seconds = static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
+    return found;
+}
+
+std::map<std::filesystem::path, std::filesystem::file_time_type> node_set::own_files() const {
+    std::vector<std::filesystem::path> tops;
+    for (const auto& root : roots_) tops.push_back(root / ".lockstep");
+    if (!states_.empty()) tops.push_back(states_);
+    std::map<std::filesystem::path, std::filesystem::file_time_type> found;
+    std::error_code removed_meanwhile;
+    for (const auto& top : tops)
+        for (const auto& item : std::filesystem::recursive_directory_iterator(top))
+            found[item.path()] = item.last_write_time(removed_meanwhile);
     return found;
 }
 

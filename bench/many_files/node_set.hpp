@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,8 +20,9 @@ class node_set {
 public:
     static constexpr std::size_t count = 3;
 
-    /// Makes a directory for each node below `directory`; starts nothing.
-    explicit node_set(const std::filesystem::path& directory);
+    /// Makes a directory for each node below `directory`; starts nothing. If `states` is not empty, the nodes keep
+    /// their state directories there.
+    explicit node_set(const std::filesystem::path& directory, std::filesystem::path states = {});
 
     const std::filesystem::path& root(std::size_t node) const { return roots_[node]; }
     /// The loopback ports on which the nodes listen.
@@ -41,6 +43,8 @@ public:
         double cpu_seconds = 0;            ///< user plus system time
     };
     usage usage_of(std::size_t node) const;
+    /// The time of the last write for each file that the nodes keep for themselves.
+    std::map<std::filesystem::path, std::filesystem::file_time_type> own_files() const;
     /// Total CPU time of all nodes.
     double cpu_seconds() const;
 
@@ -48,6 +52,7 @@ private:
     bool settled(std::size_t node, std::uint64_t files);
 
     std::vector<std::filesystem::path> roots_;
+    std::filesystem::path states_;
     std::vector<int> ports_;
     std::vector<std::unique_ptr<child>> nodes_;
 };

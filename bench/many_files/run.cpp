@@ -4,6 +4,8 @@
 #include "node_set.hpp"
 
 #include <bench/replication_latency/arrivals.hpp>
+#include <lockstep/mirror/scan/scan_queue.hpp>
+#include <lockstep/node/options.hpp>
 
 #include <algorithm>
 #include <string>
@@ -62,12 +64,70 @@ summary edit_one_by_one(node_set& nodes, const file_set& set, int edits, std::ui
     return summarise(times);
 }
 
+/// Throws `failure` if the benchmark is interrupted.
+void pause_for(clock::duration length) { (void)wait_readable(/*fd=*/-1, length); }
+
+/// Waits for the work that follows a copy or a start, such as a snapshot, and for the return of free memory.
+void await_rest(const node_set& nodes, std::size_t files) {
+    constexpr double busy_seconds = 0.1;
+    const int quiet_seconds_min = files < 10'000 ? 0 : 5;
+    const auto until = clock::now() + limit_for(files);
+    for (int quiet = 0; quiet < quiet_seconds_min;) {
+        if (clock::now() > until) throw failure("the nodes did not come to rest");
+        const double before = nodes.cpu_seconds();
+        pause_for(1s);
+        quiet = nodes.cpu_seconds() - before < busy_seconds ? quiet + 1 : 0;
+    }
+}
+
+many_files_result::at_rest watch_rest(const node_set& nodes, clock::duration length) {
+    many_files_result::at_rest rest{.seconds = microseconds(length) / 1e6};
+    const auto files_before = nodes.own_files();
+    std::array<double, node_set::count> cpu_before{};
+    for (std::size_t node = 0; node < node_set::count; ++node) cpu_before[node] = nodes.usage_of(node).cpu_seconds;
+    pause_for(length);
+    for (std::size_t node = 0; node < node_set::count; ++node) {
+        const node_set::usage used = nodes.usage_of(node);
+        rest.core_percent = std::max(rest.core_percent, 100 * (used.cpu_seconds - cpu_before[node]) / rest.seconds);
+        rest.peak_bytes[node] = used.peak_bytes;
+    }
+    for (const auto& [path, written] : nodes.own_files())
+        if (!files_before.contains(path) || files_before.at(path) != written) ++rest.files_written;
+    return rest;
+}
+
+clock::duration pause_between_full_scans(const boost::json::object& status) {
+    return lockstep::sync::full_scan_pause(lockstep::node_options{}.rescan_interval,
+                                           number(status, "files") + number(status, "directories"));
+}
+
+std::array<std::uint64_t, 3> resident_bytes_of(const node_set& nodes) {
+    return {nodes.usage_of(0).resident_bytes, nodes.usage_of(1).resident_bytes, nodes.usage_of(2).resident_bytes};
+}
+
+void clean_up(node_set& nodes, const many_files_options& options) {
+    nodes.stop();
+    std::filesystem::remove_all(options.directory);
+    if (!options.states.empty()) std::filesystem::remove_all(options.states);
+}
+
 }  // namespace
 
-many_files_result measure_many_files(std::size_t files, int edits, const std::filesystem::path& directory) {
+summary measure_edits_among_ten(const many_files_options& options) {
+    node_set nodes(options.directory, options.states);
+    const file_set ten("first-", 10);
+    ten.write(nodes.root(0));
+    nodes.start();
+    nodes.await(ten.count(), 60s);
+    const summary times = edit_one_by_one(nodes, ten, options.edits, ten.count());
+    clean_up(nodes, options);
+    return times;
+}
+
+many_files_result measure_many_files(std::size_t files, const many_files_options& options) {
     many_files_result r;
     r.files = files;
-    node_set nodes(directory);
+    node_set nodes(options.directory, options.states);
     const file_set first("first-", files), second("live-", files);
     r.bytes = first.bytes();
     first.write(nodes.root(0));
@@ -81,6 +141,11 @@ many_files_result measure_many_files(std::size_t files, int edits, const std::fi
     since = clock::now();
     second.write(nodes.root(0));
     r.live = finish(nodes, since, before, 2 * files, files);
+    await_rest(nodes, files);
+    r.terms = number(nodes.status(0), "term");
+    r.copied_resident_bytes = resident_bytes_of(nodes);
+    for (std::size_t node = 0; node < node_set::count; ++node)
+        r.live.peak_bytes[node] = nodes.usage_of(node).peak_bytes;
     must_be_identical(nodes);
 
     nodes.stop();
@@ -90,16 +155,18 @@ many_files_result measure_many_files(std::size_t files, int edits, const std::fi
     for (std::size_t node = 0; node < node_set::count; ++node)
         r.restart_read = std::max(r.restart_read, number(nodes.status(node).at("counters").as_object(), "files_read"));
 
-    r.edit = edit_one_by_one(nodes, first, edits, 2 * files);
+    await_rest(nodes, files);
+    r.rest = watch_rest(nodes, options.whole_rest ? pause_between_full_scans(nodes.status(0)) + 30s : 1s);
+    r.rest.has_full_scan = options.whole_rest;
+    await_rest(nodes, files);
+    r.edit = edit_one_by_one(nodes, first, options.edits, 2 * files);
     must_be_identical(nodes);
     const auto status = nodes.status(0);
     r.log_bytes = number(status, "log_bytes");
     r.chunk_bytes = number(status, "chunk_bytes");
     r.tree_bytes = number(status, "tree_bytes");
-    for (std::size_t node = 0; node < node_set::count; ++node)
-        r.resident_bytes[node] = nodes.usage_of(node).resident_bytes;
-    nodes.stop();
-    std::filesystem::remove_all(directory);
+    r.resident_bytes = resident_bytes_of(nodes);
+    clean_up(nodes, options);
     return r;
 }
 

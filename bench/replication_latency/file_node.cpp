@@ -2,6 +2,7 @@
 #include "files.hpp"
 #include "node_loop.hpp"
 
+#include <examples/lockstep/process_limits.hpp>
 #include <examples/lockstep/real_node.hpp>
 #include <lockstep/http/status_json.hpp>
 
@@ -11,13 +12,16 @@
 namespace bench {
 
 int run_file_node(const std::vector<std::string>& arguments) {
-    const node_arguments given = read_node_arguments(arguments);
     lockstep::node_options options;
+    const bool has_state = arguments.back().starts_with('/');  // the optional last argument
+    if (has_state) options.state_directory = arguments.back();
+    const node_arguments given = read_node_arguments({arguments.begin(), arguments.end() - (has_state ? 1 : 0)});
     options.id = given.id;
     options.directory = given.directory;
     options.listen = given.listen;
     options.peers = given.peers;
     options.join = given.invitation;
+    program::use_process_limits(options);
     lockstep::asio_runtime rt;
     program::real_node node(rt, options, [&](const lockstep::report& r) {
         if (r.severity < lockstep::report::level::error) return;
