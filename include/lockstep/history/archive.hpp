@@ -87,6 +87,7 @@ private:
     std::optional<segment> open_;  ///< the last of `stored_`; empty if there is none
     point written_;                ///< the end of the chain on the disk
     std::deque<stored_record> tail_;
+    std::size_t tail_weight_ = 0;
     std::size_t unwritten_ = 0;  ///< how many records at the end of `tail_` are not on the disk
     std::optional<std::int64_t> first_time_ms_;
     std::string purged_name_;

@@ -122,6 +122,7 @@ LOCKSTEP_DECL std::optional<archive::opened> archive::continue_from(const point&
 LOCKSTEP_DECL void archive::begin_anew(const point& at) {
     drop_segments(stored_.size());
     tail_.clear();
+    tail_weight_ = 0;
     unwritten_ = 0;
     written_ = at;
     (void)begin_segment(nullptr);
@@ -131,6 +132,7 @@ LOCKSTEP_DECL void archive::begin_anew(const point& at) {
 
 LOCKSTEP_DECL void archive::append(std::vector<stored_record> records) {
     unwritten_ += records.size();
+    for (const stored_record& r : records) tail_weight_ += detail::weight_of(r);
     std::ranges::move(records, std::back_inserter(tail_));
     if (unwritten_ == 0) return;
     auto written = write_unwritten();
@@ -141,11 +143,9 @@ LOCKSTEP_DECL void archive::append(std::vector<stored_record> records) {
     if (!written && !writes_fail_) trouble_ = "cannot be written: " + written.error().message();
     writes_fail_ = !written;
 
-    std::size_t weight = 0;
-    for (const stored_record& r : tail_) weight += detail::weight_of(r);
-    for (; weight > tail_weight_max && tail_.size() > unwritten_; tail_.pop_front())
-        weight -= detail::weight_of(tail_.front());
-    if (weight <= unwritten_weight_max) return;
+    for (; tail_weight_ > tail_weight_max && tail_.size() > unwritten_; tail_.pop_front())
+        tail_weight_ -= detail::weight_of(tail_.front());
+    if (tail_weight_ <= unwritten_weight_max) return;
     const point last = tail_.back().at;
     trouble_ = "cannot be written, and begins anew at index " + std::to_string(last.index.value);
     begin_anew(last);
