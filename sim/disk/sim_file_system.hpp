@@ -218,6 +218,8 @@ public:
             return disk_.write_at(to.fd_, 0, content);
         });
     }
+    /// A direct write is no more durable than any other: the device has a cache too.
+    result<> write_direct(file& f, std::uint64_t at, byte_view in) { return write_at(f, at, in); }
     result<> resize(file& f, std::uint64_t size) {
         return call(fs_call::resize, {}, [&] { return disk_.resize(f.fd_, size); });
     }

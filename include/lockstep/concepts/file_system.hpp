@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/bytes.hpp>
+#include <lockstep/base/errc.hpp>
 #include <lockstep/base/result.hpp>
 
 #include <compare>
@@ -151,6 +152,25 @@ template <class F>
 concept tells_locks = requires(F& fs, const typename F::directory& dir, std::string_view name) {
     { fs.is_locked(dir, name) } -> std::same_as<bool>;
 };
+
+/// Offset, size and address of a direct write should be multiples of this.
+inline constexpr std::size_t direct_write_alignment = 4096;
+
+/// Optional: a `file_system` may write to the device without the page cache. The bytes still need a sync, but that sync
+/// is short. Fails with `unsupported` if the file or the alignment does not allow it; use write_at() then.
+template <class F>
+concept writes_directly = requires(F& fs, typename F::file& file, std::uint64_t at, byte_view in) {
+    { fs.write_direct(file, at, in) } -> std::same_as<result<>>;
+};
+
+/// Writes bytes so that a later sync has little left to do: directly if possible, or else with a sync of their own.
+template <class F>
+result<> write_through(F& fs, typename F::file& file, std::uint64_t at, byte_view in) {
+    if constexpr (writes_directly<F>)
+        if (auto written = fs.write_direct(file, at, in); written.error() != errc::unsupported) return written;
+    LOCKSTEP_TRY(fs.write_at(file, at, in));
+    return fs.sync_data(file);
+}
 
 /// Optional: a `file_system` may say whether `name` no longer leads to an open file, because another program has
 /// removed, renamed or replaced the file. False if that cannot be determined.

@@ -111,6 +111,7 @@ public:
     /// Fails with `unsupported` on file systems without reflinks, such as ext4 and tmpfs.
     LOCKSTEP_DECL result<> clone(const file& from, file& to);
     LOCKSTEP_DECL result<> resize(file& f, std::uint64_t size);
+    LOCKSTEP_DECL result<> write_direct(file& f, std::uint64_t at, byte_view in);
     LOCKSTEP_DECL result<> sync_data(file& f);
     LOCKSTEP_DECL result<> sync_file(file& f);
     LOCKSTEP_DECL result<> set_mode(file& f, std::uint32_t mode);

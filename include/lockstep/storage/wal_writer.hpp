@@ -141,8 +141,7 @@ public:
     }
 
 private:
-    /// Bytes of zeros written and fsynced per preallocation step. The size is small, so that a step barely
-    /// delays appends.
+    /// Bytes of zeros written per preallocation step. The size is small, so that a step barely delays appends.
     static constexpr std::size_t step_size = std::size_t{1} << 18;
     /// The write buffer is freed after use if it has grown beyond this size.
     static constexpr std::size_t buffer_kept_max = std::size_t{4} << 20;
@@ -185,8 +184,18 @@ private:
         return {};
     }
 
+    /// Extends the buffer with the zeros that follow it on the disk, to the end of a block. Preallocated blocks are not
+    /// in the page cache, so the kernel would have to read a block that is written only in part.
+    void pad_buffer() {
+        constexpr std::uint64_t block = direct_write_alignment;
+        const std::uint64_t end = (offset_ + buffer_.size() + block - 1) / block * block;
+        buffer_.resize(static_cast<std::size_t>(std::min(end, current().size) - offset_));
+    }
+
     storage_error flush(wal_written& result) {
         if (buffer_.empty()) return {};
+        const std::uint64_t end = offset_ + buffer_.size();
+        pad_buffer();
         const std::string name = wal_format::segment_name(current_);
         if (auto written = fs_.write_at(*file_, offset_, buffer_); !written) {
             return failure(written.error(), name, "cannot write");
@@ -198,7 +207,7 @@ private:
         // The next start would not find these appends, so they must not count as durable.
         if (has_lost_name(fs_, dir_, name, *file_))
             return failure(errc::not_found, name, "another program removed or replaced it");
-        offset_ += buffer_.size();
+        offset_ = end;
         durable_ = batches_;
         for (const auto& place : unsynced_) result.places.push_back({static_cast<std::uint32_t>(current_), place});
         result.durable += std::exchange(unsynced_appends_, 0);
@@ -228,14 +237,17 @@ private:
         return {};
     }
 
-    /// Extends the file by step_size zero bytes, but not beyond `end`, and fsyncs it.
+    /// Extends the file by step_size zero bytes, but not beyond `end`. Fsyncs the file once it reaches `end`.
     storage_error extend(file& handle, std::uint64_t& size, std::uint64_t end, std::string_view name) {
-        static std::array<std::byte, step_size> blank;  // never written; not const, so it takes no room in the program
+        // Never written. Not const, so that it takes no room in the program.
+        alignas(direct_write_alignment) static std::array<std::byte, step_size> blank;
         const byte_view zeros(blank.data(), static_cast<std::size_t>(std::min<std::uint64_t>(step_size, end - size)));
-        if (auto written = fs_.write_at(handle, size, zeros); !written) {
+        if (auto written = write_through(fs_, handle, size, zeros); !written) {
             return failure(written.error(), name, "cannot preallocate");
         }
-        if (auto synced = fs_.sync_file(handle); !synced) return failure(synced.error(), name, "cannot sync");
+        if (size + zeros.size() == end) {
+            if (auto synced = fs_.sync_file(handle); !synced) return failure(synced.error(), name, "cannot sync");
+        }
         size += zeros.size();
         return {};
     }

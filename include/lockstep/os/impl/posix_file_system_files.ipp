@@ -155,6 +155,15 @@ LOCKSTEP_DECL result<> posix_file_system::resize(file& f, std::uint64_t size) {
         detail::retry_interrupted([&] { return ::ftruncate(f.native_handle(), static_cast<off_t>(size)); }));
 }
 
+LOCKSTEP_DECL result<> posix_file_system::write_direct(file& f, std::uint64_t at, byte_view in) {
+    const int fd = f.native_handle();
+    const int flags = ::fcntl(fd, F_GETFL);
+    if (flags < 0 || ::fcntl(fd, F_SETFL, flags | O_DIRECT) != 0) return make_error_code(errc::unsupported);
+    const result<> written = write_at(f, at, in);
+    if (::fcntl(fd, F_SETFL, flags) != 0) return file_error(errno);
+    return written.error() == errc::invalid_argument ? make_error_code(errc::unsupported) : written;
+}
+
 LOCKSTEP_DECL result<> posix_file_system::sync_data(file& f) {
     return detail::done(detail::retry_interrupted([&] { return ::fdatasync(f.native_handle()); }));
 }
