@@ -53,7 +53,7 @@ void share_one_arena() {
 void reuse_large_buffers() {
 #if defined(M_MMAP_THRESHOLD) && defined(M_TRIM_THRESHOLD)
     constexpr int buffer_bytes_max = 8 << 20;  // a larger one gets a mapping of its own
-    constexpr int spare_bytes_max = 16 << 20;  // of each arena
+    constexpr int spare_bytes_max = 16 << 20;
     ::mallopt(M_MMAP_THRESHOLD, buffer_bytes_max);
     ::mallopt(M_TRIM_THRESHOLD, spare_bytes_max);
 #endif

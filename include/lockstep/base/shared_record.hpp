@@ -11,7 +11,7 @@ namespace lockstep {
 
 template <class Value>
 struct counted : Value, boost::intrusive_ref_counter<counted<Value>> {
-    explicit counted(Value value) : Value(std::move(value)) {}
+    explicit counted(Value initial) : Value(std::move(initial)) {}
 };
 
 /// Thread safety: as for shared_ptr.

@@ -232,7 +232,7 @@ TEST_CASE("the move of a directory is incomplete if a scan could not reach an ed
 TEST_CASE("an entry left with a temporary name gets its name back, or a conflict name if that is taken") {
     moving t;
     const bool is_taken = GENERATE(false, true);
-    const std::string temporary = sync::temporary_name("page", sync_test::id(99));
+    const std::string temporary = sync::temporary_name("page", entry_id{{node_id(9), 1}, 99});
     t.appears(temporary, 10, "text");
     if (is_taken) t.appears("page", 11, "another text");
     t.tracker.restore_name(t.local(temporary).id, t.log.committed, t.generation);
@@ -248,8 +248,8 @@ TEST_CASE("an entry left with a temporary name gets its name back, or a conflict
 
 TEST_CASE("only names in the format of temporary_name are recognised as temporary") {
     using sync::name_before_temporary;
-    CHECK(name_before_temporary(sync::temporary_name("a.txt", sync_test::id(99))) == "a.txt");
-    CHECK(name_before_temporary(sync::temporary_name(".hidden", sync_test::id(99))) == ".hidden");
+    CHECK(name_before_temporary(sync::temporary_name("a.txt", entry_id{{node_id(9), 1}, 99})) == "a.txt");
+    CHECK(name_before_temporary(sync::temporary_name(".hidden", entry_id{{node_id(9), 1}, 99})) == ".hidden");
     for (const char* name : {"a", ".a", "a.lockstep-1-2-3", ".lockstep-1-2-3", ".a.lockstep-1-2", ".a.lockstep-1-2-",
                              ".a.lockstep-1--2-3", ".a.lockstep-1-2-3.tmp", ".a.lockstep-"})
         CHECK_FALSE(name_before_temporary(name));
@@ -257,7 +257,7 @@ TEST_CASE("only names in the format of temporary_name are recognised as temporar
 
 TEST_CASE("a file that kept a temporary name is removed if another one has its name and its content") {
     moving t;
-    const std::string temporary = sync::temporary_name("page", sync_test::id(99));
+    const std::string temporary = sync::temporary_name("page", entry_id{{node_id(9), 1}, 99});
     t.appears(temporary, 10, "text");
     t.appears("page", 11, "text");
     t.decide();
