@@ -1398,8 +1398,37 @@ TEST_CASE("a start queues no unchanged file, but the disk counts as behind until
     w.restart(1);
     lockstep::mirror_status status;
     w[1].sync->fill(status);
-    CHECK(status.to_write == 0);
+    CHECK(status.to_write == w[1].committed.files() - 1);  // all but the old one
     CHECK(w[1].sync->first_behind() == lockstep::log_index(1));
     w.settle();
     CHECK_FALSE(w[1].sync->first_behind());
+}
+
+TEST_CASE("a file that is saved twice during the first scan stays behind until it is synced") {
+    world w(1);
+    w[1].options.batch_actions_max = 40;
+    w[1].options.proposals_max = 8;
+    w.write(1, "a", "first");
+    for (int file = 0; file < 120; ++file)
+        w.write(1, "d" + std::to_string(file / 20) + "/" + std::to_string(file), "x");
+    w.restart(1);
+    const auto committed = [&] { return *w[1].committed.find(w[1].committed.resolve("a").value()); };
+    w.write(1, "a", "second");
+    w[1].sync->hinted({lockstep::hint{lockstep::hint::kind::name, "a", false}});
+    for (int round = 0; round < 100 && committed().size != 6; ++round) w.deliver(1);
+    REQUIRE(w[1].committed.size() < 40);
+    native::remove(w.path(1, "a"));  // so the fsync fails
+    for (int round = 0; round < 100 && w[1].committed.size() < 100; ++round) w.deliver(1);
+    REQUIRE(w[1].committed.size() < 127);
+    CHECK(w[1].sync->first_behind().value() <= committed().content_version);
+}
+
+TEST_CASE("a listing that had to wait for an edit reaches the journal without a further scan") {
+    world w(1);
+    native::create_directory(w.path(1, "d"));
+    native::last_write_time(w[1].root, native::last_write_time(w[1].root) - std::chrono::hours(1));
+    w.restart(1);
+    const auto recorded = lockstep::test::replay_journal(w[1].journal->records).value();
+    CHECK(recorded.synced.root().listed_ns != 0);
+    CHECK(recorded.synced.root() == w[1].sync->tracker().local().root());
 }

@@ -28,8 +28,8 @@ public:
     scan_records(const scan_records&) = delete;
     scan_records& operator=(const scan_records&) = delete;
 
-    /// Call after a scan, while no batch is being written, so that journal records stay in order. There is no fsync:
-    /// losing these records only means that files are read again.
+    /// Call after a scan, and when all work is done. No batch may be running, so that journal records stay in order.
+    /// There is no fsync: losing these records only means that files are read again.
     ///
     /// `all_seen` is false during the first full scan of a node that started without local records. Listings are not
     /// written then, because the next start would take the root's listing as proof that this scan had finished.

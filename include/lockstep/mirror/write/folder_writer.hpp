@@ -26,7 +26,6 @@
 #include <lockstep/mirror/write/write_obstacles.hpp>
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -103,15 +102,15 @@ public:
     }
 
     /// Call after confirm() for an edit that the first scan has found. confirm_some() may then take it.
-    void confirm_early(entry_id id) { early_.push_back(id); }
+    void confirm_early(entry_id id) { early_.insert(id); }
     /// Like write(), during the first scan: changes no file, and only confirms edits, once a batch of them waits.
     /// Otherwise all files of a new directory would be in the backlog at once.
     bool confirm_some() {
         std::vector<sync::disk_action> actions;
-        while (actions.size() < 4 * options_.batch_actions_max && early_.size() >= options_.batch_actions_max) {
-            const auto end = early_.begin() + static_cast<std::ptrdiff_t>(options_.batch_actions_max);
-            const std::vector<entry_id> entries(early_.begin(), end);
-            early_.erase(early_.begin(), end);
+        while (actions.empty() && early_.size() >= options_.batch_actions_max) {
+            std::vector<entry_id> entries;
+            while (!early_.empty() && entries.size() < early_batches_max * options_.batch_actions_max)
+                entries.push_back(early_.extract(early_.begin()).value());
             const folder::plan plan = plan_for(committed_, entries);
             if (!plan.actions.empty()) continue;
             for (entry_id id : entries)
@@ -420,7 +419,7 @@ private:
 
     void confirmed(entry_id entry, const sync::local_record& record) {
         unconfirmed_.done(entry);
-        if (!has_written_) early_.push_back(entry);  // so that it leaves the backlog
+        if (!has_written_) early_.insert(entry);  // so that it leaves the backlog
         tracker_.recorded(entry);
         if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
     }
@@ -504,14 +503,16 @@ private:
     step_scans& scans_;
     folder_writer_callbacks callbacks_;
 
+    /// confirm_some() visits each entry twice, and must keep up with the scans between two of its turns.
+    static constexpr std::size_t early_batches_max = 8;
     /// If no step succeeds for this long, delayed symlinks and directory renames stop waiting for their files.
     static constexpr duration publication_wait_max = std::chrono::seconds(10);
 
     sync::backlog backlog_;
     sync::publications publications_;
     std::vector<entry_id> lost_;
-    std::deque<entry_id> early_;  // for confirm_some()
-    bool has_written_ = false;    // write() was called, so the first scan is over
+    std::set<entry_id> early_;  // for confirm_some()
+    bool has_written_ = false;  // write() was called, so the first scan is over
     unwritable_paths unwritable_;
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
