@@ -96,9 +96,9 @@ many_files_result::at_rest watch_rest(const node_set& nodes, clock::duration len
     return rest;
 }
 
-clock::duration pause_between_full_scans(const boost::json::object& status) {
-    return lockstep::sync::full_scan_pause(lockstep::node_options{}.rescan_interval,
-                                           number(status, "files") + number(status, "directories"));
+clock::duration pause_between_full_scans(std::size_t files) {
+    const std::size_t directories_max = 2 * files / file_set::per_directory;
+    return lockstep::sync::full_scan_pause(lockstep::node_options{}.rescan_interval, files + directories_max);
 }
 
 std::array<std::uint64_t, 3> resident_bytes_of(const node_set& nodes) {
@@ -156,7 +156,7 @@ many_files_result measure_many_files(std::size_t files, const many_files_options
         r.restart_read = std::max(r.restart_read, number(nodes.status(node).at("counters").as_object(), "files_read"));
 
     await_rest(nodes, files);
-    r.rest = watch_rest(nodes, options.whole_rest ? pause_between_full_scans(nodes.status(0)) + 30s : 1s);
+    r.rest = watch_rest(nodes, options.whole_rest ? pause_between_full_scans(2 * files) + 30s : 1s);
     r.rest.has_full_scan = options.whole_rest;
     await_rest(nodes, files);
     r.edit = edit_one_by_one(nodes, first, options.edits, 2 * files);
