@@ -86,6 +86,7 @@ namespace lockstep {
     X(unrecorded_file_recognised)                                                                                      \
     X(large_file_lost_its_chunks)                                                                                      \
     /* sync: writing */                                                                                                \
+    X(draft_continued)                                                                                                 \
     X(block_of_old_version_reused)                                                                                     \
     X(edit_before_exchange)                                                                                            \
     X(edit_between_exchange_and_look)                                                                                  \

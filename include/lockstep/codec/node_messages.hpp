@@ -122,6 +122,8 @@ struct chunk_answer {
 struct prepare_query {
     /// The id of a query that lists only a part of a content, and needs no answer. Earlier releases answer it.
     static constexpr std::uint64_t ahead = 0;
+    /// From this id on, a query is like `ahead`, for a new file. The rest of the id is the number of its first chunk.
+    static constexpr std::uint64_t ahead_in_order = std::uint64_t{1} << 63;
 
     std::uint64_t id = 0;
     shared_bytes manifest;

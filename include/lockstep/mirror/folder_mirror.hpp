@@ -85,6 +85,7 @@ public:
         proposals_.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
         ignore_.start(std::move(ignore_rules), [this] { turns_.turn(); });
+        large_.begin_drafts();
         turns_.start();
         reader_.scan_everything();
         turns_.turn();

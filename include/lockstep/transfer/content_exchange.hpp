@@ -107,7 +107,10 @@ public:
     id prepare(const shared_bytes& manifest, unique_function<void()> done) {
         return preparer_.prepare(manifest, std::move(done));
     }
-    void send_ahead(std::span<const content::chunk_ref> chunks) { preparer_.send_ahead(chunks); }
+    void send_ahead(std::span<const content::chunk_ref> chunks, std::optional<std::uint64_t> first = {}) {
+        preparer_.send_ahead(chunks, first);
+    }
+    void on_announced(announced_handler handler) { preparer_.on_announced(std::move(handler)); }
     void stop_preparing(id ticket) { preparer_.stop_preparing(ticket); }
     void hint(const shared_bytes& manifest, node_id from) { preparer_.hint(manifest, from); }
     void applied(const shared_bytes& manifest) { preparer_.applied(manifest); }

@@ -22,6 +22,8 @@
 
 namespace lockstep {
 
+using announced_handler = unique_function<void(node_id peer, std::uint64_t first, std::span<const content::chunk_ref>)>;
+
 /// `Member` is a lockstep::member and `Fetcher` a chunk_fetcher. Runs on the event loop.
 template <class Member, runtime Runtime, class Fetcher>
 class content_preparer {
@@ -43,15 +45,20 @@ public:
 
     /// Lets the peers start to fetch chunks of a content that is still being read. Nobody answers, and nothing is
     /// repeated: prepare() covers these chunks too. Precondition: they are in this node's chunk store.
-    void send_ahead(std::span<const content::chunk_ref> chunks) {
+    ///
+    /// With `first`, the chunks follow each other in a new file, from that number on. Peers may then begin to build it.
+    void send_ahead(std::span<const content::chunk_ref> chunks, std::optional<std::uint64_t> first = {}) {
         while (!chunks.empty()) {
             const auto part = chunks.first(std::min(chunks.size(), content::refs_direct_max));
             chunks = chunks.subspan(part.size());
-            const prepare_query query{prepare_query::ahead,
+            const prepare_query query{first ? prepare_query::ahead_in_order + *first : prepare_query::ahead,
                                       shared_bytes(content::encode(content::build_manifest(part)->what))};
             for (const node_id peer : member_.peers()) member_.send(peer, query, channel::bulk);
+            if (first) *first += part.size();
         }
     }
+    /// Sets the function that learns of the chunks which a peer sends ahead with their number.
+    void on_announced(announced_handler handler) { announced_ = std::move(handler); }
 
     /// Call if the content will not be proposed. Peers are not told: garbage collection removes the chunks there.
     void stop_preparing(id ticket) { preparations_.erase(ticket); }
@@ -59,7 +66,8 @@ public:
     void handle(node_id from, const prepare_query& q) {
         const auto list = content::decode_manifest(q.manifest.view());
         if (!list) return;
-        if (q.id == prepare_query::ahead) return fetch_ahead(from, list->refs);
+        if (q.id == prepare_query::ahead || q.id >= prepare_query::ahead_in_order)
+            return fetch_ahead(from, q.id, list->refs);
         ahead_.asked(from, list->bytes, rt_.now());
         fetch_for(from, q.manifest, q.id);
     }
@@ -153,10 +161,12 @@ private:
             for (const id q : had.mapped().questions) member_.send(key.first, prepare_answer{q}, channel::urgent);
         });
     }
-    void fetch_ahead(node_id peer, const std::vector<content::chunk_ref>& chunks) {
+    void fetch_ahead(node_id peer, id query, const std::vector<content::chunk_ref>& chunks) {
         if (for_peers_.size() >= fetches_ahead_max || !ahead_.add(peer, chunks, rt_.now())) return;
         const auto key = std::pair(peer, sha256(content::encode_piece(chunks)));
         fetch(key, chunks, std::nullopt, [this, key] { for_peers_.erase(key); });
+        if (query != prepare_query::ahead && announced_)
+            announced_(peer, query - prepare_query::ahead_in_order, chunks);
     }
     /// Starts or prolongs a fetch for a peer. `done` must remove it from for_peers_.
     template <class What>
@@ -219,6 +229,7 @@ private:
     std::map<content_hash, time_point> pins_;  ///< manifests fetched for peers, and until when they must be kept
     std::map<std::pair<node_id, content_hash>, peer_wish> for_peers_;  ///< contents being fetched at a peer's request
     chunks_ahead ahead_;
+    announced_handler announced_;
     time_point forget_peers_at_ = never;
     time_point ask_again_at_ = never;
 };

@@ -72,7 +72,7 @@ struct large_world : disk_world {
 struct no_exchange {
     bool has(const content_hash&) { return true; }
     void store(std::vector<content::named_chunk>, task done, unique_function<bool()>) { rt.post(std::move(done)); }
-    void send_ahead(std::span<const content::chunk_ref>) {}
+    void send_ahead(std::span<const content::chunk_ref>, std::optional<std::uint64_t>) {}
     std::uint64_t prepare(const shared_bytes&, task) { return 1; }
     void stop_preparing(std::uint64_t) {}
     sim::sim_runtime& rt;

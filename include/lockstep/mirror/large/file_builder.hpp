@@ -21,11 +21,13 @@ template <file_system FileSystem>
 class file_builder {
 public:
     file_builder(FileSystem& fs, root_location root, std::string name, std::uint64_t size, std::string volume = {})
-        : fs_(fs), root_(std::move(root)), name_(std::move(name)), size_(size), data_bytes_(size),
+        : fs_(fs), root_(std::move(root)), name_(std::move(name)), size_(size), room_needed_(size),
           volume_(std::move(volume)) {}
 
-    /// Sets how many bytes of the file are not in holes. Call before the first add(), if the number is known.
-    void expect_data(std::uint64_t bytes) noexcept { data_bytes_ = bytes; }
+    /// Sets how many bytes are still to come that are not in holes. The next add() checks that they fit.
+    void expect_data(std::uint64_t bytes) noexcept { room_needed_ = bytes; }
+    /// Sets the size of a file that was begun before that was known.
+    void set_size(std::uint64_t size) noexcept { size_ = size; }
     /// Lets the file start as a clone of the file at `path`, if the file system can do that. Blocks that are equal in
     /// both are then not written. Call before the first add().
     void start_from(std::string path) { old_path_ = std::move(path); }
@@ -41,16 +43,16 @@ public:
         return end_piece(last);
     }
 
-    /// Appends a chunk. The first call fails with no_space unless the whole file fits, so that a file that cannot be
-    /// completed does not fill the disk.
+    /// Appends a chunk. Fails with no_space unless the expected data fit, so that a file that cannot be completed does
+    /// not fill the disk.
     result<> add(const shared_bytes& chunk) {
-        if (!file_) LOCKSTEP_TRY(create());
+        if (room_needed_) LOCKSTEP_TRY(prepare());
         return is_hole(chunk) ? add_hole(chunk) : add_data(chunk.view());
     }
 
     /// Writes all that was added. Calls fsync after every `sync_bytes`, and if `last` is set.
     result<> end_piece(bool last) {
-        if (!file_) LOCKSTEP_TRY(create());
+        if (room_needed_) LOCKSTEP_TRY(prepare());
         LOCKSTEP_TRY(write_block());
         if (last && (has_holes_ || cloned_ > written_)) LOCKSTEP_TRY(fs_.resize(*file_, written_));
         if (!last && unsynced_ < sync_bytes) return {};
@@ -84,18 +86,25 @@ private:
     /// The rest of a clone is given up after this many bytes in a row were different, as they are after an insertion.
     static constexpr std::uint64_t differing_bytes_max = 8 << 20;
 
-    result<> create() {
+    /// Checks the free space, and creates the file if it does not exist.
+    result<> prepare() {
         auto root = open_root(fs_, root_);
         if (!root) return root.error();
         auto staging = open_staging(fs_, *root, volume_, /*make=*/true);
         if (!staging) return staging.error();
-        (void)fs_.remove_file(*staging, name_);
-        if (const auto room = fs_.available_bytes(*staging); room && *room < data_bytes_)
+        if (!file_) (void)fs_.remove_file(*staging, name_);
+        if (const auto room = fs_.available_bytes(*staging); room && *room < *room_needed_)
             return make_error_code(errc::no_space);
-        auto file = fs_.open_file(*staging, name_, open_mode::create_new, 0600);
+        if (!file_) LOCKSTEP_TRY(create(root->root, *staging));
+        room_needed_.reset();
+        return {};
+    }
+
+    result<> create(typename FileSystem::directory& root, typename FileSystem::directory& staging) {
+        auto file = fs_.open_file(staging, name_, open_mode::create_new, 0600);
         if (!file) return file.error();
         file_.emplace(std::move(*file));
-        return old_path_.empty() ? result<>() : clone_old(root->root);
+        return old_path_.empty() ? result<>() : clone_old(root);
     }
 
     /// Users can edit the old file at any time, so nothing is assumed about the clone: see write_over_clone().
@@ -185,8 +194,8 @@ private:
     root_location root_;
     std::string name_;
     std::uint64_t size_;
-    std::uint64_t data_bytes_;  ///< bytes that are not in holes
-    std::string volume_;        ///< the volume whose staging directory holds the file
+    std::optional<std::uint64_t> room_needed_;  ///< free bytes that prepare() has yet to find
+    std::string volume_;                        ///< the volume whose staging directory holds the file
     std::optional<typename FileSystem::file> file_;
     sparse_checksum sum_;
     /// The last chunk that was all zeros. Further chunks of a hole share its buffer, so is_hole() recognises them by

@@ -6,6 +6,7 @@
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/cutter.hpp>
+#include <lockstep/mirror/large/draft_files.hpp>
 #include <lockstep/mirror/large/file_builder.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
@@ -13,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,9 +56,16 @@ public:
     large_file_builder(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root,
                        large_file_builder_options options, large_file_builder_callbacks callbacks)
         : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options),
-          callbacks_(std::move(callbacks)) {}
+          callbacks_(std::move(callbacks)),
+          drafts_(rt, fs, exchange, root_, name_prefix("draft"), options.piece_bytes) {}
     large_file_builder(const large_file_builder&) = delete;
     large_file_builder& operator=(const large_file_builder&) = delete;
+
+    /// Lets files be built before they are committed. Call after recovery, which clears staging.
+    void begin_drafts() {
+        exchange_.on_announced(alive_.guard(
+            [this](node_id peer, std::uint64_t first, auto chunks) { drafts_.announced(peer, first, chunks); }));
+    }
 
     /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise
     /// starts the build if necessary and returns nullopt: call again after callbacks.built. Discards a build of any
@@ -106,6 +115,7 @@ private:
         bool mended = false;                           ///< this is the second attempt, after mend()
         std::optional<typename Exchange::id> mending;  ///< the running fetch of damaged or missing chunks
     };
+    using draft = typename draft_files<Runtime, FileSystem, Exchange>::begun_file;
     using building_at = typename std::map<entry_id, building>::iterator;
 
     void start_waiting() {
@@ -124,15 +134,31 @@ private:
                     if (!b) return;
                     if (!chunks) return not_built(entry, make_error_code(errc::not_found));
                     b->chunks = std::move(*chunks);
-                    b->builder->expect_data(data_bytes(b->chunks));
-                    if (b->what.size > options_.piece_bytes) b->builder->start_from(b->what.path);
-                    write_piece(*b);
+                    drafts_.take(b->chunks, alive_.guard([this, entry, number](draft found) {
+                        begin_writing(still(entry, number), std::move(found));
+                    }));
                 }));
         }
     }
 
+    /// `b` is null if the build has ended while it waited for the draft.
+    void begin_writing(building* b, draft found) {
+        if (found.builder && b && b->what.volume.empty()) {
+            sometimes(probe::draft_continued, found.chunks != 0);
+            b->builder = std::exchange(found.builder, nullptr);
+            b->builder->set_size(b->what.size);
+            b->next = found.chunks;
+            b->written = b->builder->bytes();
+        }
+        if (found.builder) remove(found.builder);
+        if (!b) return;
+        b->builder->expect_data(data_bytes(std::span(b->chunks).subspan(b->next)));
+        if (b->what.size > options_.piece_bytes) b->builder->start_from(b->what.path);
+        write_piece(*b);
+    }
+
     /// The disk space that the file needs. Chunks of zeros become holes and do not count.
-    std::uint64_t data_bytes(const std::vector<content::chunk_ref>& chunks) {
+    std::uint64_t data_bytes(std::span<const content::chunk_ref> chunks) {
         if (!zeros_) zeros_ = content::chunk_of_zeros(options_.cuts);
         std::uint64_t bytes = 0;
         for (const auto& chunk : chunks) bytes += chunk == *zeros_ ? 0 : chunk.bytes;
@@ -214,6 +240,7 @@ private:
             mend(at->second);
         } else {
             drop(at);
+            if (why == errc::no_space) drafts_.discard_all();
             if (why != errc::halted) callbacks_.built(entry, why);
         }
         start_waiting();
@@ -222,7 +249,7 @@ private:
     /// A chunk of the file is damaged or missing on this node. Fetches it from other nodes and starts again.
     void mend(building& b) {
         end_turn(b);
-        remove(b);
+        remove(b.builder);
         building anew;
         anew.what = std::move(b.what);
         anew.number = ++last_building_;
@@ -242,24 +269,25 @@ private:
         }));
     }
 
+    std::string name_prefix(const std::string& kind) const {
+        return std::string(sync::staged_prefix) + kind + "-" + std::to_string(options_.nonce) + "-";
+    }
     std::shared_ptr<sync::file_builder<FileSystem>> new_builder(const building& b) {
-        std::string name = std::string(sync::staged_prefix) + "large-" + std::to_string(options_.nonce) + "-" +
-                           std::to_string(b.number);
-        return std::make_shared<sync::file_builder<FileSystem>>(fs_, root_, std::move(name), b.what.size,
-                                                                b.what.volume);
+        return std::make_shared<sync::file_builder<FileSystem>>(
+            fs_, root_, name_prefix("large") + std::to_string(b.number), b.what.size, b.what.volume);
     }
     void end_turn(building& b) {
         if (std::exchange(b.under_way, false)) --active_;
     }
     /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
-    void remove(building& b) {
+    void remove(std::shared_ptr<sync::file_builder<FileSystem>> file) {
         rt_.offload(
-            lane::large, [builder = b.builder] { builder->remove(); }, [] {});
+            lane::large, [builder = std::move(file)] { builder->remove(); }, [] {});
     }
     void drop(building_at at) {
         if (at->second.mending) exchange_.cancel(*at->second.mending);
         end_turn(at->second);
-        remove(at->second);
+        remove(at->second.builder);
         buildings_.erase(at);
     }
 
@@ -269,6 +297,7 @@ private:
     sync::root_location root_;
     large_file_builder_options options_;
     large_file_builder_callbacks callbacks_;
+    draft_files<Runtime, FileSystem, Exchange> drafts_;
     std::map<entry_id, building> buildings_;
     std::deque<entry_id> waiting_;
     std::size_t active_ = 0;  ///< files being built now

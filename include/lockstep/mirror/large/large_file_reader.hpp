@@ -173,6 +173,7 @@ private:
         std::vector<content_hash> lists;  ///< hashes of the manifest and of the pieces of its chunk list
         std::uint64_t number = 0;
         bool is_open = false;     ///< a program has the file open for writing
+        bool in_order = false;    ///< all chunks so far were new, and peers were told their numbers
         bool cutting = false;     ///< a job is using the cutter
         bool cut = false;         ///< the whole file is split into chunks
         std::size_t storing = 0;  ///< number of pieces being stored
@@ -250,24 +251,35 @@ private:
             sending_bytes_ += weight_of(r);
         }
         if (cut.resumed) r.chunks = std::exchange(r.earlier_chunks, {});
+        const std::size_t first = r.chunks.size();
+        if (first == 0) r.in_order = is_worth_a_draft(r);
         for (const auto& chunk : cut.chunks)
             r.chunks.push_back({chunk.hash, static_cast<std::uint32_t>(chunk.bytes.size())});
         // Consecutive equal chunks, such as those of a hole, are stored once.
         std::erase_if(cut.chunks, [&](const content::named_chunk& chunk) {
             return std::exchange(r.last_stored, chunk.hash) == chunk.hash;
         });
+        // The last piece is announced by prepare(). An open file may well change before it is read to its end.
+        auto ahead = r.cut || r.is_open ? std::vector<content::chunk_ref>() : new_among(cut.chunks);
+        r.in_order = r.in_order && !r.cut && first + ahead.size() == r.chunks.size();
         if (!cut.chunks.empty()) {
             ++r.storing;
-            // The last piece is announced by prepare(). An open file may well change before it is read to its end.
-            auto ahead = r.cut || r.is_open ? std::vector<content::chunk_ref>() : new_among(cut.chunks);
-            store(k, std::move(cut.chunks), [this, k, ahead = std::move(ahead)] {
-                exchange_.send_ahead(ahead);
+            store(k, std::move(cut.chunks), [this, k, ahead = std::move(ahead), first, in_order = r.in_order] {
+                exchange_.send_ahead(ahead, in_order ? std::optional<std::uint64_t>(first) : std::nullopt);
                 was_stored(k);
             });
         }
         resume_reading(k);
         start_waiting();
         callbacks_.progress();
+    }
+
+    /// Whether peers should build the file while it arrives (draft_files.hpp). They can follow one file at a time. A
+    /// new version of a known file is better built from the old one.
+    bool is_worth_a_draft(const reading& r) const {
+        return !r.known && r.disk.size / options_.piece_bytes >= pieces_worth_a_draft &&
+               std::ranges::none_of(readings_,
+                                    [&r](const auto& other) { return other.second.in_order && &other.second != &r; });
     }
 
     std::vector<content::chunk_ref> new_among(const std::vector<content::named_chunk>& chunks) {
@@ -403,6 +415,7 @@ private:
     std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
     std::uint64_t sending_bytes_ = 0;
     static constexpr duration prepared_checks = std::chrono::seconds(5);
+    static constexpr std::uint64_t pieces_worth_a_draft = 4;
     static constexpr std::uint64_t pieces_worth_a_wait = 32;  ///< reading as many takes about as long as the wait
     static constexpr duration stamps_wait_max = std::chrono::milliseconds(100);  ///< excludes coarse timestamps
     static constexpr duration clock_tick_max = std::chrono::milliseconds(10);    ///< of the clock of file timestamps

@@ -61,6 +61,7 @@ public:
 
     // --- committed files: see large_file_builder ---
 
+    void begin_drafts() { builder_.begin_drafts(); }
     std::optional<std::string> take(const wanted_large_file& wanted) { return builder_.take(wanted); }
     void forget(entry_id entry) { builder_.forget(entry); }
     bool is_building() const noexcept { return !builder_.idle(); }
