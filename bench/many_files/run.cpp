@@ -70,7 +70,7 @@ void pause_for(clock::duration length) { (void)wait_readable(/*fd=*/-1, length);
 /// Waits for the work that follows a copy or a start, such as a snapshot, and for the return of free memory.
 void await_rest(const node_set& nodes, std::size_t files) {
     constexpr double busy_seconds = 0.1;
-    const int quiet_seconds_min = files < 10'000 ? 0 : 5;
+    const int quiet_seconds_min = files < 10'000 ? 0 : 12;  // a node renews its identity file up to 10 s after an edit
     const auto until = clock::now() + limit_for(files);
     for (int quiet = 0; quiet < quiet_seconds_min;) {
         if (clock::now() > until) throw failure("the nodes did not come to rest");
