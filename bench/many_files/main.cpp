@@ -66,6 +66,7 @@ void print_row(const many_files_result& r) {
                 "%.2f %% of a core, %llu files written\n",
                 "", r.rest.seconds, most_mib(r.copied_resident_bytes), most_mib(r.resident_bytes), r.rest.core_percent,
                 static_cast<unsigned long long>(r.rest.files_written));
+    if (r.rest.has_full_scan) std::printf("%8s   a full scan took %.1f s of a core\n", "", r.rest.scan_cpu_seconds);
     if (r.terms > 1) std::printf("%8s   the copy took %llu terms\n", "", static_cast<unsigned long long>(r.terms));
     if (r.restart_read != 0)
         std::printf("%8s   at the restart, a node reread %llu unchanged files\n", "",
@@ -109,6 +110,7 @@ boost::json::object to_object(const many_files_result& r) {
                                          {"p99_us", r.edit.p99_us},
                                          {"max_us", r.edit.max_us}}},
             {"rest", boost::json::object{{"seconds", r.rest.seconds},
+                                         {"scan_cpu_seconds", r.rest.scan_cpu_seconds},
                                          {"core_percent", r.rest.core_percent},
                                          {"files_written", r.rest.files_written},
                                          {"peak_bytes", list(r.rest.peak_bytes)}}},
@@ -171,7 +173,7 @@ int main(int argc, char** argv) {
     app.add_flag("--json", given.json, "print JSON, as described in docs/performance.md");
     app.add_option("--directory", given.directory, "directory for the nodes' files, on the disk to be measured");
     app.add_option("--state-directory", given.state_directory, "directory for the nodes' state, if not the same");
-    app.add_flag("--whole-rest", given.whole_rest, "rest until a full scan has run: a minute for each 50,000 files");
+    app.add_flag("--whole-rest", given.whole_rest, "rest for two minutes, and measure a full scan");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {

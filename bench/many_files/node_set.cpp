@@ -35,7 +35,8 @@ void node_set::start(const std::function<std::string(std::size_t from, std::size
         for (std::size_t peer = 0; peer < count; ++peer)
             if (peer != node)
                 arguments.push_back(std::to_string(peer + 1) + "=" + (route ? route(node, peer) : address(peer)));
-        if (!states_.empty()) arguments.push_back(std::filesystem::absolute(states_ / std::to_string(node + 1)));
+        if (!states_.empty()) arguments.push_back("--state=" + (states_ / std::to_string(node + 1)).string());
+        if (rescan_interval_) arguments.push_back("--rescan-ms=" + std::to_string(rescan_interval_->count()));
         nodes_.push_back(std::make_unique<child>(arguments));
     }
     for (auto& node : nodes_)

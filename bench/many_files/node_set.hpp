@@ -5,12 +5,14 @@
 
 #include <boost/json/object.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +31,8 @@ public:
     const std::vector<int>& ports() const { return ports_; }
     /// `route` returns the address at which one node reaches another. Without it, they connect directly.
     void start(const std::function<std::string(std::size_t from, std::size_t to)>& route = {});
+    /// Takes effect at the next start.
+    void set_rescan_interval(std::chrono::milliseconds interval) { rescan_interval_ = interval; }
     void stop() { nodes_.clear(); }
 
     boost::json::object status(std::size_t node);
@@ -53,6 +57,7 @@ private:
 
     std::vector<std::filesystem::path> roots_;
     std::filesystem::path states_;
+    std::optional<std::chrono::milliseconds> rescan_interval_;
     std::vector<int> ports_;
     std::vector<std::unique_ptr<child>> nodes_;
 };

@@ -8,6 +8,7 @@
 #include <lockstep/node/options.hpp>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -80,25 +81,46 @@ void await_rest(const node_set& nodes, std::size_t files) {
     }
 }
 
-many_files_result::at_rest watch_rest(const node_set& nodes, clock::duration length) {
-    many_files_result::at_rest rest{.seconds = microseconds(length) / 1e6};
+/// The default pause between full scans would make the benchmark wait for up to an hour.
+constexpr auto short_scan_pause = 90s;
+
+/// How many times as long as `rescan_interval` that pause is.
+double scan_pause_factor(std::size_t files) {
+    return microseconds(lockstep::sync::full_scan_pause(1s, files + files / file_set::per_directory)) / 1e6;
+}
+
+std::array<double, node_set::count> cpu_seconds_of(const node_set& nodes) {
+    return {nodes.usage_of(0).cpu_seconds, nodes.usage_of(1).cpu_seconds, nodes.usage_of(2).cpu_seconds};
+}
+
+/// Watches idle nodes. If `scan_at` is set, goes on until the full scan has ended that begins by then.
+many_files_result::at_rest watch_rest(const node_set& nodes, std::size_t files,
+                                      std::optional<clock::time_point> scan_at) {
     const auto files_before = nodes.own_files();
-    std::array<double, node_set::count> cpu_before{};
-    for (std::size_t node = 0; node < node_set::count; ++node) cpu_before[node] = nodes.usage_of(node).cpu_seconds;
-    pause_for(length);
+    const auto began = clock::now();
+    const auto at_start = cpu_seconds_of(nodes);
+    pause_for(scan_at ? 20s : 1s);
+    const auto after_idling = cpu_seconds_of(nodes);
+    const double idle_seconds = microseconds(clock::now() - began) / 1e6;
+    if (scan_at) {
+        pause_for(*scan_at - clock::now());
+        await_rest(nodes, files);
+    }
+    many_files_result::at_rest rest{.seconds = microseconds(clock::now() - began) / 1e6,
+                                    .has_full_scan = scan_at.has_value()};
+    const double default_pause =
+        microseconds(lockstep::node_options{}.rescan_interval) / 1e6 * scan_pause_factor(files);
     for (std::size_t node = 0; node < node_set::count; ++node) {
         const node_set::usage used = nodes.usage_of(node);
-        rest.core_percent = std::max(rest.core_percent, 100 * (used.cpu_seconds - cpu_before[node]) / rest.seconds);
+        const double idle_share = (after_idling[node] - at_start[node]) / idle_seconds;
+        const double scan = std::max(0.0, used.cpu_seconds - at_start[node] - idle_share * rest.seconds);
+        rest.scan_cpu_seconds = std::max(rest.scan_cpu_seconds, scan);
+        rest.core_percent = std::max(rest.core_percent, 100 * (idle_share + scan / default_pause));
         rest.peak_bytes[node] = used.peak_bytes;
     }
     for (const auto& [path, written] : nodes.own_files())
         if (!files_before.contains(path) || files_before.at(path) != written) ++rest.files_written;
     return rest;
-}
-
-clock::duration pause_between_full_scans(std::size_t files) {
-    const std::size_t directories_max = 2 * files / file_set::per_directory;
-    return lockstep::sync::full_scan_pause(lockstep::node_options{}.rescan_interval, files + directories_max);
 }
 
 std::array<std::uint64_t, 3> resident_bytes_of(const node_set& nodes) {
@@ -149,16 +171,18 @@ many_files_result measure_many_files(std::size_t files, const many_files_options
     must_be_identical(nodes);
 
     nodes.stop();
+    if (options.whole_rest)
+        nodes.set_rescan_interval(
+            std::chrono::floor<std::chrono::milliseconds>(short_scan_pause / scan_pause_factor(2 * files)));
     since = clock::now();
     nodes.start();
     r.restart = finish(nodes, since, 0, 2 * files, files);
     for (std::size_t node = 0; node < node_set::count; ++node)
         r.restart_read = std::max(r.restart_read, number(nodes.status(node).at("counters").as_object(), "files_read"));
 
+    const auto scan_at = clock::now() + short_scan_pause + 2s;
     await_rest(nodes, files);
-    r.rest = watch_rest(nodes, options.whole_rest ? pause_between_full_scans(2 * files) + 30s : 1s);
-    r.rest.has_full_scan = options.whole_rest;
-    await_rest(nodes, files);
+    r.rest = watch_rest(nodes, 2 * files, options.whole_rest ? std::optional(scan_at) : std::nullopt);
     r.edit = edit_one_by_one(nodes, first, options.edits, 2 * files);
     must_be_identical(nodes);
     const auto status = nodes.status(0);

@@ -11,7 +11,7 @@ namespace bench {
 
 struct many_files_options {
     int edits = 20;
-    /// The rest lasts for the pause between two full scans, and so includes one. Otherwise it lasts a second.
+    /// The rest lasts about two minutes, and includes a full scan. Otherwise it lasts a second.
     bool whole_rest = false;
     std::filesystem::path directory;
     std::filesystem::path states;  ///< if empty, each node keeps its state in its directory
@@ -21,7 +21,8 @@ struct many_files_result {
     struct at_rest {
         double seconds = 0;
         bool has_full_scan = false;
-        double core_percent = 0;                    ///< of the busiest node
+        double scan_cpu_seconds = 0;                ///< of the full scan, on the busiest node
+        double core_percent = 0;                    ///< of the busiest node, with one full scan for each default pause
         std::uint64_t files_written = 0;            ///< of the files that the nodes keep for themselves
         std::array<std::uint64_t, 3> peak_bytes{};  ///< since the restart
     };

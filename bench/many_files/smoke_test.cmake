@@ -43,7 +43,7 @@ foreach(at RANGE 1)
     check([[log_bytes GREATER 0 AND tree_bytes GREATER bytes]])
     string(JSON rested GET "${said}" sizes ${at} rest seconds)
     string(JSON resident GET "${said}" sizes ${at} copied_resident_bytes 0)
-    check([[rested EQUAL 1 AND resident GREATER 1000000]])
+    check([[rested GREATER_EQUAL 1 AND resident GREATER 1000000]])
     # No file changed while the nodes were stopped. The bound is loose because, depending on timing, a restart must read
     # recently written files again.
     string(JSON read GET "${said}" sizes ${at} restart files_read)

@@ -13,9 +13,16 @@ namespace bench {
 
 int run_file_node(const std::vector<std::string>& arguments) {
     lockstep::node_options options;
-    const bool has_state = arguments.back().starts_with('/');  // the optional last argument
-    if (has_state) options.state_directory = arguments.back();
-    const node_arguments given = read_node_arguments({arguments.begin(), arguments.end() - (has_state ? 1 : 0)});
+    // The arguments may also be --state=PATH and --rescan-ms=N.
+    std::vector<std::string> rest;
+    for (const std::string& argument : arguments) {
+        const std::string value = argument.substr(argument.find('=') + 1);
+        if (argument.starts_with("--state=")) options.state_directory = value;
+        else if (argument.starts_with("--rescan-ms="))
+            options.rescan_interval = std::chrono::milliseconds(std::stoll(value));
+        else rest.push_back(argument);
+    }
+    const node_arguments given = read_node_arguments(rest);
     options.id = given.id;
     options.directory = given.directory;
     options.listen = given.listen;

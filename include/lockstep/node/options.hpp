@@ -45,7 +45,7 @@ struct node_options {
     std::uint64_t kept_bytes_max = 1 << 30;
     /// How long the node keeps a replaced, unchanged file to catch late writes by a program that may still have it open.
     duration kept_for = std::chrono::hours(24);
-    /// Pause between scans of the whole directory; 0 turns them off. It grows with the tree beyond 50,000 entries.
+    /// Pause between scans of the whole directory; 0 turns them off. It grows with the tree beyond 20,000 entries.
     duration rescan_interval = std::chrono::seconds(60);
     /// A barrier calls stat() on every file, to find changes that caused no watcher event. With more files and
     /// directories than this limit, the barrier relies on events instead.

@@ -247,8 +247,8 @@ TEST_CASE("a barrier hurries repeated scans of one place only a limited number o
 TEST_CASE("the pause between full scans grows with a large tree, and zero stays zero") {
     using std::chrono::seconds;
     CHECK(lockstep::sync::full_scan_pause(seconds(60), 0) == seconds(60));
-    CHECK(lockstep::sync::full_scan_pause(seconds(60), 50'000) == seconds(60));
-    CHECK(lockstep::sync::full_scan_pause(seconds(60), 1'000'000) == seconds(1200));
+    CHECK(lockstep::sync::full_scan_pause(seconds(60), 20'000) == seconds(60));
+    CHECK(lockstep::sync::full_scan_pause(seconds(60), 1'000'000) == seconds(3000));
     CHECK(lockstep::sync::full_scan_pause(seconds(0), 1'000'000) == seconds(0));
     CHECK(lockstep::sync::full_scan_pause(lockstep::duration::max(), 1'000'000) == lockstep::duration::max());
 }

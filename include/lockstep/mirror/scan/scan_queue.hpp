@@ -22,7 +22,7 @@ namespace lockstep::sync {
 /// The pause between full scans of a tree with this many entries. In a large tree it grows with the work of a scan, so
 /// that a node at rest uses the same share of a processor.
 inline duration full_scan_pause(duration interval, std::size_t entries) {
-    constexpr double entries_per_interval = 50'000;
+    constexpr double entries_per_interval = 20'000;
     constexpr duration grown_max = std::chrono::days(365);
     const auto grown = interval * (static_cast<double>(entries) / entries_per_interval);
     return std::max(interval, grown < grown_max ? std::chrono::floor<duration>(grown) : grown_max);
