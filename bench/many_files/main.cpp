@@ -32,7 +32,7 @@ int complain(const std::string& text, int code) {
 }
 
 struct arguments {
-    std::vector<std::size_t> files{1000, 10'000, 30'000, 100'000};
+    std::vector<std::size_t> files{1000, 10'000, 50'000, 100'000};
     int edits = 20;
     bool whole_rest = false;
     bool json = false;
@@ -66,7 +66,10 @@ void print_row(const many_files_result& r) {
                 "%.2f %% of a core, %llu files written\n",
                 "", r.rest.seconds, most_mib(r.copied_resident_bytes), most_mib(r.resident_bytes), r.rest.core_percent,
                 static_cast<unsigned long long>(r.rest.files_written));
-    if (r.rest.has_full_scan) std::printf("%8s   a full scan took %.1f s of a core\n", "", r.rest.scan_cpu_seconds);
+    if (r.rest.has_full_scan)
+        std::printf("%8s   that share includes a full scan of %.1f s for each default pause\n", "",
+                    r.rest.scan_cpu_seconds);
+    else std::printf("%8s   that share includes no full scan: see --whole-rest\n", "");
     if (r.terms > 1) std::printf("%8s   the copy took %llu terms\n", "", static_cast<unsigned long long>(r.terms));
     if (r.restart_read != 0)
         std::printf("%8s   at the restart, a node reread %llu unchanged files\n", "",
@@ -137,13 +140,13 @@ int run(const arguments& given) {
     if (!given.state_directory.empty()) states.emplace(given.state_directory);
     const many_files_options options{given.edits, given.whole_rest, work.path() / "files",
                                      states ? states->path() / "states" : std::filesystem::path()};
+    const summary among_ten = measure_edits_among_ten(options);
     std::vector<many_files_result> results;
     if (!given.json) print_head();
     for (const auto files : given.files) {
         results.push_back(measure_many_files(files, options));
         if (!given.json) print_row(results.back());
     }
-    const summary among_ten = measure_edits_among_ten(options);
     const std::vector<goal> goals = goals_of(results, among_ten);
     if (!given.json) {
         print_goals(goals, among_ten, 2 * results.back().files);

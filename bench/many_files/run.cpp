@@ -84,7 +84,7 @@ void await_rest(const node_set& nodes, std::size_t files) {
 /// The default pause between full scans would make the benchmark wait for up to an hour.
 constexpr auto short_scan_pause = 90s;
 
-/// How many times as long as `rescan_interval` that pause is.
+/// The default pause between full scans, divided by `rescan_interval`.
 double scan_pause_factor(std::size_t files) {
     return microseconds(lockstep::sync::full_scan_pause(1s, files + files / file_set::per_directory)) / 1e6;
 }
@@ -93,7 +93,7 @@ std::array<double, node_set::count> cpu_seconds_of(const node_set& nodes) {
     return {nodes.usage_of(0).cpu_seconds, nodes.usage_of(1).cpu_seconds, nodes.usage_of(2).cpu_seconds};
 }
 
-/// Watches idle nodes. If `scan_at` is set, goes on until the full scan has ended that begins by then.
+/// Watches idle nodes. If `scan_at` is set, also waits for the full scan that starts by that time.
 many_files_result::at_rest watch_rest(const node_set& nodes, std::size_t files,
                                       std::optional<clock::time_point> scan_at) {
     const auto files_before = nodes.own_files();

@@ -26,7 +26,7 @@ struct content_roots {
     /// Functions that add many roots, such as those of a tree. They run outside the event loop.
     std::vector<std::function<void(content_roots&)>> later{};
 
-    /// Calls the functions in `later`. Trees have most of their contents in common, so duplicates go after each call.
+    /// Calls the functions in `later`. Trees share most contents, so duplicates are removed after each call.
     void complete() {
         for (const auto& add : std::exchange(later, {})) {
             add(*this);

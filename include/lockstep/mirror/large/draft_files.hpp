@@ -50,7 +50,7 @@ public:
         fetch_piece(newest->first);
     }
 
-    /// Passes the draft to `done` with which a file of these chunks begins. The caller then owns its file in staging.
+    /// Passes `done` the draft whose chunks are a prefix of `chunks`. The caller then owns its file in staging.
     /// `done` may run inside the call.
     void take(std::span<const content::chunk_ref> chunks, unique_function<void(begun_file)> done) {
         const auto at = std::ranges::find_if(drafts_, [&](const auto& numbered) {

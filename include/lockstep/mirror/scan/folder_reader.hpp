@@ -235,7 +235,7 @@ public:
     bool end_first_pass(bool paused) {
         // The comparison with the committed tree ends only when the large files of the first scan are read, too.
         if (scanned_once_ && large_.idle()) lacks_records_ = false;
-        // Listings wait for the end of all edits. No scan may follow that for a long time.
+        // Listings wait for the end of all edits. Record them here, since the next scan can be far off.
         if (scanned_once_ && !paused) records_.write(tracker_, !lacks_records_);
         if (scanned_once_ || paused || !queue_.idle()) return false;
         scanned_once_ = true;
