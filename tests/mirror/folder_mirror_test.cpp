@@ -1406,7 +1406,7 @@ TEST_CASE("a start queues no unchanged file, but the disk counts as behind until
 
 TEST_CASE("a file that is saved twice during the first scan stays behind until it is synced") {
     world w(1);
-    w[1].options.batch_actions_max = 40;
+    w[1].options.batch_actions_max = 64;
     w[1].options.proposals_max = 8;
     w.write(1, "a", "first");
     for (int file = 0; file < 120; ++file)
@@ -1416,7 +1416,7 @@ TEST_CASE("a file that is saved twice during the first scan stays behind until i
     w.write(1, "a", "second");
     w[1].sync->hinted({lockstep::hint{lockstep::hint::kind::name, "a", false}});
     for (int round = 0; round < 100 && committed().size != 6; ++round) w.deliver(1);
-    REQUIRE(w[1].committed.size() < 40);
+    REQUIRE(w[1].committed.size() < 64);
     native::remove(w.path(1, "a"));  // so the fsync fails
     for (int round = 0; round < 100 && w[1].committed.size() < 100; ++round) w.deliver(1);
     REQUIRE(w[1].committed.size() < 127);

@@ -331,7 +331,7 @@ private:
                    from && from->type == folder::entry_type::directory && renames_.has_left(*from, found)) {
             found.what = finding::kind::moved;
             found.entry = from->id;
-            const local_record moved = *from;
+            const local_record& moved = *from;
             out_.findings.push_back(std::move(found));
             scan_successor(moved, path);
             fresh = true;
