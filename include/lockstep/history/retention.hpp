@@ -36,7 +36,6 @@ private:
     static constexpr std::uint64_t default_bytes_min = 1 << 30;
     /// New records of this size lead to a collection, since they may keep many small chunks.
     static constexpr std::uint64_t records_between_max = 64 << 20;
-    static constexpr std::size_t contents_at_once = 4096;
     /// A full disk takes all old contents below this size, and leaves records of this size.
     static constexpr std::uint64_t little_bytes = 1 << 20;
     static constexpr std::int64_t give_way_every_ms = 5000;
@@ -45,6 +44,7 @@ private:
 
     bool gives_way() const { return is_directory_full_ || host_.lacks_room(); }
     LOCKSTEP_DECL std::int64_t pause_ms() const;
+    LOCKSTEP_DECL void weigh_needed(const std::shared_ptr<choice>& c);
     LOCKSTEP_DECL void drop_records(const std::shared_ptr<choice>& c);
     LOCKSTEP_DECL void choose_on(const std::shared_ptr<choice>& c);
     LOCKSTEP_DECL void keep_if_it_fits(choice& c, const std::vector<content_hash>& chunks) const;

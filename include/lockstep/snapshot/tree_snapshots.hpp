@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/slices.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/mirror/local/local_source.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
@@ -98,15 +99,28 @@ private:
     };
 
     void save_contents(tree_snapshot& into, unique_function<void(std::string failure)> done) {
+        struct contents {
+            std::vector<content_hash> changed;
+            std::set<content_hash> wanted;  ///< those that the store lacks
+        };
+        const auto c = std::make_shared<contents>();
         const tree_snapshot& before = state_.newest_snapshot();
-        std::set<content_hash> wanted;
         diff(before.tree, into.tree, [&](entry_id, const folder::entry*, const folder::entry* now) {
-            if (!now) return;
-            for_each_inline_content(*now, [&](const content::chunk_ref& ref) {
-                if (!exchange_.has(ref.hash)) wanted.insert(ref.hash);
-            });
+            if (now) for_each_inline_content(*now, [&](const auto& ref) { c->changed.push_back(ref.hash); });
         });
-        logged_.keep(std::move(wanted), before.at.index + 1, into.at.index,
+        in_slices(
+            0, c->changed.size(), [this](auto next) { rt_.post(alive_.guard(std::move(next))); },
+            [this, c](std::size_t i) {
+                if (!exchange_.has(c->changed[i])) c->wanted.insert(c->changed[i]);
+            },
+            [this, c, &into, from = before.at.index + 1, then = std::move(done)]() mutable {
+                keep_contents(std::move(c->wanted), from, into, std::move(then));
+            });
+    }
+
+    void keep_contents(std::set<content_hash> wanted, log_index from, tree_snapshot& into,
+                       unique_function<void(std::string failure)> done) {
+        logged_.keep(std::move(wanted), from, into.at.index,
                      [this, &into, then = std::move(done)](const std::set<content_hash>& missing) mutable {
                          if (!missing.empty()) return then("a file's content cannot be read back from the log");
                          write(into, std::move(then));

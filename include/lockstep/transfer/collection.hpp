@@ -10,6 +10,7 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/base/slices.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -205,7 +206,7 @@ private:
     }
 
     void read_manifests(std::size_t at) {
-        if (at == roots_.manifests.size()) return choose_old();
+        if (at == roots_.manifests.size()) return look_for_stored();
         const std::size_t end = std::min(at + manifests_at_once, roots_.manifests.size());
         std::vector<content_hash> some(roots_.manifests.begin() + static_cast<std::ptrdiff_t>(at),
                                        roots_.manifests.begin() + static_cast<std::ptrdiff_t>(end));
@@ -255,15 +256,22 @@ private:
     void needs(const std::vector<content::chunk_ref>& refs, bool for_past) {
         for (const auto& ref : refs) {
             (for_past ? roots_.past_chunks : roots_.chunks).push_back(ref.hash);
-            if (!store_.holds(ref.hash) && !exchange_.awaits(ref.hash)) lost_.chunks.push_back(ref);
+            note_if_lost(ref);
         }
+    }
+    void note_if_lost(const content::chunk_ref& ref) {
+        if (!store_.holds(ref.hash) && !exchange_.awaits(ref.hash)) lost_.chunks.push_back(ref);
+    }
+
+    void look_for_stored() {
+        in_slices(
+            0, roots_.stored.size(), [this](auto next) { rt_.post(alive_.guard(std::move(next))); },
+            [this](std::size_t i) { note_if_lost(roots_.stored[i]); }, [this] { choose_old(); });
     }
 
     /// Requests all lost chunks from other members. The requests protect the chunks that they fetch, and stay open
     /// until the next collection.
     void mend() {
-        for (const auto& ref : roots_.stored)
-            if (!store_.holds(ref.hash) && !exchange_.awaits(ref.hash)) lost_.chunks.push_back(ref);
         for (const auto& name : lost_.manifests)
             mend_by([&](auto done) { return exchange_.ensure(name, no_node, std::move(done)); });
         for (const auto* refs : {&lost_.pieces, &lost_.chunks})

@@ -55,9 +55,10 @@ struct content_roots {
     /// Leaves in `past` only the hashes that `all` lacks. Tidies both.
     static void subtract(std::vector<content_hash>& past, std::vector<content_hash>& all) {
         tidy(all);
-        std::erase_if(past, [&all](const content_hash& name) { return std::ranges::binary_search(all, name); });
         tidy(past);
-        past.shrink_to_fit();
+        std::vector<content_hash> rest;
+        std::ranges::set_difference(past, all, std::back_inserter(rest));
+        past = std::move(rest);
     }
     /// Like subtract(), and then adds the rest of `past` to `all`.
     static void merge(std::vector<content_hash>& past, std::vector<content_hash>& all) {

@@ -2,6 +2,8 @@
 
 #include <lockstep/history/retention.hpp>
 
+#include <lockstep/base/slices.hpp>
+
 #include <algorithm>
 #include <iterator>
 
@@ -15,6 +17,7 @@ struct retention::choice {
     survey found;         // while a job runs, only that job may access it and `contents`
     std::vector<old_content> contents{};
     std::size_t next = 0;
+    std::uint64_t spare = 0;      ///< the bytes of the store and the records, without the needed chunks
     std::uint64_t bytes_max = 0;  ///< for chunks
     std::uint64_t bytes = 0;
     std::set<content_hash> kept{};
@@ -34,15 +37,22 @@ LOCKSTEP_DECL void retention::choose(std::vector<content_hash> needed, chosen_ha
     records_.fill(c->purged, [this, c](bool knows_purged) {
         if (!knows_purged) return c->done(std::nullopt);
         records_.for_each([c](const stored_record& r) { c->found.add(r); },
-                          [this, c](bool is_read) { is_read ? drop_records(c) : c->done(std::nullopt); });
+                          [this, c](bool is_read) { is_read ? weigh_needed(c) : c->done(std::nullopt); });
     });
+}
+
+LOCKSTEP_DECL void retention::weigh_needed(const std::shared_ptr<choice>& c) {
+    c->spare = host_.store_bytes() + records_.range().bytes;
+    in_slices(
+        0, c->needed.size(), [this](auto next) { host_.post(alive_.guard(std::move(next))); },
+        [this, c](std::size_t i) { c->spare -= std::min(c->spare, host_.bytes_of(c->needed[i])); },
+        [this, c] { drop_records(c); });
 }
 
 /// Records may take half of the limit. Those that the log still has stay, since a start would add them again. While
 /// the disk is full, each collection halves the old contents.
 LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
-    std::uint64_t spare = host_.store_bytes() + records_.range().bytes;
-    for (const content_hash& chunk : c->needed) spare -= std::min(spare, host_.bytes_of(chunk));
+    const std::uint64_t spare = c->spare;
     auto job = [c, spare, given = limits_.bytes_max, snapshot = host_.snapshot(), is_full = gives_way(),
                 half = chunk_bytes_.value_or(spare) / 2](archive& a) {
         std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
@@ -70,7 +80,7 @@ LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
 
 LOCKSTEP_DECL void retention::choose_on(const std::shared_ptr<choice>& c) {
     for (std::size_t count = 0; c->next < c->contents.size() && c->bytes < c->bytes_max; ++count) {
-        if (count == contents_at_once) return host_.post(alive_.guard([this, c] { choose_on(c); }));
+        if (count == slice_items) return host_.post(alive_.guard([this, c] { choose_on(c); }));
         const old_content& old = c->contents[c->next++];
         if (old.manifest.empty()) keep_if_it_fits(*c, {old.hash});
         else if (host_.bytes_of(old.manifest) != 0 && !std::ranges::binary_search(c->needed, old.manifest))
