@@ -357,7 +357,7 @@ TEST_CASE("compaction limits the size of a journal and keeps its meaning") {
     CHECK(said(found.records) == wanted);
 }
 
-TEST_CASE("a journal is not rewritten before half of it is obsolete") {
+TEST_CASE("a journal is not rewritten before a third of it is obsolete") {
     world w;
     REQUIRE_FALSE(w.reopen().error.code);
     w.it->compact_with(above(512));
@@ -372,7 +372,27 @@ TEST_CASE("a journal is not rewritten before half of it is obsolete") {
     } while (w.it->bytes() > before);
     CHECK(w.it->records() == 200);
     CHECK(w.it->bytes() == live);
-    CHECK(before > 2 * live - 256);
+    CHECK(before > 3 * live / 2 - 256);
+}
+
+TEST_CASE("a growing journal with just under half of it obsolete is read a few times only") {
+    world w;
+    REQUIRE_FALSE(w.reopen().error.code);
+    std::size_t records_read = 0;
+    const auto only_zeros = [&](const record_list& records) -> result<std::vector<bool>> {
+        std::vector<bool> needed;
+        LOCKSTEP_TRY(records.for_each([&](byte_view record) {
+            needed.push_back(record[0] == std::byte{0});
+            return result<>();
+        }));
+        records_read += needed.size();
+        return needed;
+    };
+    w.it->compact_with({512, only_zeros});
+    constexpr std::size_t count = 4000;
+    for (std::size_t n = 0; n < count; ++n)
+        REQUIRE(w.it->append({byte_buffer(16, static_cast<std::byte>(n % 99 % 2))}, false).has_value());
+    CHECK(records_read < 6 * count);
 }
 
 TEST_CASE("a journal that cannot be compacted still accepts records") {

@@ -111,8 +111,8 @@ public:
         return records;
     }
 
-    /// Enables compaction. An append then rewrites a file that is larger than `bytes_min` and more than twice the size
-    /// of its useful records. A crash during the rewrite leaves the old or the new file, and the two are equivalent.
+    /// Enables compaction. Appends then keep the file below `bytes_min`, or below twice the size of its useful
+    /// records, by rewriting it. A crash during the rewrite leaves the old or the new file, and the two are equivalent.
     void compact_with(journal_compaction how) {
         compaction_ = std::move(how);
         measure_at_ = compaction_.bytes_min;
@@ -245,7 +245,8 @@ private:
         });
         if (!measured) return;
         measure_at_ = std::max(compaction_.bytes_min, 2 * live);
-        if (size_ > measure_at_ && !rewrite(shorter)) measure_at_ = 2 * size_;
+        // A file just below `measure_at_` is rewritten too. Otherwise the next few appends would measure it again.
+        if (4 * size_ > 3 * measure_at_ && !rewrite(shorter)) measure_at_ = 2 * size_;
     }
 
     /// The records in the file.
