@@ -71,21 +71,20 @@ public:
     /// time to call this again.
     void begin(const folder::tree& committed, const sync::root_location& root) {
         auto known = sync::with_decided_edits(recorded_.synced, proposed_, ended_sessions_, committed);
-        auto changes = sync::changed_since(known.local, committed);
-        for (auto& move : changes.moved) move.maybe_done = move.placement_version <= last_run_end_;
-        for (const auto& [entry, index] : own_edits_)
-            if (const auto record = known.local.find(entry); record && record->content_version < index)
-                changes.own_edits.insert(entry);
-        auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known),
-                    changes = std::move(changes), older = records_are_older_, seen = seen_,
+        auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known), tree = committed,
+                    last_run_end = last_run_end_, own_edits = own_edits_, older = records_are_older_, seen = seen_,
                     state_path = state_path_]() mutable {
+            auto changes = sync::changed_since(known.local, tree);
+            for (auto& move : changes.moved) move.maybe_done = move.placement_version <= last_run_end;
+            for (const auto& [entry, index] : own_edits)
+                if (const auto record = known.local.find(entry); record && record->content_version < index)
+                    changes.own_edits.insert(entry);
             if (older)
                 if (auto opened = sync::open_root(fs, root)) {
                     known.local =
                         sync::seen_files<FileSystem>(fs, opened->root, std::move(known.local)).run(changes.now, seen);
                     changes = sync::changed_since(known.local, changes.now);
                 }
-            const folder::tree tree = changes.now;
             const auto synced = std::exchange(disk.synced, known.local);
             auto recovered = sync::run_recovery(fs, root, std::move(disk), std::move(changes));
             if (recovered.root_error) return attempt{std::move(recovered), root.native_path};

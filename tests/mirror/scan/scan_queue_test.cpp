@@ -29,6 +29,17 @@ TEST_CASE("requests for one place merge into one scan with all their flags and t
     CHECK(queue.idle());
 }
 
+TEST_CASE("a batch takes few whole directories, and an edit does not wait for the others") {
+    scan_queue queue;
+    for (std::size_t i = 0; i < 100; ++i) queue.add({.path = std::to_string(i), .inside = true, .deep = true}, 1);
+    queue.add({.path = "edited"}, 2);
+    const auto batch = queue.take(512);
+    CHECK(batch.targets.size() == scan_queue::deep_listings_max + 1);
+    CHECK(batch.targets.back().path == "edited");
+    CHECK(queue.size() == 100 - scan_queue::deep_listings_max);
+    CHECK(queue.take(512).targets.front().path == std::to_string(scan_queue::deep_listings_max));
+}
+
 TEST_CASE("a delayed scan runs when it is due, or at once for a barrier") {
     scan_queue queue;
     queue.add_at(at(30), grace_over("a"), 1);

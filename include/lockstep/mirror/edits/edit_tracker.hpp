@@ -87,8 +87,7 @@ public:
     void start(session_id session, local_tree local) {
         session_ = session;
         local_ = std::move(local);
-        local_.for_each([this](const local_record& record) {
-            if (record.held == hold::none) return;
+        local_.for_each_held([this](const local_record& record) {
             // A held entry below a parked directory has no path at the moment, but its hold goes on.
             const std::string path = local_.last_path_of(record.id).value_or(record.where.name);
             held_[record.id] = {record.held, path, files_below(record.id), {}};

@@ -57,7 +57,7 @@ public:
     known_record find(entry_id id) const { return unpacked(by_id_.find(id)); }
     bool contains(entry_id id) const noexcept { return by_id_.find(id) != nullptr; }
     /// The record at a path. The root has none.
-    known_record find_path(std::string_view path) const { return find(resolve(path).value_or(root_entry)); }
+    known_record find_path(std::string_view path) const { return unpacked(record_at(path)); }
 
     std::optional<entry_id> child(entry_id parent, std::string_view name) const {
         const packed_record* const record = children_.find({parent, name});
@@ -72,6 +72,14 @@ public:
             return record.where().parent == parent;
         });
         return ids;
+    }
+    /// Calls f(const local_record&) with a temporary copy of each record that children() lists.
+    template <class F>
+    void for_each_child(entry_id parent, F f) const {
+        children_.visit_from({parent, {}}, [&](const packed_record& record) {
+            if (record.where().parent == parent) f(record.unpacked());
+            return record.where().parent == parent;
+        });
     }
     bool has_children(entry_id parent) const {
         const packed_record* const first = children_.first_from({parent, {}});
@@ -128,15 +136,9 @@ public:
 
     /// The id at a path ("" is the root), or nothing if a component is unknown.
     std::optional<entry_id> resolve(std::string_view path) const {
-        entry_id at = root_entry;
-        while (!path.empty()) {
-            const auto slash = path.find('/');
-            const auto next = child(at, path.substr(0, slash));
-            if (!next) return std::nullopt;
-            at = *next;
-            path = slash == std::string_view::npos ? std::string_view{} : path.substr(slash + 1);
-        }
-        return at;
+        if (path.empty()) return root_entry;
+        const packed_record* const record = record_at(path);
+        return record ? std::optional(record->id()) : std::nullopt;
     }
 
     /// The path of an entry ("" for the root). Returns nothing if the entry or an ancestor is unknown or parked in
@@ -189,6 +191,14 @@ public:
     void for_each_mount_or_held(F f) const {
         marked_.for_each([&](const packed_record& record) {
             if (const auto path = path_of(record.id())) f(record.unpacked(), *path);
+        });
+    }
+
+    /// Calls f(const local_record&) for each held entry, with or without a path.
+    template <class F>
+    void for_each_held(F f) const {
+        marked_.for_each([&](const packed_record& record) {
+            if (record.held() != hold::none) f(record.unpacked());
         });
     }
 
@@ -271,6 +281,17 @@ private:
         if (is_mount_or_held(*fresh)) marked_.put(fresh.get());
         else marked_.erase(record.id);
         by_id_.put(std::move(fresh));
+    }
+
+    const packed_record* record_at(std::string_view path) const {
+        const packed_record* record = nullptr;
+        while (!path.empty()) {
+            const auto slash = path.find('/');
+            record = children_.find({record ? record->id() : root_entry, path.substr(0, slash)});
+            if (!record || slash == std::string_view::npos) break;
+            path.remove_prefix(slash + 1);
+        }
+        return record;
     }
 
     std::optional<std::string> build_path(entry_id id, bool through_parked) const {

@@ -1,5 +1,5 @@
 // A local record as the local tree stores it. The name, the hash and the versions of most files are those of the
-// committed tree, so the record points to an entry that both trees can share, and adds only what is local.
+// committed tree, so the record points to an entry that both trees can share, and adds the stat result.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>

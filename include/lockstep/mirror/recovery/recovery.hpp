@@ -98,7 +98,7 @@ private:
     void drop_orphans() {
         std::vector<entry_id> orphans;
         records_.for_each([&](const local_record& r) {
-            if (!records_.is_rooted(r.id)) orphans.push_back(r.id);
+            if (!r.parked && !records_.is_rooted(r.where.parent)) orphans.push_back(r.id);
         });
         for (entry_id id : orphans) records_.erase(id);
     }

@@ -204,14 +204,25 @@ public:
         std::vector<scan_target> targets;
         std::uint64_t generation = 0;  ///< the oldest barrier generation among the targets
     };
+    /// A scan reads a limited number of names, and hands its other targets back. So a batch has few whole directories.
+    /// Further ones go to the end of the queue, where they delay no edit.
+    static constexpr std::size_t deep_listings_max = 16;
     batch take(std::size_t targets_max) {
         batch out;
+        std::size_t deep_listings = 0;
         auto& order = order_.empty() ? background_ : order_;
-        while (!order.empty() && out.targets.size() < targets_max) {
-            const key next = std::move(order.front());
+        std::size_t passed = 0;
+        for (std::size_t left = order.size(); left > 0 && out.targets.size() + passed < targets_max; --left) {
+            key next = std::move(order.front());
             order.pop_front();
             if (&order == &background_ && !is_background(next)) continue;
-            auto node = ready_.extract(next);
+            const auto at = ready_.find(next);
+            if (at->second.target.inside && at->second.target.deep && ++deep_listings > deep_listings_max) {
+                order.push_back(std::move(next));
+                ++passed;
+                continue;
+            }
+            auto node = ready_.extract(at);
             const std::uint64_t generation = node.mapped().generation;
             leave(generation);
             out.generation = out.targets.empty() ? generation : std::min(out.generation, generation);

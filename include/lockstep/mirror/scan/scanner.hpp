@@ -171,14 +171,13 @@ private:
         std::sort(items->begin(), items->end(), [](const auto& a, const auto& b) { return a.name < b.name; });
         if (auto id = request_.local.resolve(target.path)) {
             bool complete = true;
-            for (entry_id child : request_.local.children(*id)) {
-                const local_record known = *request_.local.find(child);
+            request_.local.for_each_child(*id, [&](const local_record& known) {
                 const std::string& name = known.where.name;
                 const bool there = std::binary_search(items->begin(), items->end(), directory_item{name, {}, 0},
                                                       [](const auto& a, const auto& b) { return a.name < b.name; });
-                if (!there) vanished(*here, join(target.path, name), child, target);
+                if (!there) vanished(*here, join(target.path, name), known.id, target);
                 complete = complete && there && !was_replaced(fs_, *here, *items, known);
-            }
+            });
             if (complete && before && is_new_listing(fs_, request_, *id, *before))
                 out_.complete.push_back({target.path, *before});
         }
