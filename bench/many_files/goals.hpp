@@ -13,11 +13,12 @@ struct goal {
     std::string what;  ///< for a person
     double measured = 0;
     double limit = 0;
-    bool is_met() const noexcept { return measured <= limit; }
+    std::string needs;  ///< what the run lacked to measure this goal; empty if it is measured
+
+    bool is_met() const noexcept { return needs.empty() && measured <= limit; }
 };
 
-/// The goals of the last result in `sizes`. They are set for at least 200,000 files, so a smaller tree has none.
-/// `among_ten` are the times of single edits among ten files.
-std::vector<goal> goals_of(const std::vector<many_files_result>& sizes, const summary& among_ten);
+/// The goals of the last result in `sizes`.
+std::vector<goal> goals_of(const std::vector<many_files_result>& sizes);
 
 }  // namespace bench

@@ -58,8 +58,8 @@ void print_head() {
 void print_row(const many_files_result& r) {
     std::printf("%8zu |", r.files);
     for (const auto* step : {&r.scan, &r.live, &r.restart})
-        std::printf(" %6.2f s %4.0f us %4.0f us %5.0f M |", step->seconds, r.per_file_us(step->seconds),
-                    r.per_file_us(step->cpu_seconds), most_mib(step->peak_bytes));
+        std::printf(" %6.2f s %4.0f us %4.0f us %5.0f M |", step->seconds, step->per_file_us(step->seconds),
+                    step->per_file_us(step->cpu_seconds), most_mib(step->peak_bytes));
     std::printf(" %5.1f ms %7.1f ms | %4.0f M %4.0f M %4.0f M\n", r.edit.p50_us / 1e3, r.edit.max_us / 1e3,
                 mib(r.log_bytes), mib(r.chunk_bytes), mib(r.tree_bytes));
     std::printf("%8s   at rest for %.0f s: %.0f M after the copy, %.0f M after the restart, "
@@ -79,15 +79,20 @@ void print_row(const many_files_result& r) {
 
 void print_goals(const std::vector<goal>& goals, const summary& among_ten, std::size_t files) {
     std::printf("\none edit among ten files, p50: %.2f ms\n", among_ten.p50_us / 1e3);
-    if (!goals.empty())
-        std::printf("\n%-50s %9s %9s  met\n", (std::to_string(files) + " files").c_str(), "measured", "at most");
-    for (const goal& g : goals)
-        std::printf("%-50s %9.2f %9.2f  %s\n", g.what.c_str(), g.measured, g.limit, g.is_met() ? "yes" : "NO");
+    std::printf("\n%-50s %9s %9s  met\n", (std::to_string(files) + " files").c_str(), "measured", "at most");
+    for (const goal& g : goals) {
+        if (g.needs.empty())
+            std::printf("%-50s %9.2f %9.2f  %s\n", g.what.c_str(), g.measured, g.limit, g.is_met() ? "yes" : "NO");
+        else std::printf("%-50s %9s %9.2f  not measured: needs %s\n", g.what.c_str(), "", g.limit, g.needs.c_str());
+    }
 }
 
 boost::json::object to_object(const std::vector<goal>& goals) {
     boost::json::object all;
-    for (const goal& g : goals) all[g.key] = {{"measured", g.measured}, {"limit", g.limit}, {"met", g.is_met()}};
+    for (const goal& g : goals) {
+        const auto measured = g.needs.empty() ? boost::json::value(g.measured) : boost::json::value();
+        all[g.key] = {{"measured", measured}, {"limit", g.limit}, {"met", g.is_met()}};
+    }
     return all;
 }
 
@@ -97,8 +102,8 @@ boost::json::object to_object(const many_files_result& r) {
     };
     const auto step = [&](const many_files_result::step& s) {
         return boost::json::object{{"seconds", s.seconds},
-                                   {"per_file_us", r.per_file_us(s.seconds)},
-                                   {"cpu_per_file_us", r.per_file_us(s.cpu_seconds)},
+                                   {"per_file_us", s.per_file_us(s.seconds)},
+                                   {"cpu_per_file_us", s.per_file_us(s.cpu_seconds)},
                                    {"peak_bytes", list(s.peak_bytes)}};
     };
     auto restart = step(r.restart);
@@ -140,14 +145,14 @@ int run(const arguments& given) {
     if (!given.state_directory.empty()) states.emplace(given.state_directory);
     const many_files_options options{given.edits, given.whole_rest, work.path() / "files",
                                      states ? states->path() / "states" : std::filesystem::path()};
-    const summary among_ten = measure_edits_among_ten(options);
     std::vector<many_files_result> results;
     if (!given.json) print_head();
     for (const auto files : given.files) {
         results.push_back(measure_many_files(files, options));
         if (!given.json) print_row(results.back());
     }
-    const std::vector<goal> goals = goals_of(results, among_ten);
+    const summary& among_ten = results.back().edit_among_ten;
+    const std::vector<goal> goals = goals_of(results);
     if (!given.json) {
         print_goals(goals, among_ten, 2 * results.back().files);
         return 0;
@@ -176,7 +181,7 @@ int main(int argc, char** argv) {
     app.add_flag("--json", given.json, "print JSON, as described in docs/performance.md");
     app.add_option("--directory", given.directory, "directory for the nodes' files, on the disk to be measured");
     app.add_option("--state-directory", given.state_directory, "directory for the nodes' state, if not the same");
-    app.add_flag("--whole-rest", given.whole_rest, "rest for two minutes, and measure a full scan");
+    app.add_flag("--whole-rest", given.whole_rest, "rest for three minutes, and measure a full scan");
     try {
         app.parse(argc, argv);
     } catch (const CLI::CallForHelp& help) {

@@ -6,9 +6,12 @@
 #include <bench/replication_latency/arrivals.hpp>
 #include <lockstep/mirror/scan/scan_queue.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/transfer/collection.hpp>
+
+#include <sys/inotify.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,7 +35,7 @@ void must_be_identical(const node_set& nodes) {
 
 many_files_result::step finish(node_set& nodes, clock::time_point since, double cpu_before, std::uint64_t files,
                                std::size_t unit) {
-    many_files_result::step done;
+    many_files_result::step done{.files = unit};
     nodes.await(files, limit_for(unit));
     done.seconds = microseconds(clock::now() - since) / 1e6;
     done.cpu_seconds = nodes.cpu_seconds() - cpu_before;
@@ -40,29 +43,40 @@ many_files_result::step finish(node_set& nodes, clock::time_point since, double 
     return done;
 }
 
-/// Times single edits, rotating through files and nodes. The cluster settles before each next edit.
-summary edit_one_by_one(node_set& nodes, const file_set& set, int edits, std::uint64_t files) {
-    samples times;
-    for (int edit = 0; edit < edits; ++edit) {
-        const auto origin = static_cast<std::size_t>(edit) % node_set::count;
-        const std::size_t file = static_cast<std::size_t>(edit) * 7919 % set.count();
-        const auto name = set.path(file).filename().string();
-        const std::string text = "edit " + std::to_string(edit) + " of " + name;
-        const auto view = std::as_bytes(std::span(text));
-        const std::map<std::string, lockstep::byte_buffer> expected{{name, {view.begin(), view.end()}}};
-        std::vector<std::filesystem::path> directories;
-        for (std::size_t node = 0; node < node_set::count; ++node)
-            directories.push_back(nodes.root(node) / set.directory_of(file));
-        arrivals arrived(directories);
-        arrived.expect(origin, expected);
-        write_small_file(directories[origin] / name, expected.at(name));
-        const auto closed = clock::now();
-        const auto last = arrived.wait(60s);
-        if (!last) throw failure("an edit did not arrive: " + arrived.missing());
-        times.add(microseconds(*last - closed));
-        nodes.await(files, 60s);
+/// Times one edit, and lets the cluster of `files` files settle. Successive edits rotate through files and nodes.
+double time_edit(node_set& nodes, const file_set& set, std::size_t edit, std::uint64_t files) {
+    const std::size_t origin = edit % node_set::count, file = edit * 7919 % set.count();
+    const auto name = set.path(file).filename().string();
+    const std::string text = "edit " + std::to_string(edit) + " of " + name;
+    const auto view = std::as_bytes(std::span(text));
+    const std::map<std::string, lockstep::byte_buffer> expected{{name, {view.begin(), view.end()}}};
+    std::vector<std::filesystem::path> directories;
+    for (std::size_t node = 0; node < node_set::count; ++node)
+        directories.push_back(nodes.root(node) / set.directory_of(file));
+    arrivals arrived(directories);
+    arrived.expect(origin, expected);
+    write_small_file(directories[origin] / name, expected.at(name));
+    const auto closed = clock::now();
+    const auto last = arrived.wait(60s);
+    if (!last) throw failure("an edit did not arrive: " + arrived.missing());
+    nodes.await(files, 60s);
+    return microseconds(*last - closed);
+}
+
+/// Edits in `nodes` take turns with edits in a second cluster of ten files, so that both meet the same noise.
+void measure_edits(node_set& nodes, const file_set& set, const many_files_options& options, many_files_result& r) {
+    node_set small(options.directory / "ten", options.states.empty() ? options.states : options.states / "ten");
+    const file_set ten("first-", 10);
+    ten.write(small.root(0));
+    small.start();
+    small.await(ten.count(), 60s);
+    samples among_many, among_ten;
+    for (std::size_t edit = 0; edit < static_cast<std::size_t>(options.edits); ++edit) {
+        among_many.add(time_edit(nodes, set, edit, 2 * r.files));
+        among_ten.add(time_edit(small, ten, edit, ten.count()));
     }
-    return summarise(times);
+    r.edit = summarise(among_many);
+    r.edit_among_ten = summarise(among_ten);
 }
 
 /// Throws `failure` if the benchmark is interrupted.
@@ -82,7 +96,7 @@ void await_rest(const node_set& nodes, std::size_t files) {
 }
 
 /// The default pause between full scans would make the benchmark wait for up to an hour.
-constexpr auto short_scan_pause = 90s;
+constexpr auto short_scan_pause = 150s;
 
 /// The default pause between full scans, divided by `rescan_interval`.
 double scan_pause_factor(std::size_t files) {
@@ -93,21 +107,40 @@ std::array<double, node_set::count> cpu_seconds_of(const node_set& nodes) {
     return {nodes.usage_of(0).cpu_seconds, nodes.usage_of(1).cpu_seconds, nodes.usage_of(2).cpu_seconds};
 }
 
-/// Watches idle nodes. If `scan_at` is set, also waits for the full scan that starts by that time.
-many_files_result::at_rest watch_rest(const node_set& nodes, std::size_t files,
-                                      std::optional<clock::time_point> scan_at) {
+/// Notices that a program opens a directory. An idle node opens a subdirectory only in a full scan.
+class opening_watch {
+public:
+    explicit opening_watch(const std::filesystem::path& directory) : inotify_(::inotify_init1(IN_CLOEXEC)) {
+        if (::inotify_add_watch(inotify_, directory.c_str(), IN_OPEN) < 0) fail("cannot watch " + directory.string());
+    }
+    ~opening_watch() { ::close(inotify_); }
+    opening_watch(const opening_watch&) = delete;
+    opening_watch& operator=(const opening_watch&) = delete;
+
+    bool is_opened_within(clock::duration limit) const { return wait_readable(inotify_, limit); }
+
+private:
+    int inotify_;
+};
+
+/// Watches idle nodes. With `whole`, also waits for a full scan of each. `first` is among their `files`.
+many_files_result::at_rest watch_rest(const node_set& nodes, const file_set& first, std::size_t files, bool whole) {
+    const auto watch = [&](std::size_t node) { return opening_watch(nodes.root(node) / first.directory_of(0)); };
+    const std::array scans{watch(0), watch(1), watch(2)};
     const auto files_before = nodes.own_files();
     const auto began = clock::now();
     const auto at_start = cpu_seconds_of(nodes);
-    pause_for(scan_at ? 20s : 1s);
+    pause_for(whole ? 20s : 1s);
     const auto after_idling = cpu_seconds_of(nodes);
     const double idle_seconds = microseconds(clock::now() - began) / 1e6;
-    if (scan_at) {
-        pause_for(*scan_at - clock::now());
+    if (whole) {
+        for (const opening_watch& scan : scans)
+            if (scan.is_opened_within(0s)) throw failure("a full scan began before the nodes had rested");
+        for (const opening_watch& scan : scans)
+            if (!scan.is_opened_within(2 * short_scan_pause)) throw failure("a node began no full scan");
         await_rest(nodes, files);
     }
-    many_files_result::at_rest rest{.seconds = microseconds(clock::now() - began) / 1e6,
-                                    .has_full_scan = scan_at.has_value()};
+    many_files_result::at_rest rest{.seconds = microseconds(clock::now() - began) / 1e6, .has_full_scan = whole};
     const double default_pause =
         microseconds(lockstep::node_options{}.rescan_interval) / 1e6 * scan_pause_factor(files);
     for (std::size_t node = 0; node < node_set::count; ++node) {
@@ -134,17 +167,6 @@ void clean_up(node_set& nodes, const many_files_options& options) {
 }
 
 }  // namespace
-
-summary measure_edits_among_ten(const many_files_options& options) {
-    node_set nodes(options.directory, options.states);
-    const file_set ten("first-", 10);
-    ten.write(nodes.root(0));
-    nodes.start();
-    nodes.await(ten.count(), 60s);
-    const summary times = edit_one_by_one(nodes, ten, options.edits, ten.count());
-    clean_up(nodes, options);
-    return times;
-}
 
 many_files_result measure_many_files(std::size_t files, const many_files_options& options) {
     many_files_result r;
@@ -176,14 +198,14 @@ many_files_result measure_many_files(std::size_t files, const many_files_options
             std::chrono::floor<std::chrono::milliseconds>(short_scan_pause / scan_pause_factor(2 * files)));
     since = clock::now();
     nodes.start();
-    r.restart = finish(nodes, since, 0, 2 * files, files);
+    r.restart = finish(nodes, since, 0, 2 * files, 2 * files);
     for (std::size_t node = 0; node < node_set::count; ++node)
         r.restart_read = std::max(r.restart_read, number(nodes.status(node).at("counters").as_object(), "files_read"));
 
-    const auto scan_at = clock::now() + short_scan_pause + 2s;
+    if (options.whole_rest) pause_for(lockstep::collection_options{}.first_after);  // a start is followed by one
     await_rest(nodes, files);
-    r.rest = watch_rest(nodes, 2 * files, options.whole_rest ? std::optional(scan_at) : std::nullopt);
-    r.edit = edit_one_by_one(nodes, first, options.edits, 2 * files);
+    r.rest = watch_rest(nodes, first, 2 * files, options.whole_rest);
+    measure_edits(nodes, first, options, r);
     must_be_identical(nodes);
     const auto status = nodes.status(0);
     r.log_bytes = number(status, "log_bytes");

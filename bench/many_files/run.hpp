@@ -11,7 +11,7 @@ namespace bench {
 
 struct many_files_options {
     int edits = 20;
-    /// The rest lasts about two minutes, and includes a full scan. Otherwise it lasts a second.
+    /// The rest lasts about three minutes, and includes a full scan. Otherwise it lasts a second.
     bool whole_rest = false;
     std::filesystem::path directory;
     std::filesystem::path states;  ///< if empty, each node keeps its state in its directory
@@ -27,9 +27,12 @@ struct many_files_result {
         std::array<std::uint64_t, 3> peak_bytes{};  ///< since the restart
     };
     struct step {
+        std::size_t files = 0;  ///< that the step copies or checks
         double seconds = 0;
         double cpu_seconds = 0;                     ///< total of all nodes; excludes other processes
         std::array<std::uint64_t, 3> peak_bytes{};  ///< each node's peak resident set size since its start
+
+        double per_file_us(double all_seconds) const { return all_seconds * 1e6 / static_cast<double>(files); }
     };
     std::size_t files = 0;
     std::uint64_t bytes = 0;                               ///< total size of the files; `live` adds as much again
@@ -38,6 +41,7 @@ struct many_files_result {
     step restart;                                          ///< restart of all nodes, until they are up to date
     std::uint64_t restart_read = 0;                        ///< most files that any node read and hashed in the restart
     summary edit;                                          ///< time from one edit until the last node shows it
+    summary edit_among_ten;                                ///< the same in a cluster of ten files
     std::array<std::uint64_t, 3> resident_bytes{};         ///< each node's resident set size at the end
     std::array<std::uint64_t, 3> copied_resident_bytes{};  ///< the same before the restart
     at_rest rest;
@@ -45,12 +49,9 @@ struct many_files_result {
     std::uint64_t log_bytes = 0;  ///< on the first node's disk at the end
     std::uint64_t chunk_bytes = 0;
     std::uint64_t tree_bytes = 0;
-
-    double per_file_us(double seconds) const { return seconds * 1e6 / static_cast<double>(files); }
 };
 
-/// Both functions work in the two directories of `options`, and remove them before they return.
+/// Works in the two directories of `options`, and removes them before it returns.
 many_files_result measure_many_files(std::size_t files, const many_files_options& options);
-summary measure_edits_among_ten(const many_files_options& options);
 
 }  // namespace bench
