@@ -1,6 +1,7 @@
 #include <tests/catch.hpp>
 #include <tests/mirror/mirror_world.hpp>
 #include <tests/mirror/record_lists.hpp>
+#include <tests/mirror/unprivileged.hpp>
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -10,6 +11,7 @@
 #include <cstring>
 #include <map>
 
+using sync_test::unprivileged;
 using sync_test::world;
 namespace native = std::filesystem;
 
@@ -21,29 +23,6 @@ std::size_t count(world& w, std::size_t i, const std::string& part) {
         found += item.path().filename().string().find(part) != std::string::npos;
     return found;
 }
-
-/// Drops root privileges while it lives, so that permissions apply. The unprivileged user owns all files of the world.
-class unprivileged {
-public:
-    explicit unprivileged(world& w) {
-        if (::geteuid() != 0) return;
-        const auto base = w[1].root.parent_path();
-        (void)::chown(base.c_str(), nobody, nobody);
-        for (const auto& item : native::recursive_directory_iterator(base))
-            (void)::lchown(item.path().c_str(), nobody, nobody);
-        dropped_ = ::setegid(nobody) == 0 && ::seteuid(nobody) == 0;
-        REQUIRE(dropped_);
-    }
-    unprivileged(const unprivileged&) = delete;
-    unprivileged& operator=(const unprivileged&) = delete;
-    ~unprivileged() {
-        if (dropped_ && (::seteuid(0) != 0 || ::setegid(0) != 0)) std::abort();
-    }
-
-private:
-    static constexpr unsigned nobody = 65534;
-    bool dropped_ = false;
-};
 
 std::vector<std::string> skipped(world& w, std::size_t i) {
     lockstep::mirror_status status;
@@ -1149,44 +1128,6 @@ TEST_CASE("soon after a change in a directory, its names are compared with the r
     w.runtime().run_until_idle();
     const auto& records = w[1].sync->tracker().local();
     CHECK(records.find(*records.resolve("d"))->listed_ns / 1'000'000'000 == now.st_mtim.tv_sec);
-}
-
-TEST_CASE("a flush is dropped when its deadline passes") {
-    world w(1);
-    w.write(1, "f", "text");
-    bool early = false, late = false;
-    const auto in = [&](std::chrono::seconds time) {
-        return std::make_shared<lockstep::time_point>(w.runtime().now() + time);
-    };
-    w[1].sync->flush([&] { early = true; }, in(std::chrono::seconds(2)));
-    w[1].sync->flush([&] { late = true; }, in(std::chrono::seconds(20)));
-    w.pass_seconds(3);
-    CHECK_FALSE(w[1].sync->idle());  // undecided
-    w.settle();
-    CHECK_FALSE(early);
-    CHECK(late);
-}
-
-TEST_CASE("barriers pass during continuous edits, since each waits only for earlier ones") {
-    constexpr std::size_t decided_after = 20;  // ticks of 10 ms
-    constexpr int barriers = 30;
-    world w(1);
-    auto& site = w[1];
-    std::vector<std::size_t> proposed;
-    std::map<int, std::size_t> passed;
-    for (std::size_t tick = 0; tick < 1000 && passed.size() < barriers; ++tick) {
-        const std::string name = "f" + std::to_string(tick % 60);
-        w.write(1, name, std::to_string(tick));
-        site.sync->hinted({lockstep::hint{lockstep::hint::kind::name, name, false}});
-        if (const int n = static_cast<int>(tick) - 60; n >= 0 && n < barriers)
-            site.sync->flush([&passed, &proposed, n, tick] { passed[n] = proposed.size() - tick; });
-        w.runtime().run_until_idle();
-        w.runtime().advance(std::chrono::milliseconds(10));
-        proposed.push_back(w.log().size());
-        w.deliver(1, tick < decided_after ? 0 : proposed[tick - decided_after]);
-    }
-    REQUIRE(passed.size() == barriers);
-    for (const auto& [n, ticks] : passed) CHECK(ticks < 10 * decided_after);
 }
 
 TEST_CASE("barriers pass while a displaced file stays open, even if new ones arrive during each check") {

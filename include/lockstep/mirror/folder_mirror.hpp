@@ -293,6 +293,7 @@ private:
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
     void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
         reader_.scan_for_barrier();
+        tracker_.barrier_begins(generation_);
         displaced_.barrier_begins(generation_);
         flushes_.add(generation_++, std::move(done), std::move(until));
         turns_.turn();

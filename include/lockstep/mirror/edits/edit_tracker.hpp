@@ -221,6 +221,8 @@ public:
     /// from skipped() and blocked(); find() adds a path again if its problem persists.
     LOCKSTEP_DECL void forget_skipped(const scan_target& target);
     LOCKSTEP_DECL void scan_ended();
+    /// Call when a barrier of this generation begins to wait for scans.
+    void barrier_begins(std::uint64_t generation) noexcept { newest_barrier_ = generation; }
     /// The oldest barrier generation among undecided commands, delayed moves and the scans that wait for either.
     LOCKSTEP_DECL std::optional<std::uint64_t> oldest_generation() const;
 
@@ -329,13 +331,18 @@ private:
     void scan_again(scan_target target, duration after, std::uint64_t generation) {
         scans_.push_back({std::move(target), after, generation});
     }
-    /// Requests another scan if the file's timestamps are too recent to reveal a further write. Only later barriers
-    /// wait for that scan. A file that is open for writing is scanned anyway: on close, and by each full scan.
+    /// Like scan_again(), for a scan that may request itself without end. No barrier that has begun waits for it.
+    /// Otherwise each round would let only one of the waiting barriers pass.
+    void repeat_scan(scan_target target, duration after, std::uint64_t generation) {
+        scan_again(std::move(target), after, std::max(generation, newest_barrier_) + 1);
+    }
+    /// Requests another scan if the file's timestamps are too recent to reveal a further write. A file that is open
+    /// for writing is scanned anyway: on close, and by each full scan.
     void scan_once_trusted(const finding& found, std::uint64_t generation) {
         if (found.stamps_trusted || found.has_writer) return;
         // If the kernel cannot tell whether the file is open, limit the rate of reads as for an open file.
         const duration after = found.maybe_open ? std::max(options_.racy, options_.open_file_interval) : options_.racy;
-        scan_again({.path = found.path}, rescan_delay(found.trusted_in_ns, after), generation + 1);
+        repeat_scan({.path = found.path}, rescan_delay(found.trusted_in_ns, after), generation);
     }
     void scan_when_decided(entry_id entry, const std::string& path, std::uint64_t generation) {
         scan_when_decided(entry, scan_target{.path = path, .grace_over = true}, generation);
@@ -383,6 +390,7 @@ private:
 
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;
+    std::uint64_t newest_barrier_ = 0;  ///< its generation
     // Inode and barrier generation of files whose other hard links already have scan requests.
     std::set<std::pair<std::uint64_t, std::uint64_t>> asked_by_name_;
     std::set<entry_id> stale_;

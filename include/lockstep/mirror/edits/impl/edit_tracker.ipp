@@ -45,16 +45,16 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::new_mount_point:
             // Propose nothing. The cluster would merge the directory with the volume's entry, and this node would then
             // remove it before the user can mount. Poll, since a mount causes no event.
-            return scan_again({.path = found.path}, options_.absent_disk, generation + 1);
+            return repeat_scan({.path = found.path}, options_.absent_disk, generation);
         case kind::changing: return scan_between_writes(found, generation);
         case kind::large: return;  // the file is read first, and reported again with its content
         case kind::unreadable:
             skipped_[found.path] = skip_reason::unreadable;
             // Retry on a timer, since the file may become readable without an event: after a shortage of file
             // descriptors, a disk error, or a permission change elsewhere.
-            scan_again(
+            repeat_scan(
                 {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
-                options_.unreadable, generation + 1);
+                options_.unreadable, generation);
             break;
         case kind::special: skipped_[found.path] = skip_reason::special; break;
         case kind::invalid_name:

@@ -68,7 +68,7 @@ LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_
     // Poll, since a volume may be mounted or unmounted without an event. An entry that is missing for another reason is
     // left to the next full scan.
     if (is_hold_of_mount(found.missing))
-        scan_again({.path = found.path, .grace_over = true}, options_.absent_disk, generation + 1);
+        repeat_scan({.path = found.path, .grace_over = true}, options_.absent_disk, generation);
     if (record.held == found.missing) {
         held_entry& held = held_.at(record.id);
         held.path = found.path;  // the entry may have moved with its directory
