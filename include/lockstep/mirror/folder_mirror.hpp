@@ -293,7 +293,6 @@ private:
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
     void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
         reader_.scan_for_barrier();
-        tracker_.barrier_begins(generation_);
         displaced_.barrier_begins(generation_);
         flushes_.add(generation_++, std::move(done), std::move(until));
         turns_.turn();
@@ -368,6 +367,7 @@ private:
     bool collect() {
         auto commands = tracker_.take_commands();
         const bool proposed = !commands.empty();
+        for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         if (proposed)
             proposals_.propose(std::move(commands), tracker_.local(),
                                [this](const folder::command& command) { callbacks_.submit(command); });

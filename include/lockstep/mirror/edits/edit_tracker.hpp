@@ -48,6 +48,7 @@ struct undecided {
     content_hash manifest;    ///< the manifest's hash, for a chunked file
     std::uint64_t bytes = 0;  ///< size of the manifest or inline content
     std::uint64_t generation = 0;
+    std::uint64_t scanned_in = 0;  ///< for an edit of a known file: as in its finding
     /// For an edit of a displaced file (see displaced_item): the file's name in staging. Otherwise empty.
     std::string staged;
 };
@@ -221,8 +222,6 @@ public:
     /// from skipped() and blocked(); find() adds a path again if its problem persists.
     LOCKSTEP_DECL void forget_skipped(const scan_target& target);
     LOCKSTEP_DECL void scan_ended();
-    /// Call when a barrier of this generation begins to wait for scans.
-    void barrier_begins(std::uint64_t generation) noexcept { newest_barrier_ = generation; }
     /// The oldest barrier generation among undecided commands, delayed moves and the scans that wait for either.
     LOCKSTEP_DECL std::optional<std::uint64_t> oldest_generation() const;
 
@@ -331,10 +330,10 @@ private:
     void scan_again(scan_target target, duration after, std::uint64_t generation) {
         scans_.push_back({std::move(target), after, generation});
     }
-    /// Like scan_again(), for a scan that may request itself without end. No barrier that has begun waits for it.
-    /// Otherwise each round would let only one of the waiting barriers pass.
-    void repeat_scan(scan_target target, duration after, std::uint64_t generation) {
-        scan_again(std::move(target), after, std::max(generation, newest_barrier_) + 1);
+    /// The barrier generation for a scan that follows from `found`, and may request itself without end. No barrier from
+    /// before `found` waits for it. Otherwise each round would let only one of them pass.
+    static std::uint64_t for_later_barriers(const finding& found, std::uint64_t generation) noexcept {
+        return std::max(generation + 1, found.scanned_in);
     }
     /// Requests another scan if the file's timestamps are too recent to reveal a further write. A file that is open
     /// for writing is scanned anyway: on close, and by each full scan.
@@ -342,7 +341,8 @@ private:
         if (found.stamps_trusted || found.has_writer) return;
         // If the kernel cannot tell whether the file is open, limit the rate of reads as for an open file.
         const duration after = found.maybe_open ? std::max(options_.racy, options_.open_file_interval) : options_.racy;
-        repeat_scan({.path = found.path}, rescan_delay(found.trusted_in_ns, after), generation);
+        scan_again({.path = found.path}, rescan_delay(found.trusted_in_ns, after),
+                   for_later_barriers(found, generation));
     }
     void scan_when_decided(entry_id entry, const std::string& path, std::uint64_t generation) {
         scan_when_decided(entry, scan_target{.path = path, .grace_over = true}, generation);
@@ -359,6 +359,10 @@ private:
         std::string seen_at;       ///< that other path
         bool asked_there = false;  ///< the other path was scanned once more
         bool removed = false;      ///< there is evidence that somebody removed the entry
+        /// Rounds for which the removal has waited for other scans. A round ends once the commands before sequence
+        /// number `round_ends` are decided.
+        unsigned rounds = 0;
+        std::uint64_t round_ends = 0;
     };
     /// A directory that a user moved to a new path. The local tree follows once the command for `waits_for` is decided.
     struct arriving_directory {
@@ -366,6 +370,7 @@ private:
         bool scanned = false;  ///< the current scan covers the path, and began after the decision
     };
     LOCKSTEP_DECL bool scan_new_path_first(const finding& found, std::uint64_t generation);
+    LOCKSTEP_DECL bool waits_for_postponed_scans(absence& gone) const;
     static LOCKSTEP_DECL bool has_left_its_path(const finding& found, const absence& gone);
 
     tracker_options options_;
@@ -390,7 +395,6 @@ private:
 
     std::vector<folder::command> commands_;
     std::vector<requested_scan> scans_;
-    std::uint64_t newest_barrier_ = 0;  ///< its generation
     // Inode and barrier generation of files whose other hard links already have scan requests.
     std::set<std::pair<std::uint64_t, std::uint64_t>> asked_by_name_;
     std::set<entry_id> stale_;

@@ -71,6 +71,9 @@ public:
               std::string staged = {}) {
         const key k{staged, found.path};
         if (const auto at = readings_.find(k); at != readings_.end()) {
+            // A barrier from before the running read waits only for that read.
+            at->second.generation = std::min(at->second.generation, generation);
+            generation = std::max(generation, at->second.scanned_in);
             at->second.again = std::min(at->second.again.value_or(generation), generation);
             at->second.again_grace_over |= found.grace_over;
             at->second.again_disk = found.disk;
@@ -81,6 +84,7 @@ public:
         r.disk = found.disk;
         r.volume = found.volume;
         r.generation = generation;
+        r.scanned_in = found.scanned_in;
         r.is_open = found.has_writer;
         r.number = ++last_reading_;
         // If the stat result is unchanged, the file is read only because its timestamps were too recent to rule out an
@@ -131,10 +135,7 @@ public:
     }
     std::optional<std::uint64_t> oldest_generation() const {
         std::optional<std::uint64_t> oldest;
-        for (const auto& [k, r] : readings_) {
-            oldest = std::min(oldest.value_or(r.generation), r.generation);
-            if (r.again) oldest = std::min(*oldest, *r.again);
-        }
+        for (const auto& [k, r] : readings_) oldest = std::min(oldest.value_or(r.generation), r.generation);
         return oldest;
     }
     /// Appends the chunks of files that are not proposed yet. No log entry refers to these chunks, so garbage
@@ -158,9 +159,10 @@ private:
     struct reading {
         entry_id entry;  ///< id of the edited file; root_entry if the file is new or in staging
         file_status disk;
-        std::string volume;  ///< for a file in staging: the mounted file system that it is on
-        std::uint64_t generation = 0;
-        /// Set if read() was called again meanwhile: the oldest barrier generation of these calls.
+        std::string volume;            ///< for a file in staging: the mounted file system that it is on
+        std::uint64_t generation = 0;  ///< the oldest barrier generation among the calls of read()
+        std::uint64_t scanned_in = 0;  ///< as in the first finding
+        /// Set if read() was called again meanwhile: the barrier generation of the next scan.
         std::optional<std::uint64_t> again;
         bool again_grace_over = false;
         /// Stat result from the latest repeated read(); it may be of a new file at the same path.
@@ -381,7 +383,7 @@ private:
         }
         if (--read_entries_.at(r.entry) == 0) read_entries_.erase(r.entry);
         if (r.again && k.first.empty()) callbacks_.scan_again(k.second, r.again_grace_over, *r.again);
-        callbacks_.found(std::move(found), std::min(r.generation, r.again.value_or(r.generation)), k.first, r.known);
+        callbacks_.found(std::move(found), r.generation, k.first, r.known);
         start_waiting();
     }
 

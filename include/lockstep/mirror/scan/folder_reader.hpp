@@ -192,11 +192,14 @@ public:
         // Take at least 64 names even if fewer edits may be proposed: most names are unchanged, and tiny scans are
         // slow. Findings beyond the proposal limit are scanned again later.
         const std::size_t names_max = std::clamp<std::size_t>(callbacks_.room_for_proposals(), 64, 512);
-        auto batch = queue_.take(names_max);
+        auto batch = queue_.take(names_max, flushes_.oldest());
         const bool in_background = batch.generation == sync::scan_queue::background;
         // No barrier waits for a background scan itself. But its findings may be edits from before an open barrier, so
-        // barriers wait for the findings.
-        if (in_background) batch.generation = flushes_.oldest().value_or(callbacks_.generation());
+        // barriers wait for the findings. Not so for a listing after a change: the watcher reports those names itself.
+        if (in_background) {
+            const bool only_lists = std::ranges::all_of(batch.targets, &sync::scan_target::names_only);
+            batch.generation = (only_lists ? std::nullopt : flushes_.oldest()).value_or(callbacks_.generation());
+        }
         for (auto target : batch.targets) {
             if (target.names_only) continue;
             // A background scan reaches subdirectories much later. Until then, their skipped files must stay on the
@@ -222,8 +225,9 @@ public:
         offload(
             rt_, lane::scan,
             [&fs = fs_, request = std::move(request)]() mutable { return sync::run_scan(fs, std::move(request)); },
-            alive_.guard([this, in_background, generation = batch.generation,
+            alive_.guard([this, in_background, generation = batch.generation, scanned_in = callbacks_.generation(),
                           targets = std::move(targets)](sync::scan_result<directory> result) mutable {
+                for (sync::finding& found : result.findings) found.scanned_in = scanned_in;
                 scanned(std::move(result), std::move(targets), generation, in_background);
             }));
         return true;
@@ -281,7 +285,7 @@ public:
         // would read the whole file in vain; the tracker requests one at a better time.
         const auto now_known = tracker_.local().find_path(found.path);
         if (now_known && now_known->stamps_trusted && sync::same_state(now_known->disk, found.disk))
-            request_scan({.path = found.path}, generation);
+            request_scan({.path = found.path}, std::max(generation, found.scanned_in));
         tracker_.scan_ended();
         if (callbacks_.collect() || learned) callbacks_.plan_deferred();
         callbacks_.turn();

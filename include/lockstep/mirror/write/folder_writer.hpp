@@ -86,6 +86,15 @@ public:
         unconfirmed_.add(id);
         backlog_.add(id, index);
     }
+    /// Call for each edit that this node proposes. A user who saves over the committed version has had it on the disk.
+    /// The entry cannot leave the backlog while such saves go on, but no barrier needs to wait for it.
+    void proposed(const sync::undecided& proposal) {
+        const folder::command& edit = proposal.command;
+        if (edit.what != folder::operation::write || !proposal.staged.empty()) return;
+        const folder::entry* const now = committed_.find(edit.entry);
+        if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode)
+            backlog_.reached(edit.entry, callbacks_.committed_index());
+    }
     void plan_deferred() { backlog_.ready_all(); }
 
     /// Plans and starts a batch. Returns false if there was nothing to do on the disk.

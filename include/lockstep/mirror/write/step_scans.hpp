@@ -70,8 +70,10 @@ private:
         if (!changed && outcome.record.stamps_trusted) return;
         if (what == kind::confirm && outcome.record.maybe_open) {
             // A program may have the file open. The delay keeps the file from being read after every write.
-            callbacks_.scan_after(options_.open_file_interval, {.path = path},
-                                  changed ? oldest_waited_for() : generation_);
+            callbacks_.scan_after(options_.open_file_interval, {.path = path}, generation_);
+        } else if (what == kind::confirm && changed) {
+            // The file is still at its path, so the watcher has told each open barrier about the edits before it.
+            scan({.path = path});
         } else if (changed || what == kind::move) {
             // The watcher reports an edit just before this node's rename only under the old path.
             scan_for_edit({.path = path});

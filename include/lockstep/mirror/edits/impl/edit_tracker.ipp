@@ -33,6 +33,9 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
             sometimes(probe::edit_waited_for_decision);
             if (found.what == kind::moved && found.disk.type == file_type::directory)
                 return wait_for_directory(found.entry, found.path, generation);
+            // A barrier from before the undecided edit was read waits for that edit, but not for the next one.
+            if (found.what == kind::changed && found.disk.type == file_type::regular)
+                generation = std::max(generation, undecided_.at(by_entry_.at(found.entry)).scanned_in);
             return scan_when_decided(found.entry, found.path, generation);
         }
     }
@@ -45,16 +48,16 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
         case kind::new_mount_point:
             // Propose nothing. The cluster would merge the directory with the volume's entry, and this node would then
             // remove it before the user can mount. Poll, since a mount causes no event.
-            return repeat_scan({.path = found.path}, options_.absent_disk, generation);
+            return scan_again({.path = found.path}, options_.absent_disk, for_later_barriers(found, generation));
         case kind::changing: return scan_between_writes(found, generation);
         case kind::large: return;  // the file is read first, and reported again with its content
         case kind::unreadable:
             skipped_[found.path] = skip_reason::unreadable;
             // Retry on a timer, since the file may become readable without an event: after a shortage of file
             // descriptors, a disk error, or a permission change elsewhere.
-            repeat_scan(
+            scan_again(
                 {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
-                options_.unreadable, generation);
+                options_.unreadable, for_later_barriers(found, generation));
             break;
         case kind::special: skipped_[found.path] = skip_reason::special; break;
         case kind::invalid_name:
@@ -231,6 +234,7 @@ LOCKSTEP_DECL void edit_tracker::find_changed(const finding& found, std::uint64_
     put(record);
     scan_once_trusted(found, generation);
     propose(std::move(command), generation);
+    undecided_.rbegin()->second.scanned_in = found.scanned_in;
 }
 
 LOCKSTEP_DECL void edit_tracker::find_replaced(const finding& found, const local_record& old,

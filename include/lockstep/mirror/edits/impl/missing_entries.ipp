@@ -19,6 +19,18 @@ LOCKSTEP_DECL bool edit_tracker::has_left_its_path(const finding& found, const a
     return found.grace_over && gone.times >= 2 && (found.still || gone.times >= times_in_a_row_max);
 }
 
+/// Whether a removal must wait for scans that wait for undecided edits. The wait is limited, since there are always
+/// such scans while files are saved more often than their edits are committed. A delayed move has a limit of its own.
+LOCKSTEP_DECL bool edit_tracker::waits_for_postponed_scans(absence& gone) const {
+    constexpr unsigned rounds_max = 8;
+    if (waiting_.empty()) return false;
+    if (delayed_.empty() && !undecided_.empty() && undecided_.begin()->first >= gone.round_ends) {
+        ++gone.rounds;
+        gone.round_ends = next_sequence_;
+    }
+    return gone.rounds <= rounds_max;
+}
+
 LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64_t generation) {
     // If the disk was rolled back, skip the grace period. This node might write to the directory meanwhile, and the new
     // mtime would count as evidence that a user removed the file.
@@ -37,7 +49,7 @@ LOCKSTEP_DECL void edit_tracker::find_vanished(const finding& found, std::uint64
     // Propose postponed edits before the removal. After `cp a b; rm a`, the scan of b may be waiting for an undecided
     // command. If a were removed first, the cluster would lack the content for a while.
     if (const auto kept = kept_for_successor(found.entry)) return scan_when_decided(*kept, found.path, generation);
-    if (!waiting_.empty()) return scan_when_decided(waiting_.begin()->first, found.path, generation);
+    if (waits_for_postponed_scans(gone)) return scan_when_decided(waiting_.begin()->first, found.path, generation);
     if (!gone.removed) return hold_missing(found, generation);
     propose_removal(found.entry, found.path, generation);
 }
@@ -68,7 +80,8 @@ LOCKSTEP_DECL void edit_tracker::hold_missing(const finding& found, std::uint64_
     // Poll, since a volume may be mounted or unmounted without an event. An entry that is missing for another reason is
     // left to the next full scan.
     if (is_hold_of_mount(found.missing))
-        repeat_scan({.path = found.path, .grace_over = true}, options_.absent_disk, generation);
+        scan_again({.path = found.path, .grace_over = true}, options_.absent_disk,
+                   for_later_barriers(found, generation));
     if (record.held == found.missing) {
         held_entry& held = held_.at(record.id);
         held.path = found.path;  // the entry may have moved with its directory
