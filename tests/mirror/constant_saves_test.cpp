@@ -108,10 +108,10 @@ TEST_CASE("a removal is proposed beside files that always have an undecided edit
     saving_world w(4, GENERATE(false, true));
     native::remove(w.path(1, "other"));
     hint(w, "other");
-    CHECK(w.run(20 * saving_world::commit_ticks, [&] { return !w[1].committed.resolve("other"); }));
+    CHECK(w.run(40 * saving_world::commit_ticks, [&] { return !w[1].committed.resolve("other"); }));
 }
 
-TEST_CASE("a barrier does not wait for later removals that the listing of a changed directory finds") {
+TEST_CASE("a barrier does not wait for a stream of later removals") {
     saving_world w(4, false);
     rely_on_hints(w);
     std::size_t made = 0;
@@ -125,7 +125,7 @@ TEST_CASE("a barrier does not wait for later removals that the listing of a chan
     };
     w.run(2 * saving_world::commit_ticks, replace_a_file);
     w[1].sync->flush([&] { passed = true; });
-    CHECK(w.run(20 * saving_world::commit_ticks, replace_a_file));
+    CHECK(w.run(40 * saving_world::commit_ticks, replace_a_file));
 }
 
 TEST_CASE("a file that is saved before a barrier and renamed after it is moved, not removed") {

@@ -29,20 +29,6 @@ TEST_CASE("requests for one place merge into one scan with all their flags and t
     CHECK(queue.idle());
 }
 
-TEST_CASE("while a barrier waits, a batch does not give its generation to later scans") {
-    scan_queue queue;
-    queue.add({.path = "a"}, 1);
-    queue.add({.path = "b"}, 5);
-    queue.add({.path = "c"}, 6);
-    queue.add({.path = "d"}, 7);
-    queue.turn(at(0), 5);
-    for (const std::uint64_t generation : {1U, 6U}) {
-        const auto batch = queue.take(10, 5);
-        CHECK(batch.targets.size() == 2);
-        CHECK(batch.generation == generation);
-    }
-}
-
 TEST_CASE("a batch takes few whole directories, and an edit does not wait for the others") {
     scan_queue queue;
     for (std::size_t i = 0; i < 100; ++i) queue.add({.path = std::to_string(i), .inside = true, .deep = true}, 1);

@@ -121,8 +121,7 @@ struct finding {
     std::string volume{};  ///< for an old version in staging: the volume of that staging directory
     /// No recent change: of the old parent directory for `vanished` and `moved`, of the file itself for `large`.
     bool still = false;
-    /// The barrier generation when the scan began. Earlier barriers need no second scan of the path.
-    std::uint64_t scanned_in = 0;
+    std::uint64_t scanned_in = 0;  ///< the barrier generation when the scan began
 };
 
 /// Makes `found` a `changed` or a `refreshed` finding, by comparing it with `known`, the local record of its path.

@@ -7,6 +7,7 @@
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/mirror/barrier/barrier_scans.hpp>
 #include <lockstep/mirror/barrier/edit_flushes.hpp>
+#include <lockstep/mirror/barrier/later_findings.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 #include <lockstep/mirror/edits/mirror_reports.hpp>
@@ -192,7 +193,7 @@ public:
         // Take at least 64 names even if fewer edits may be proposed: most names are unchanged, and tiny scans are
         // slow. Findings beyond the proposal limit are scanned again later.
         const std::size_t names_max = std::clamp<std::size_t>(callbacks_.room_for_proposals(), 64, 512);
-        auto batch = queue_.take(names_max, flushes_.oldest());
+        auto batch = queue_.take(names_max);
         const bool in_background = batch.generation == sync::scan_queue::background;
         // No barrier waits for a background scan itself. But its findings may be edits from before an open barrier, so
         // barriers wait for the findings. Not so for a listing after a change: the watcher reports those names itself.
@@ -207,6 +208,7 @@ public:
             target.deep = target.deep && !in_background;
             tracker_.forget_skipped(target);
         }
+        later_ = flushes_.empty() ? sync::later_findings() : sync::later_findings(batch);
         sync::scan_request request;
         request.root = root_;
         request.local = tracker_.local();
@@ -374,17 +376,19 @@ private:
         files_read_ += result.files_read;
         bool learned = false;
         for (const auto& target : targets) saves_.scanned(target.path);
+        later_.scanned(result.findings);
         for (auto& found : result.findings) {
             doubt_removal(found);
-            if (waits_for_its_turn(found, generation)) continue;
+            const std::uint64_t own_generation = later_.generation_of(found, generation);
+            if (waits_for_its_turn(found, own_generation)) continue;
             if (found.what == sync::finding::kind::large) {
-                read_large(std::move(found), generation, in_background);
+                read_large(std::move(found), own_generation, in_background);
                 continue;
             }
-            if (has_to_wait(found, result.findings, generation)) continue;
+            if (has_to_wait(found, result.findings, own_generation)) continue;
             learned = has_new_stat_result(found) || learned;
             const std::uint64_t proposed = tracker_.last_proposed();
-            tell_tracker(found, generation);
+            tell_tracker(found, own_generation);
             if (tracker_.last_proposed() != proposed && sync::is_save(found, std::nullopt))
                 saves_.sent(found.path, found.size, found.what == sync::finding::kind::appeared, rt_.now());
         }
@@ -569,6 +573,7 @@ private:
     incomplete_moves moves_;
     std::set<std::string> own_renames_;            ///< paths from expect_renames() whose hints have not come yet
     std::set<entry_id> emptied_;                   ///< entries from hold_removals() that are not held yet
+    sync::later_findings later_;                   ///< of the running scan
     std::vector<unique_function<void()>> unseen_;  ///< callers that wait for the next pass of find_unseen_changes()
     bool finds_unseen_ = false;
     /// True from start_without_records() until every file has been read once.

@@ -202,32 +202,22 @@ public:
 
     struct batch {
         std::vector<scan_target> targets;
-        std::uint64_t generation = 0;  ///< the oldest barrier generation among the targets
+        std::uint64_t generation = 0;            ///< the oldest barrier generation among the targets
+        std::vector<std::uint64_t> generations;  ///< of each target
     };
     /// A scan reads a limited number of names, and hands its other targets back. So a batch has few whole directories.
     /// Further ones go to the end of the queue, where they delay no edit.
     static constexpr std::size_t deep_listings_max = 16;
-    /// `barrier` is the generation of the oldest waiting barrier. A batch ends before a scan for which other barriers
-    /// wait. Otherwise later edits would get the older generation, and pass it on from batch to batch without end.
-    /// It goes on after a name that was removed, since the file's new name may follow.
-    batch take(std::size_t targets_max, std::optional<std::uint64_t> barrier = std::nullopt) {
-        const auto first_waiting = [&](std::uint64_t generation) {
-            return barrier && hurried_ ? std::min(std::max(generation, *barrier), *hurried_ + 1) : 0;
-        };
+    batch take(std::size_t targets_max) {
         batch out;
         std::size_t deep_listings = 0;
         auto& order = order_.empty() ? background_ : order_;
         std::size_t passed = 0;
-        bool may_end = false;
         for (std::size_t left = order.size(); left > 0 && out.targets.size() + passed < targets_max; --left) {
             key next = std::move(order.front());
             order.pop_front();
             if (&order == &background_ && !is_background(next)) continue;
             const auto at = ready_.find(next);
-            if (may_end && first_waiting(at->second.generation) != first_waiting(out.generation)) {
-                order.push_front(std::move(next));
-                break;
-            }
             if (at->second.target.inside && at->second.target.deep && ++deep_listings > deep_listings_max) {
                 order.push_back(std::move(next));
                 ++passed;
@@ -237,7 +227,7 @@ public:
             const std::uint64_t generation = node.mapped().generation;
             leave(generation);
             out.generation = out.targets.empty() ? generation : std::min(out.generation, generation);
-            may_end = (may_end || out.targets.empty()) && !node.mapped().target.removal_seen;
+            out.generations.push_back(generation);
             out.targets.push_back(std::move(node.mapped().target));
         }
         return out;

@@ -72,7 +72,7 @@ private:
             // A program may have the file open. The delay keeps the file from being read after every write.
             callbacks_.scan_after(options_.open_file_interval, {.path = path}, generation_);
         } else if (what == kind::confirm && changed) {
-            // The file is still at its path, so the watcher has told each open barrier about the edits before it.
+            // This node has not moved the file, so the watcher has told each open barrier about the edits before it.
             scan({.path = path});
         } else if (changed || what == kind::move) {
             // The watcher reports an edit just before this node's rename only under the old path.
