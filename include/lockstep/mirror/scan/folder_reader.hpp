@@ -7,7 +7,6 @@
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/mirror/barrier/barrier_scans.hpp>
 #include <lockstep/mirror/barrier/edit_flushes.hpp>
-#include <lockstep/mirror/barrier/later_findings.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 #include <lockstep/mirror/edits/mirror_reports.hpp>
@@ -15,6 +14,7 @@
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/scan/ignore_keeper.hpp>
 #include <lockstep/mirror/scan/incomplete_moves.hpp>
+#include <lockstep/mirror/scan/later_findings.hpp>
 #include <lockstep/mirror/scan/open_file_pace.hpp>
 #include <lockstep/mirror/scan/paced_saves.hpp>
 #include <lockstep/mirror/scan/scan_job.hpp>
