@@ -34,8 +34,8 @@ public:
     }
 
     /// Call with the findings of the batch. A directory keeps the batch's generation, since it may hold older edits. So
-    /// does a file's new path if the former one is older. Otherwise a barrier would hurry only the scans of the former path,
-    /// and the rename would become a removal.
+    /// does a file's new path if the former one is older. Otherwise a barrier would hurry only the scans of the former
+    /// path, and the rename would become a removal.
     void scanned(const std::vector<finding>& findings) {
         if (by_path_.empty()) return;
         std::map<entry_id, std::uint64_t> missed;
