@@ -1,5 +1,5 @@
-// Replicates a state machine of your own on every node of a cluster. Start here to embed the library. folder_node does
-// the same for a directory.
+// Replicates a state machine of your own on every node of a cluster. Most programs use lockstep/cluster.hpp instead.
+// folder_node does the same for a directory.
 //
 //   propose() ──► command_origin ──► member (consensus, log) ──► session_table ──► Machine::apply() ──► `applied`
 #pragma once
