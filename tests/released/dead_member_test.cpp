@@ -24,11 +24,15 @@ TEST_CASE("a cluster of a release replaces a node that died before the upgrade, 
 
         upgrade(1);
         process replacing(c.host, replace);
-        CHECK(within(seconds(60), [&] { return mentions(replacing.complained(), "to be upgraded"); }));
-        upgrade(3);
+        const bool needs_upgrade = from.is_version_0_1();
+        if (needs_upgrade) {
+            CHECK(within(seconds(60), [&] { return mentions(replacing.complained(), "to be upgraded"); }));
+            upgrade(3);
+        }
         const outcome replaced = replacing.wait(seconds(100));
         INFO(replaced.err);
         REQUIRE(replaced.out == "node 4 has replaced node 2\n");
+        if (!needs_upgrade) upgrade(3);
         four.ask({"secure"});
 
         c.node[1]->end(SIGKILL);  // edits need the vote of node 4 from here on

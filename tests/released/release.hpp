@@ -23,6 +23,13 @@ struct release {
     std::string program() const { return (directory / "lockstep").string(); }
     /// An archive of the directories of three nodes.
     fs::path state() const { return directory / (needs_state_moved ? "moved-state.tar.xz" : "state.tar.xz"); }
+
+    /// Version 0.1 lacks keys, changes of members, history and `barrier --all`. Its first release lacks `--version`.
+    bool is_version_0_1() const {
+        const scratch host;
+        const outcome asked = process(host, {"--version"}, {}, program()).wait();
+        return asked.out == "lockstep 0.1.0\n" || asked.err.starts_with("lockstep: unknown argument --version");
+    }
 };
 
 /// Returns every release. Reports a skip if there are none.

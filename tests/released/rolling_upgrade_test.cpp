@@ -70,6 +70,8 @@ TEST_CASE("a barrier names a stopped node and waits for it, although the leader 
         CHECK(for_all(1, "500ms").code == 1);
         c.start(3);
         CHECK(for_all(1, "20s").code == 0);
-        check_refused(for_all(2, "20s"), {"--all", "earlier release"});
+        const outcome on_release = for_all(2, "20s");
+        if (from.is_version_0_1()) check_refused(on_release, {"--all", "earlier release"});
+        else CHECK(on_release.code == 0);
     }
 }
