@@ -13,7 +13,7 @@ import sides
 import table
 import turns
 from options import Options, file_system_of, parse, size_text
-from results import LOCKSTEP, Measure, Results
+from results import OWN_SIDES, Measure, Results
 
 
 def measure(options: Options) -> Results:
@@ -52,7 +52,7 @@ def main() -> int:
     except OSError as error:
         print(f"compare: {error}", file=sys.stderr)
         return 1
-    if any(sample.lost for by_side in results.samples.values() for sample in by_side.get(LOCKSTEP, [])):
+    if any(each.lost for by_side in results.samples.values() for side in OWN_SIDES for each in by_side.get(side, [])):
         results.failures.append("an edit on Lockstep never arrived")
     if results.failures:
         print(f"compare: {results.failures[0]}", file=sys.stderr)

@@ -1,6 +1,9 @@
 """Starts each system that replicates files. It copies the first of three directories to the other two."""
 
+import json
+import shlex
 import subprocess
+import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from xml.sax.saxutils import quoteattr
@@ -8,6 +11,8 @@ from xml.sax.saxutils import quoteattr
 from processes import NODES, Failure, Processes, free_addresses
 
 FileSide = Callable[[Processes, Sequence[Path]], None]
+
+RETRY_SECONDS = 0.05
 
 
 def lockstep(program: Path, processes: Processes, directories: Sequence[Path]) -> None:
@@ -18,6 +23,49 @@ def lockstep(program: Path, processes: Processes, directories: Sequence[Path]) -
         own = [f"--id={node + 1}", f"--dir={directory}", f"--listen={for_peers[node]}", f"--admin={for_admins[node]}"]
         peers = [f"--peer={peer + 1}={address}" for peer, address in enumerate(for_peers) if peer != node]
         processes.start([program, "run", *own, *peers])
+
+
+def lockstep_with_keys(program: Path, processes: Processes, directories: Sequence[Path]) -> None:
+    """A cluster with TLS, formed by the README's commands. The states are below HOME, so on the measured disk."""
+    founder = directories[0]
+    for directory, address in zip(directories, free_addresses(NODES)):
+        join = []
+        if directory != founder:
+            invited = _ask_until(processes, [program, "invite", founder], lambda said: "--join " in said, "invitation")
+            join = ["--join", shlex.split(invited.partition("--join ")[2])[0]]
+        processes.start([program, "run", directory, "--listen", address, *join])
+    # Nodes join as learners. Until they vote, the founder commits alone, which is quicker.
+    _ask_until(processes, [program, "members", founder, "--json"], _all_vote, f"cluster of {NODES} voters")
+
+
+def lacks_invitations(program: Path) -> bool:
+    """True for a release from before clusters had keys."""
+    try:
+        said = subprocess.run([program, "run", "--help"], capture_output=True)
+    except OSError:  # the rows of commits need no program, and the other rows report the error
+        return False
+    return said.returncode == 0 and b"--join" not in said.stdout
+
+
+def _all_vote(members_json: str) -> bool:
+    return [member["voter"] for member in json.loads(members_json)["members"]] == [True] * NODES
+
+
+def _ask_until(processes: Processes, command: Sequence[str | Path], accepts: Callable[[str], bool], wanted: str) -> str:
+    """Repeats a command until it succeeds with an accepted output, and returns that output."""
+    deadline = time.monotonic() + processes.patience_seconds
+    complaint = ""
+    while (left := deadline - time.monotonic()) > 0:
+        processes.check()
+        try:
+            said = subprocess.run(command, env=processes.environment(), capture_output=True, text=True, timeout=left)
+        except subprocess.TimeoutExpired:
+            break
+        if said.returncode == 0 and accepts(said.stdout):
+            return said.stdout
+        complaint = said.stderr.partition("\n")[0]
+        time.sleep(RETRY_SECONDS)
+    raise Failure(f"no {wanted} after {processes.patience_seconds:g} s" + (f": {complaint}" if complaint else ""))
 
 
 LSYNCD_CP = "default.direct"

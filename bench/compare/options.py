@@ -113,7 +113,7 @@ def _parser() -> _Parser:
     add("--directory", _path, tempfile.gettempdir(), "a directory on the disk to be measured")
     add("--tmpfs", _path, "/dev/shm", "a directory on a tmpfs")
     add("--lockstep", _path, BUILD / "lockstep", "the program, for files")
-    add("--latency", _path, BUILD / "bench/replication_latency", "the benchmark with Lockstep's node for commits")
+    add("--latency", _path, BUILD / "bench/replication_latency", "the benchmark with Lockstep's nodes for commits")
     add("--baseline", _path, None, "another build of the program, as one more side for files")
     add("--svg", _path, None, "also write a plot to this file")
     return parser

@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from xml.sax.saxutils import escape
 
-from results import FLOOR, LOCKSTEP, Measure, Results, with_unit
+from results import FLOOR, OWN_SIDES, Measure, Results, with_unit
 from table import durability
 
 COLUMNS, PANEL_WIDTH, NAME_WIDTH, BAR_WIDTH, LINE_HEIGHT, MARGIN = 2, 470, 125, 180, 20, 16
-COLOURS = {LOCKSTEP: "#0b62d6", FLOOR: "#d0d4da"}
+COLOURS = dict.fromkeys(OWN_SIDES, "#0b62d6") | {FLOOR: "#d0d4da"}
 PEER_COLOUR = "#8a929c"
 
 

@@ -7,6 +7,9 @@ from dataclasses import dataclass, field
 from enum import Enum
 
 LOCKSTEP = "Lockstep"
+CLUSTER = "Lockstep, cluster"
+KEYS = "Lockstep, keys"
+OWN_SIDES = (LOCKSTEP, CLUSTER, KEYS)
 BASELINE = "Lockstep, baseline"
 LIBRAFT = "libraft"
 SYNCTHING = "Syncthing"
@@ -38,6 +41,7 @@ class Sample:
     lost: int = 0
     inspected: int = 0  # edits whose copies could be checked for unwritten pages
     durable: int = 0  # those of them that had none
+    turn: int = 0
 
 
 @dataclass
@@ -59,6 +63,13 @@ class Results:
     def median(self, measure: Measure, side: str) -> float | None:
         values = self.values(measure, side)
         return statistics.median(values) if values else None
+
+    def speedups(self, measure: Measure, side: str, peer: str) -> list[float]:
+        """Returns how many times as quick as `peer` the side was, in each turn in which both have a figure."""
+        own, other = ({each.turn: each.value for each in self.samples[measure][name]} for name in (side, peer))
+        dividends, divisors = (own, other) if measure is Measure.RATE else (other, own)
+        ratios = (ratio(value, divisors.get(turn)) for turn, value in dividends.items())
+        return [each for each in ratios if each is not None]
 
 
 def ratio(dividend: float | None, divisor: float | None) -> float | None:

@@ -10,7 +10,7 @@ import commit_sides
 import file_sides
 from options import Options
 from processes import Failure
-from results import BASELINE, LIBRAFT, LOCKSTEP, SYNCTHING, Results
+from results import BASELINE, CLUSTER, KEYS, LIBRAFT, LOCKSTEP, SYNCTHING, Results
 
 # The Debian packages of each peer. The first gives its version.
 PACKAGES = {
@@ -39,7 +39,12 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
     """Notes in `results` the version of each peer, or why it does not run."""
     sides = Sides()
     sides.commits[LOCKSTEP] = partial(commit_sides.embedded, [options.latency, "--node", "commit"])
+    sides.commits[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"])
     sides.files[LOCKSTEP] = partial(file_sides.lockstep, options.lockstep)
+    if file_sides.lacks_invitations(options.lockstep):
+        results.notes.append(f"{KEYS}: left out, because this build of lockstep has no --join")
+    else:
+        sides.files[KEYS] = partial(file_sides.lockstep_with_keys, options.lockstep)
     if options.baseline is not None:
         sides.files[BASELINE] = partial(file_sides.lockstep, options.baseline)
     for peer, packages in PACKAGES.items():

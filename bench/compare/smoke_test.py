@@ -4,6 +4,7 @@
     smoke_test.py LOCKSTEP DIRECTORY LATENCY    all rows with all peers
 """
 
+import json
 import os
 import subprocess
 import sys
@@ -15,21 +16,25 @@ from pathlib import Path
 from unittest import mock
 from xml.etree import ElementTree
 
+import file_sides
 import options
 import sides
 import table
+import turns
 from arrivals import Arrival, Arrivals
+from commit_sides import Commits
 from file_work import summary
-from results import LIBRAFT, LOCKSTEP, Measure, Results, Sample
+from processes import Failure, Processes
+from results import CLUSTER, FLOOR, KEYS, LIBRAFT, LOCKSTEP, Measure, Results, Sample
 
 PROGRAM, PARENT, *LATENCY = sys.argv[1:]
 SKIPPED = 77
 TINY = "--turns=1 --seconds=0.1 --patience=120 --large=300K --base=400K --appended=4K".split()
 
 
-def cells(text: str) -> list[list[str]]:
-    """Returns the rows of the first table."""
-    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in text.partition("\n\n")[0].splitlines()[2:]]
+def cells(text: str, number: int = 0) -> list[list[str]]:
+    """Returns the rows of one of the tables."""
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in text.split("\n\n")[number].splitlines()[2:]]
 
 
 class InDirectory(unittest.TestCase):
@@ -52,17 +57,28 @@ class Program(InDirectory):
             self.assertEqual((done.returncode, done.stderr), (0, ""))
             bars = ElementTree.parse(plot.name).findall("{*}rect[@x]")
         rows = cells(done.stdout)
-        self.assertEqual((len(rows), len(bars)), (9, 9))
+        self.assertEqual((len(rows), len(bars)), (16, 16))
         for _, side, median, _, _, durable, lost in rows:
             self.assertRegex(median, r"^[0-9.,]+ [µm]?s$")
             self.assertNotEqual(durable, "no")
-            self.assertRegex(lost, "^0 of [1-9]" if side == LOCKSTEP else "^$")
+            self.assertRegex(lost, "^$" if side == FLOOR else "^0 of [1-9]")
+        self.assertEqual([row[1] for row in cells(done.stdout, 2)], ["a directory with keys"] * 2)
         self.assertIn("- syncthing: left out by --peers", done.stdout)
+
+    def test_the_side_with_keys_begins_with_tls_and_three_voters(self) -> None:
+        processes = Processes(self.directory.absolute(), 120)
+        self.addCleanup(processes.stop)
+        directories = [Path(tempfile.mkdtemp(dir=processes.directory)) for _ in range(3)]
+        file_sides.lockstep_with_keys(Path(PROGRAM).absolute(), processes, directories)
+        said = json.loads(subprocess.check_output([PROGRAM, "members", directories[0], "--json"]))
+        self.assertTrue(said["encrypted"])
+        self.assertEqual([member["voter"] for member in said["members"]], [True] * 3)
 
     def test_a_side_that_ends_fails_the_run(self) -> None:
         done = self.compare("--rows=small", "--peers=none", "--lockstep=/bin/false")
         self.assertEqual(done.returncode, 1)
-        self.assertIn("- failed: Lockstep, small, turn 1: a process ended with status 1", done.stdout)
+        for side in (LOCKSTEP, KEYS):
+            self.assertIn(f"- failed: {side}, small, turn 1: a process ended with status 1", done.stdout)
 
     def test_a_bad_option_gets_one_line(self) -> None:
         wrong = (
@@ -114,13 +130,26 @@ class Judging(InDirectory):
         text = table.to_text(results)
         self.assertEqual(cells(text)[0], ["SMALL", LOCKSTEP, "2.00 ms", "", "", "yes", "0 of 1"])
         self.assertEqual(cells(text)[1], ["", "peer", "8.00 ms", "", "0.25", "no", "1 of 3"])
-        self.assertEqual([goal[2:] for goal in cells(text.partition("\n\n")[2])], [["1.50 ×", "no"], ["6.00 ×", "yes"]])
+        self.assertEqual([goal[2:] for goal in cells(text, 1)], [["1.50 ×", "no"], ["6.00 ×", "yes"]])
+
+    def test_headlines_compare_the_figures_of_the_same_turn(self) -> None:
+        given = options.parse([f"--latency={PROGRAM}", f"--directory={self.directory}", "--rows=commit,load"])
+        own = [Commits(1, 1, 10), Commits(2, 2, 60), Commits(4, 4, 20)]
+        peer = [Failure("no leader"), Commits(6, 6, 10), Commits(2, 2, 5)]
+        results = Results({each: each.name for each in Measure})
+        for row in given.rows:
+            played = sides.Sides({CLUSTER: mock.Mock(side_effect=own), "peer": mock.Mock(side_effect=peer)})
+            turns.take(row, played, given, self.directory, results)
+        self.assertEqual(
+            [row[2:] for row in cells(table.to_text(results), 2)],
+            [["1.00 s to 4.00 s", "peer: 0.50 to 3.0"], ["10.0 to 60.0", "peer: 4.0 to 6.0"]],
+        )
 
     def test_a_missing_peer_is_named(self) -> None:
         given = options.parse([f"--lockstep={PROGRAM}", f"--directory={self.directory}", "--rows=small"])
         results = Results({})
         with mock.patch.dict(sides.PACKAGES, {"etcd": ["no-such-package"]}, clear=True):
-            self.assertEqual(list(sides.find(given, self.directory, results).commits), [LOCKSTEP])
+            self.assertEqual(list(sides.find(given, self.directory, results).commits), [LOCKSTEP, CLUSTER])
         self.assertEqual(results.notes, ["etcd: not installed; run apt-get install no-such-package"])
 
 
@@ -129,7 +158,7 @@ class Peers(InDirectory):
         done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         medians = [row[2] for row in cells(done.stdout)]
-        self.assertEqual(len(medians), len(Measure) * 4 + 2)
+        self.assertEqual(len(medians), len(Measure) * 5 + 2)
         self.assertNotIn("none arrived", medians)
 
 

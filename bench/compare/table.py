@@ -1,11 +1,15 @@
-"""The results as Markdown: a table of all figures, and a table of Lockstep's goals."""
+"""The results as Markdown: tables of all figures, of Lockstep's goals, and of the README's headline figures."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 
-from results import BASELINE, FLOOR, LIBRAFT, LOCKSTEP, SYNCTHING, Measure, Results, Sample, ratio, rounded, with_unit
+from results import BASELINE, CLUSTER, FLOOR, KEYS, LIBRAFT, LOCKSTEP, OWN_SIDES, SYNCTHING
+from results import Measure, Results, Sample, ratio, rounded, with_unit
 
 COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL)
+HEADLINE_MEASURES = (Measure.COMMIT, Measure.RATE, Measure.SMALL, Measure.LARGE)
+HEADLINE_SIDES = {CLUSTER: "`cluster`, without TLS", KEYS: "a directory with keys"}
 
 
 @dataclass(frozen=True)
@@ -69,6 +73,27 @@ def _goals(results: Results) -> Iterator[list[str]]:
         yield [results.titles[goal.measure], goal.text, shown, "yes" if is_met else "no"]
 
 
+def _range(values: Sequence[float], show: Callable[[float], str]) -> str:
+    least, most = show(min(values)), show(max(values))
+    return least if least == most else f"{least} to {most}"
+
+
+def _beside_peers(results: Results, measure: Measure, side: str) -> Iterator[str]:
+    for peer, samples in results.samples[measure].items():
+        speedups = results.speedups(measure, side, peer)
+        if speedups and peer not in (*OWN_SIDES, BASELINE, FLOOR):
+            remark = " (not durable)" if durability(measure, samples) == "no" else ""
+            yield f"{peer}{remark}: {_range(speedups, partial(rounded, digits=2))}"
+
+
+def _headlines(results: Results) -> Iterator[list[str]]:
+    for measure in HEADLINE_MEASURES:
+        for side, description in HEADLINE_SIDES.items():
+            if values := results.values(measure, side):
+                figures = _range(values, partial(with_unit, measure))
+                yield [results.titles[measure], description, figures, "; ".join(_beside_peers(results, measure, side))]
+
+
 def _markdown(head: list[str], rows: list[list[str]]) -> str:
     widths = [max(map(len, column)) for column in zip(head, *rows)]
     lines = [head, ["-" * width for width in widths], *rows]
@@ -80,5 +105,7 @@ def to_text(results: Results) -> str:
     parts = [_markdown(head, list(_figures(results)))]
     if goals := list(_goals(results)):
         parts.append(_markdown(["work", "goal", "measured", "met"], goals))
+    if headlines := list(_headlines(results)):
+        parts.append(_markdown(["work", "measured", "range of the turns", "times as quick as"], headlines))
     parts.append("\n".join(f"- {line}" for line in results.notes + [f"failed: {each}" for each in results.failures]))
     return "\n\n".join(parts)
