@@ -1,10 +1,11 @@
-// Runs the recipes of docs/library.md and the sample of the README, and checks what their text promises.
+// Runs the recipes of docs/library.md and the samples of the README, and checks what their text promises.
 #include <manual/readme.hpp>
 #include <manual/recipes.hpp>
 
 #include <tests/program/process.hpp>
 
 #include <array>
+#include <concepts>
 #include <latch>
 #include <memory>
 
@@ -62,6 +63,10 @@ TEST_CASE("the README's sample counts") {
     CHECK(s.run(count(*node)) == 1);
     CHECK(s.run(count(*node)) == 2);
 }
+
+// The README's policies fit, and replace the log. Their node is slow to compile; tests/policies runs this log.
+static_assert(lockstep::cluster_policies<log_in_memory>);
+static_assert(!std::same_as<log_in_memory::log_storage, lockstep::standard_policies::log_storage>);
 
 TEST_CASE("the recipe for time-outs tells the four fates of a command apart") {
     site alone{1};
