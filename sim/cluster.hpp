@@ -375,14 +375,19 @@ private:
             const bool reached = probes_.counts()[static_cast<std::size_t>(e.place)] != 0;
             if (reached != (e.kind == expectation::what::reached)) missed(e, {});
         }
+        if (const auto& first = unexpected_ ? unexpected_ : unfulfilled_)
+            w_.fail(first->what, first->text, first->kind);
     }
+    /// The run goes on, so that the checkers see all of it.
     void missed(const expectation& e, const std::string& instead) {
         expectation anywhere = e;
         anywhere.node = no_node;
         const auto says = [](const expectation& what) {
-            return "expected" + (what.of_run() ? "" : " at " + to_text(what.at)) + ": " + to_text(what);
+            return (what.is_required ? "required" : "expected") + (what.of_run() ? "" : " at " + to_text(what.at)) +
+                   ": " + to_text(what);
         };
-        w_.fail(exit_class::liveness, says(e) + instead, says(anywhere));
+        std::optional<failure>& first = e.is_required ? unfulfilled_ : unexpected_;
+        if (!first) first = failure{exit_class::liveness, says(e) + instead, {}, says(anywhere)};
     }
 
     bool is_settled() {
@@ -440,6 +445,8 @@ private:
     std::vector<Program*> programs_;
     std::vector<std::unique_ptr<machine>> machines_;
     std::unique_ptr<state_trace> states_;  ///< null unless the run is traced
+    std::optional<failure> unexpected_;    ///< the first line `expect` that was missed
+    std::optional<failure> unfulfilled_;   ///< the first line `require`; it counts only if no `expect` was missed
     time_point next_look_{};
     time_point quiet_since_{};
     std::uint64_t clocks_off_ = 0;

@@ -1,6 +1,9 @@
 // Expectations make a scenario fail if it does not reach the case that it was written for. They check a node's state,
 // a path on its disk or an operation's answer at a given time, the probes reached, or the number of events.
+// Requirements check the same things, and state what must follow in every run that reaches the case.
 #pragma once
+
+#include <sim/checker.hpp>
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/probe.hpp>
@@ -43,7 +46,8 @@ struct expectation {
     node_id node;
     std::uint64_t number = 0;  ///< an operation number, term, entry count or event count, depending on `kind`
     probe place{};
-    std::string path{};  ///< relative to the replicated directory
+    std::string path{};        ///< relative to the replicated directory
+    bool is_required = false;  ///< a line `require`, instead of `expect`
     friend bool operator==(const expectation&, const expectation&) = default;
 
     bool of_run() const noexcept { return of_probe() || kind == what::events; }
@@ -66,6 +70,9 @@ inline std::string to_text(const expectation& e) {
     if (e.kind == expectation::what::has) return std::to_string(e.node.value) + " " + what + " " + e.path;
     return std::to_string(e.node.value) + " " + what + (e.has_number() ? " " + std::to_string(e.number) : "");
 }
+
+/// Whether a run passed all checkers, and failed only because it did not reach its case.
+inline bool is_missed_expectation(const failure& f) { return f.kind.starts_with("expected"); }
 
 /// Whether a node meets `e`. `core` is null if the node is down. Its directory reflects `synced` entries.
 inline bool holds(const expectation& e, const raft::core* core, std::uint64_t synced) {

@@ -38,7 +38,11 @@ struct scenario {
     std::vector<planned_edit> edits;            ///< sorted by time
     std::vector<planned_operation> operations;  ///< sorted by time
     std::vector<expectation> expected;          ///< sorted by time
+    /// The number of seeds after `seed` in the scenario's range (seed_range.hpp). A single run uses only `seed`.
+    std::uint64_t more_seeds = 0;
 };
+
+inline constexpr std::uint64_t scenario_seeds_max = 1'000'000;
 
 /// Options for generating a scenario from a seed.
 struct drawing {

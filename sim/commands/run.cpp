@@ -3,6 +3,7 @@
 #include <sim/commands/commands.hpp>
 #include <sim/commands/isolated_run.hpp>
 #include <sim/commands/progress.hpp>
+#include <sim/commands/range_runs.hpp>
 #include <sim/commands/report.hpp>
 #include <sim/commands/run_request.hpp>
 #include <sim/commands/trace_run.hpp>
@@ -166,8 +167,7 @@ private:
     std::FILE* file_;
 };
 
-int run_one(const run_request& r, const scenario& s) {
-    const std::string command = r.scenario_file.empty() ? r.command_of(s.seed) : r.command_of(r.scenario_file);
+int run_one(const run_request& r, const scenario& s, const std::string& command) {
     const auto begin = std::chrono::steady_clock::now();
     if (!r.save_file.empty() && !r.shrink)
         if (const std::string trouble = write_file(r.save_file, [&](std::ostream& out) { out << to_text(s); });
@@ -194,11 +194,29 @@ int run_one(const run_request& r, const scenario& s) {
     return passed ? traced : all.worst();
 }
 
-/// Runs numbered from 0.
+/// Runs the scenario of --scenario. Of a range of seeds, the run that decides is made again, with all its output.
+int run_file(const run_request& r, const scenario& in_file) {
+    scenario s = in_file;
+    if (!r.seed_text.empty() || !r.range.empty()) {
+        s.seed = r.from;
+        s.more_seeds = r.to - r.from;
+    }
+    if (s.more_seeds != 0) {
+        seed_range seeds(s, r.extent());
+        while (!seeds.is_decided()) seeds.add(*run_isolated(seeds.next(), r.twice));
+        if (!r.json)
+            std::printf("%" PRIu64 " of %" PRIu64 " seeds that were run met the expectations\n", seeds.met(),
+                        seeds.runs());
+        s = with_seed(s, seeds.seed());
+    }
+    return run_one(r, s, r.command_of(r.scenario_file, in_file, s.seed));
+}
+
+/// Runs numbered from 0. A scenario counts as one: the run that decides its range of seeds.
 struct many_runs {
     std::uint64_t count = 0;
     std::function<scenario(std::uint64_t)> what;
-    std::function<std::string(std::uint64_t)> command;  ///< runs one of them again
+    std::function<std::string(std::uint64_t number, std::uint64_t seed)> command;  ///< runs one of them again
 };
 
 /// The results of many runs.
@@ -218,31 +236,31 @@ void run_each(const run_request& r, const many_runs& wanted, findings& found) {
     const std::uint64_t up_to = found.all.runs + wanted.count;
     found.all.wanted += wanted.count;
     std::uint64_t begun = 0;
-    isolated_runs runs(r.jobs);
+    range_runs runs(r.jobs, r.extent(), r.twice);
     progress_line line;
     for (;;) {
         const bool go_on = told_to_end == 0 && (r.keep_going || !found.first);
         while (go_on && begun < wanted.count && runs.has_room() && seconds_since(found.begin) < limit)
-            runs.start(wanted.what(begun++), r.twice);
+            runs.start(wanted.what(begun++));
         if (runs.empty()) break;
         const auto done = runs.wait(200);
         if (told_to_end != 0) break;
-        if (done) found.all.add(done->seed, done->result);
+        if (done) found.all.add(done->seeds.seed(), done->seeds.result());
         const double seconds = seconds_since(found.begin);
         line.show({found.all.runs, up_to, found.all.failures(), seconds,
                    r.time_text.empty() ? -1 : std::max(limit - seconds, 0.0)});
-        const bool passed = !done || done->result.outcome.what == exit_class::passed;
+        const bool passed = !done || done->seeds.result().outcome.what == exit_class::passed;
         if (!done || (passed && !r.json)) continue;
-        const scenario s = wanted.what(done->number);
-        const std::string command = wanted.command(done->number);
-        if (r.json) tell_object(json_of(s, done->result, command));
+        const scenario s = with_seed(wanted.what(done->number), done->seeds.seed());
+        const std::string command = wanted.command(done->number, s.seed);
+        if (r.json) tell_object(json_of(s, done->seeds.result(), command));
         if (passed) continue;
         line.clear();
         if (!r.json) {
-            tell_outcome(done->seed, done->result, command);
+            tell_outcome(s.seed, done->seeds.result(), command);
             if (r.verbose) tell_options(s, false);
         }
-        if (!found.first) found.first = {s, done->result.outcome, command};
+        if (!found.first) found.first = {s, done->seeds.result().outcome, command};
     }
 }
 
@@ -251,12 +269,13 @@ many_runs runs_of_range(const run_request& r) {
     const auto seed = [&r](std::uint64_t i) { return r.from + r.shard + i * r.shards; };
     return {r.to - r.from < r.shard ? 0 : (r.to - r.from - r.shard) / r.shards + 1,
             [&r, seed](std::uint64_t i) { return draw_scenario(seed(i), r.how); },
-            [&r, seed](std::uint64_t i) { return r.command_of(seed(i)); }};
+            [&r](std::uint64_t, std::uint64_t drawn_from) { return r.command_of(drawn_from); }};
 }
 /// The scenario files. Only the first shard runs them.
 many_runs runs_of_files(const run_request& r) {
-    return {r.shard == 0 ? r.more_scenarios.size() : 0, [&r](std::uint64_t i) { return r.more_scenarios[i]; },
-            [&r](std::uint64_t i) { return r.command_of(r.more_files[i]); }};
+    return {
+        r.shard == 0 ? r.more_scenarios.size() : 0, [&r](std::uint64_t i) { return r.more_scenarios[i]; },
+        [&r](std::uint64_t i, std::uint64_t seed) { return r.command_of(r.more_files[i], r.more_scenarios[i], seed); }};
 }
 
 /// Returns an error message, or nothing.
@@ -344,8 +363,8 @@ std::string check(run_request& r) {
         return "--trace-events: want 1 to " + std::to_string(number_max);
     if (r.shrink_runs < 1 || r.shrink_runs > number_max)
         return "--shrink-runs: want 1 to " + std::to_string(number_max);
-    if (!r.scenario_file.empty() && (!r.seed_text.empty() || !r.range.empty()))
-        return "give a seed or --scenario, not both";
+    if (r.every_seed && r.scenario_file.empty() && r.more_files.empty())
+        return "--every-seed needs --scenario or --scenarios";
     for (const std::string& path : {r.save_file, r.trace.file})
         if (!path.empty() && !can_be_written(path)) return path + ": cannot be written";
     if (!r.save_file.empty() && !r.shrink && r.is_many()) return "--save works with a single run, or with --shrink";
@@ -366,7 +385,9 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     app.add_option("--seeds", r.range, "run the seeds A..B, both included");
     app.add_option("--swarm-seeds", r.swarm_range, "after --seeds, run the seeds A..B with --swarm");
     app.add_option("--scenarios", r.more_files, "after the seeds, run these scenario files");
-    app.add_option("--scenario,--replay", r.scenario_file, "run this scenario file");
+    app.add_option("--scenario,--replay", r.scenario_file,
+                   "run this scenario file; a seed or --seeds replaces its own seeds");
+    app.add_flag("--every-seed", r.every_seed, "run all seeds of a scenario, also after one has met its expectations");
     app.add_option("--nodes", r.how.nodes, "number of nodes, 1 to 9 (default: 3; --swarm varies it)");
     app.add_option("--faulty", r.faulty_s, "seconds of virtual time with edits and faults (default: 20)");
     app.add_flag("--no-faults", r.no_faults, "inject no faults");
@@ -392,10 +413,11 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
     app.add_flag("--all-probes", r.all_probes, "fail if no run reached some probe");
     app.add_flag("--verbose", r.verbose, "print options, counts and, for a single run, the nodes' reports");
     app.set_version_flag("--version", version());
-    app.footer("Exit status: 0 all runs passed; 1 wrong usage, or a file cannot be read or written;\n"
-               "127 a node crashed; 128 something did not happen in time; 129 a property was violated.\n\n"
-               "Other commands, each with --help: lockstep-sim consensus, machine, explore, view, check-history.\n"
-               "`lockstep-sim run` is the same as `lockstep-sim`.");
+    app.footer(
+        "Exit status: 0 all runs passed; 1 wrong usage, or a file cannot be read or written;\n"
+        "127 a node crashed; 128 something did not happen in time; 129 a property was violated.\n\n"
+        "Other commands, each with --help: lockstep-sim demo, consensus, machine, explore, view, check-history.\n"
+        "`lockstep-sim run` is the same as `lockstep-sim`.");
     try {
         app.parse(argc, argv);
     } catch (const CLI::Success& asked) {  // --help, --version
@@ -428,9 +450,9 @@ int run_workload(workload_kind workload, const char* what, const char* name, int
         if (const std::string wrong = read_scenario(r.scenario_file, s); !wrong.empty()) return complain(wrong);
         if (workload != workload_kind::folder && s.workload != workload)
             return complain(r.scenario_file + ": is for `lockstep-sim --scenario`, not for `" + r.word + "`");
-        return run_one(r, s);
+        return run_file(r, s);
     }
-    return r.is_many() ? run_many(r) : run_one(r, draw_scenario(r.from, r.how));
+    return r.is_many() ? run_many(r) : run_one(r, draw_scenario(r.from, r.how), r.command_of(r.from));
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 
 #include <sim/commands/commands.hpp>
 #include <sim/commands/trace_run.hpp>
-#include <sim/scenario.hpp>
+#include <sim/seed_range.hpp>
 
 #include <algorithm>
 #include <cstdint>
@@ -25,7 +25,9 @@ struct run_request {
     drawing how;
     trace_request trace;
     bool no_faults = false, twice = false, keep_going = false, verbose = false, json = false, probes = false,
-         all_probes = false, shrink = false;
+         all_probes = false, shrink = false, every_seed = false;
+
+    seed_range::extent extent() const { return every_seed ? seed_range::extent::whole : seed_range::extent::until_met; }
 
     /// The command that repeats a run.
     std::string command_of(std::uint64_t seed) const {
@@ -37,8 +39,10 @@ struct run_request {
         if (how.members) text += " --members";
         return text + (twice ? " --check-determinism" : "");
     }
-    std::string command_of(const std::string& file) const {
-        return "lockstep-sim --scenario " + shell_word(file) + (twice ? " --check-determinism" : "");
+    /// The same for the run of `seed` from a file that holds `s`.
+    std::string command_of(const std::string& file, const scenario& s, std::uint64_t seed) const {
+        const std::string which = s.more_seeds == 0 && s.seed == seed ? "" : std::to_string(seed) + " ";
+        return "lockstep-sim " + which + "--scenario " + shell_word(file) + (twice ? " --check-determinism" : "");
     }
     /// Whether it runs seeds, and not only swarms or scenarios.
     bool has_seeds() const {

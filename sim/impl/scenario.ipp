@@ -122,8 +122,9 @@ LOCKSTEP_DECL std::string line_of(const planned_edit& e) { return detail::to_tex
 LOCKSTEP_DECL std::string to_text(const scenario& s) {
     std::string text = "scenario " + std::to_string(detail::scenario_version) + "\n";
     if (s.workload != workload_kind::folder) text += "workload " + std::string(detail::name_of(s.workload)) + "\n";
-    text += "seed " + std::to_string(s.seed) + "\nnodes " + std::to_string(s.nodes) + "\nfaulty " + to_text(s.faulty) +
-            "\ncalm " + to_text(s.calm) + "\n";
+    if (s.more_seeds == 0) text += "seed " + std::to_string(s.seed);
+    else text += "seeds " + std::to_string(s.seed) + ".." + std::to_string(s.seed + s.more_seeds);
+    text += "\nnodes " + std::to_string(s.nodes) + "\nfaulty " + to_text(s.faulty) + "\ncalm " + to_text(s.calm) + "\n";
     if (s.keys) text += "keys\n";
     if (s.founders != 0) text += "founders " + std::to_string(s.founders) + "\n";
     if (!s.without.empty())
@@ -144,7 +145,8 @@ LOCKSTEP_DECL std::string to_text(const scenario& s) {
         text += "at " + to_text(o.at) + " " + std::string(detail::name_of(o.kind)) + " " +
                 std::to_string(o.node.value) + " o" + std::to_string(o.number) + "\n";
     for (const expectation& e : s.expected)
-        text += (e.of_run() ? "expect " : "at " + to_text(e.at) + " expect ") + to_text(e) + "\n";
+        text += (e.of_run() ? "" : "at " + to_text(e.at) + " ") + (e.is_required ? "require " : "expect ") +
+                to_text(e) + "\n";
     return text;
 }
 

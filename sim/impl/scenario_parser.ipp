@@ -87,7 +87,7 @@ private:
         const std::string value(peek());
         scenario& s = out_.what;
         bool ok = true;
-        if (what != "at" && what != "expect" &&
+        if (what != "at" && !is_expectation(what) &&
             !said_.insert(what == "set" ? "set " + value : std::string(what)).second)
             return what == "set" ? value + " is set twice" : std::string(what) + " is given twice";
         if (what == "scenario") {
@@ -103,6 +103,8 @@ private:
             s.workload = static_cast<workload_kind>(kind.value_or(0));
         } else if (what == "seed") {
             ok = parse_whole(next(), s.seed);
+        } else if (what == "seeds") {
+            return seeds();
         } else if (what == "nodes") {
             ok = parse_whole(next(), s.nodes) && s.nodes >= 1 && s.nodes <= 9;
         } else if (what == "keys") {
@@ -128,8 +130,8 @@ private:
         } else if (what == "quiet") {
             make_quiet(s.tuned);
             return rest();
-        } else if (what == "expect") {
-            return expect_of_run();
+        } else if (is_expectation(what)) {
+            return expect_of_run(std::string(what));
         } else if (what == "at") {
             return at();
         } else {
@@ -141,6 +143,21 @@ private:
 
     std::string rest() const {
         return at_ == words_.size() ? std::string{} : "\"" + std::string(peek()) + "\" is unexpected here";
+    }
+
+    static bool is_expectation(std::string_view word) { return word == "expect" || word == "require"; }
+
+    std::string seeds() {
+        const std::string_view range = next();
+        const auto dots = range.find("..");
+        std::uint64_t first = 0, last = 0;
+        if (dots == range.npos || !parse_whole(range.substr(0, dots), first) ||
+            !parse_whole(range.substr(dots + 2), last) || last < first || last - first >= scenario_seeds_max)
+            return "seeds: want a range such as 0..19, of at most " + std::to_string(scenario_seeds_max) + " seeds";
+        out_.what.seed = first;
+        out_.what.more_seeds = last - first;
+        check_later([this] { return said_.contains("seed") ? "give \"seed\" or \"seeds\", not both" : ""; });
+        return rest();
     }
 
     /// Parses a list of node ids, optionally followed by `down`.
@@ -197,7 +214,7 @@ private:
         if (!parse_duration(text, when)) return "at " + text + ": want a time such as 1.5s";
         const std::string_view what = next();
         if (what == "edit") return edit(when);
-        if (what == "expect") return expect(when);
+        if (is_expectation(what)) return expect(std::string(what), when);
         if (const auto kind = place_of(what, operation_names))
             return operation(when, static_cast<operation_kind>(*kind));
         for (std::size_t k = 0; k < fault_kind_count; ++k) {
@@ -279,22 +296,24 @@ private:
     }
 
     /// Parses an expectation about the whole run.
-    std::string expect_of_run() {
+    std::string expect_of_run(const std::string& word) {
         const auto what = place_of(next(), expectation_names);
         const std::string name(next());
         expectation e;
+        e.is_required = word == "require";
         e.kind = static_cast<expectation::what>(what.value_or(0));
         const auto place = probe_named(name);
         const bool is_whole = e.of_probe() ? place.has_value() : parse_whole(name, e.number);
-        if (!what || !e.of_run() || !is_whole) return "expect: want reached PROBE, not-reached PROBE or events LIMIT";
+        if (!what || !e.of_run() || !is_whole) return word + ": want reached PROBE, not-reached PROBE or events LIMIT";
         if (e.of_probe()) e.place = *place;
         out_.what.expected.push_back(e);
         return rest();
     }
 
     /// Parses an expectation about an operation or a node at time `when`.
-    std::string expect(duration when) {
+    std::string expect(const std::string& word, duration when) {
         expectation e;
+        e.is_required = word == "require";
         e.at = when;
         std::string_view who = next();
         const bool of_operation = who.starts_with('o');
@@ -303,22 +322,22 @@ private:
         const auto what = place_of(next(), expectation_names);
         e.kind = static_cast<expectation::what>(what.value_or(0));
         if (!named || !what || e.of_run() || of_operation != e.of_operation())
-            return "expect: want a node or an operation and its state, such as \"2 leads\" or \"o7 answered\"";
+            return word + ": want a node or an operation and its state, such as \"2 leads\" or \"o7 answered\"";
         if (e.has_number() && !parse_whole(next(), e.number))
-            return "expect " + std::string(expectation_names[*what]) + ": want a number";
+            return word + " " + std::string(expectation_names[*what]) + ": want a number";
         if (e.kind == expectation::what::has) {
             e.path = next();
-            if (!is_edited_path(e.path)) return "expect has: want a path below the directory";
+            if (!is_edited_path(e.path)) return word + " has: want a path below the directory";
         }
-        check_later([this, e]() -> std::string {
+        check_later([this, e, word]() -> std::string {
             if (e.of_operation() && !has_clients())
-                return "expect: client operations need \"workload consensus\" or \"workload machine\"";
+                return word + ": client operations need \"workload consensus\" or \"workload machine\"";
             if (!e.of_operation() && !is_node(e.node)) return no_such_node;
-            if (e.kind == expectation::what::synced && has_clients()) return unavailable("expect synced:");
-            if (e.kind == expectation::what::has && has_clients()) return unavailable("expect has:");
+            if (e.kind == expectation::what::synced && has_clients()) return unavailable(word + " synced:");
+            if (e.kind == expectation::what::has && has_clients()) return unavailable(word + " has:");
             return e.at <= out_.what.faulty + out_.what.calm
                        ? ""
-                       : "expect: the time must not exceed \"faulty\" plus \"calm\"";
+                       : word + ": the time must not exceed \"faulty\" plus \"calm\"";
         });
         out_.what.expected.push_back(e);
         return rest();

@@ -331,8 +331,6 @@ TEST_CASE("failures match if they differ only in numbers, but not if their cause
     CHECK(down.kind == "not settled: a node is starting");
     CHECK(is_alike(other, down));
     CHECK(!is_alike(edits, down));
-    const failure missed = stuck("at 1s expect 1 committed 1000\n");
-    CHECK(missed.kind == "expected at 1s: 0 committed 1000");
 }
 
 TEST_CASE("a scenario can expect a path on a node's disk") {
@@ -344,5 +342,6 @@ TEST_CASE("a scenario can expect a path on a node's disk") {
     };
     CHECK(outcome("at 3s expect 2 has a").what == exit_class::passed);
     CHECK(outcome("at 1s expect 2 has a").text == "expected at 1s: 2 has a");
+    CHECK(outcome("at 1s expect 2 has a").kind == "expected at 1s: 0 has a");
     CHECK(outcome("at 3s expect 2 has b").what == exit_class::liveness);
 }
