@@ -211,6 +211,36 @@ TEST_CASE("a removed directory stays intact until its replacement is complete, t
     CHECK(r.publications.empty());
 }
 
+TEST_CASE("an entry that is carried into the new release keeps its path until nothing else is missing") {
+    released r;
+    r.have(r.put(1, directory, "site"));
+    folder::entry fresh = r.put(2, directory, "site.new");
+    folder::entry uploads = r.put(3, GENERATE(directory, file), "uploads", id(1));
+    r.have(fresh);
+    r.have(uploads);
+    r.put(4, file, "page", id(2), 10);
+    r.behind.add(id(4), log_index(10));
+    uploads.where.parent = id(2);
+    uploads.placement_version = log_index(11);
+    r.committed.put(uploads);
+    r.behind.add(id(3), log_index(11));
+    r.publications.add(id(3), log_index(11));
+    r.committed.erase(id(1));
+    fresh.where.name = "site";
+    fresh.placement_version = log_index(12);
+    r.committed.put(fresh);
+    r.publications.add(id(2), log_index(12));
+
+    CHECK(r.next().resolve("site/uploads") == id(3));
+    CHECK(r.publications.is_delayed(id(3)));
+    CHECK_FALSE(find_fault(r.next()));
+    r.behind.done(id(4));
+    CHECK(r.next().resolve("site.new/uploads") == id(3));
+    r.have(uploads);
+    r.behind.done(id(3));
+    CHECK(r.next().resolve("site/page") == id(4));
+}
+
 TEST_CASE("the tree without the delayed changes is valid after random changes") {
     const auto seed = GENERATE(range(0u, 400u));
     random_generator random(seed);

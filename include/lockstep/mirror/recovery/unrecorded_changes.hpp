@@ -44,6 +44,7 @@ private:
             if (!disk_.use_volume(volume_of(records_, records_.path_of(old->where).value_or("")))) continue;
             const auto parked = fs_.status_at(*disk_.staging, parked_name(move.entry));
             if (at_path && same_inode(*at_path, old->disk)) {
+                if (is_recorded_place(move.path, *old)) continue;
                 disk_.unsynced.insert(split_path(move.path).parent);
                 if (const auto from = records_.path_of(old->where.parent)) disk_.unsynced.insert(*from);
                 record.where = move.where;
@@ -65,6 +66,16 @@ private:
         for (const auto& [path, record] : found)
             if (record.parked || stands_at(record.where.parent, split_path(path).parent)) disk_.put(record);
         sometimes(probe::move_done_unrecorded, !found.empty());
+    }
+
+    /// Whether `path` is the recorded name in the recorded directory. An entry has its committed path before its move,
+    /// if its new parent is going to replace the old one.
+    bool is_recorded_place(const std::string& path, const local_record& record) {
+        const split_path at(path);
+        const known_record parent = records_.find(record.where.parent);
+        if (record.parked || !parent || at.parent.empty() || at.name != record.where.name) return false;
+        const auto there = disk_.status_of(at.parent);
+        return there && same_inode(*there, parent->disk);
     }
 
     /// Whether the move may have been done as a copy to another volume, with a power failure before the journal was

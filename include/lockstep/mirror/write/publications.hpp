@@ -3,16 +3,20 @@
 // Changing a link (`ln -sfn v2 current`) or renaming a directory (`mv new site`) publishes many files at once. Such a
 // change is a "publication", and the files are its "release". A publication waits until all files of the release that
 // were committed before it are on this disk. Until then, the planner gets a copy of the committed tree without it.
+//
+// A deployment may carry entries over (`mv site/uploads new/`). They stay in the old release until only they are missing.
 #pragma once
 
 #include <lockstep/folder/tree.hpp>
 #include <lockstep/mirror/local/link_targets.hpp>
 #include <lockstep/mirror/local/staging.hpp>
+#include <lockstep/mirror/local/volumes.hpp>
 #include <lockstep/mirror/write/backlog.hpp>
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -53,20 +57,23 @@ public:
     void give_up() {
         std::erase_if(waiting_, [](const auto& p) { return p.second.awaits != arrival::after_repair; });
         delayed_.clear();
+        held_.clear();
     }
 
     /// The committed tree without the changes that must still wait. `arrival_of(entry_id)` returns an `arrival`.
     template <class F>
     folder::tree next_tree(F arrival_of) {
         delayed_before_ = std::exchange(delayed_, {});
+        held_.clear();
         folder::tree next = committed_;
         for (auto at = waiting_.begin(); at != waiting_.end();)
             at = delay(next, at->first, at->second, arrival_of) ? std::next(at) : waiting_.erase(at);
         delay_removals(next);
+        std::erase_if(held_, [&](entry_id id) { return !delay_carrying(next, id); });
         return next;
     }
     /// Whether the last next_tree() differs from the committed tree in this entry.
-    bool is_delayed(entry_id id) const { return delayed_.contains(id); }
+    bool is_delayed(entry_id id) const { return delayed_.contains(id) || held_.contains(id); }
 
 private:
     using placement = folder::placement;
@@ -79,6 +86,7 @@ private:
         log_index index;
         entry_id lacks{};  ///< a file of the release that was missing last time; it is checked first
         arrival awaits = arrival::expected;
+        std::optional<std::vector<entry_id>> carried{};  ///< the entries from the old release, once needed
     };
 
     static bool is_link(const folder::entry& e) { return e.type == folder::entry_type::symlink; }
@@ -88,6 +96,13 @@ private:
     bool is_change(const folder::entry& wanted) const {
         const known_record here = local_.find(wanted.id);
         return !here || here->where != wanted.where || here->hash != wanted.hash;
+    }
+
+    /// Whether the entry is at its committed path already, but in a directory that another one is going to replace.
+    bool is_carried(entry_id id) const {
+        const known_record here = local_.find(id);
+        const folder::entry* const wanted = here ? committed_.find(id) : nullptr;
+        return wanted && here->where.parent != wanted->where.parent && local_.path_of(id) == committed_.path_of(id);
     }
 
     /// The entries that readers reach through `entry`: a directory itself, or the entries that a link resolves to.
@@ -107,8 +122,14 @@ private:
         const folder::entry* const wanted = committed_.find(id);
         if (!wanted || !is_change(*wanted)) return false;
         const std::vector<entry_id> goals = shown_by(committed_, *wanted);
+        bool lacks_carried = false;
         const auto lacks = [&](arrival kind) {
-            return lacks_something(p, goals, [&](entry_id other) { return arrival_of(other) == kind; });
+            return lacks_something(p, goals, [&](entry_id other) {
+                if (arrival_of(other) != kind) return false;
+                if (kind != arrival::expected || !is_carried(other)) return true;
+                lacks_carried = true;
+                return false;
+            });
         };
         // An unwritable file may stay so for long. Wait for it only if readers can use the old release meanwhile.
         const auto there = local_.child(wanted->where.parent, wanted->where.name);
@@ -116,10 +137,13 @@ private:
         p.awaits = arrival::not_awaited;
         if (lacks(arrival::expected)) p.awaits = arrival::expected;
         else if (replaces && lacks(arrival::after_repair)) p.awaits = arrival::after_repair;
+        const bool lacks_others = p.awaits != arrival::not_awaited;
+        if (!lacks_others && lacks_carried) p.awaits = arrival::expected;
 
         const bool waits = p.awaits != arrival::not_awaited;
         if (!is_link(*wanted)) {
             if (waits) delay_directory(next, *wanted, p);
+            if (lacks_others && there && delayed_.contains(*there)) hold_carried(id, p);
             return waits || rename_aside(next, wanted->where, p);
         }
         if (waits) delay_link(next, *wanted);
@@ -169,13 +193,15 @@ private:
     }
 
     /// Changes `next` so that the incomplete directory `wanted` stays at its old path, or gets a temporary name if it
-    /// is new on this disk. The old release stays at the final path, including files that the cluster has removed
+    /// cannot be renamed from there. The old release stays at the final path, including files that the cluster has removed
     /// since.
     void delay_directory(folder::tree& next, const folder::entry& wanted, const publication& p) {
         const known_record here = local_.find(wanted.id);
         if (here && here->parked) return;
         const placement before =
-            here ? here->where : folder::placement{wanted.where.parent, temporary_name(wanted.where.name, wanted.id)};
+            here && is_one_volume(here->where.parent, wanted.where.parent)
+                ? here->where
+                : folder::placement{wanted.where.parent, temporary_name(wanted.where.name, wanted.id)};
         const bool is_possible = next.is_directory(before.parent) && before.parent != wanted.id &&
                                  !next.is_ancestor(wanted.id, before.parent) && !next.child(before.parent, before.name);
         const auto there = local_.child(wanted.where.parent, wanted.where.name);
@@ -192,6 +218,34 @@ private:
         next.put(replaced ? as_it_is(*replaced, *local_.find(*there)) : entry_of(*local_.find(*there)));
         delayed_.insert(*there);
         keep_whole(*there, p);
+    }
+
+    /// True also if one of the directories has no path on this disk.
+    bool is_one_volume(entry_id a, entry_id b) const {
+        if (a == b || !local_.has_mount_or_held()) return true;
+        const auto in_a = local_.path_of(placement{a, "."}), in_b = local_.path_of(placement{b, "."});
+        return !in_a || !in_b || volume_of(local_, *in_a) == volume_of(local_, *in_b);
+    }
+
+    void hold_carried(entry_id release, publication& p) {
+        if (!p.carried) {
+            p.carried.emplace();
+            behind_.for_each_from({}, [&](entry_id id) {
+                if (is_carried(id) && committed_.is_ancestor(release, id)) p.carried->push_back(id);
+            });
+        }
+        held_.insert(p.carried->begin(), p.carried->end());
+    }
+
+    /// Leaves a carried entry at its place in the old release. Returns false if `next` does not allow that.
+    bool delay_carrying(folder::tree& next, entry_id id) {
+        if (!is_carried(id) || !next.find(id)) return false;
+        const local_record here = *local_.find(id);
+        const entry_id parent = here.where.parent;
+        if (!put_back(next, parent) || next.is_ancestor(id, parent) || next.child(parent, here.where.name))
+            return false;
+        next.put(as_it_is(*next.find(id), here));
+        return true;
     }
 
     /// If the cluster has removed the directory that this disk has at `place`, gives it a temporary name in `next`. The
@@ -268,6 +322,7 @@ private:
     std::map<entry_id, log_index> whole_;  ///< top of each old release -> log index from which its removals wait
     std::map<entry_id, publication> waiting_;
     std::set<entry_id> delayed_;
+    std::set<entry_id> held_;  ///< carried entries that stay in their old release; their publication waits for them
     /// Entries that the previous next_tree() delayed. No publication waits for these, or two could wait for each other.
     std::set<entry_id> delayed_before_;
 };
