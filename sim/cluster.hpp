@@ -6,6 +6,7 @@
 #include <sim/checkers/admitted_keys.hpp>
 #include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/consensus_checkers.hpp>
+#include <sim/checkers/counted_peers.hpp>
 #include <sim/checkers/idle_cluster.hpp>
 #include <sim/checkers/steady_leader.hpp>
 #include <sim/expectation.hpp>
@@ -48,11 +49,8 @@ public:
         : what_(std::move(what)), hooks_(std::move(hooks)), w_(what_.seed), links_(w_, links_of(what_.tuned)),
           network_(w_, links_, what_.tuned.network), messages_(w_, links_, what_.tuned.frames),
           consensus_(w_, founders_of(what_), what_.tuned.node.raft, spares_of(what_), turn_of(what_)),
-          census_(consensus_.record(), founders_of(what_)), in_force_(consensus_.record(),
-                                                                      [this](node_id id) {
-                                                                          const Program* p = program_of(id);
-                                                                          return p ? p->core() : nullptr;
-                                                                      }),
+          census_(consensus_.record(), founders_of(what_)),
+          in_force_(consensus_.record(), [this](node_id id) { return core_of(id); }),
           idle_(w_, consensus_.record(), what_.tuned.node.raft, what_.tuned.transport.ping_interval,
                 what_.tuned.network.split_one_in) {
         message_network* messages = what_.tuned.messages ? &messages_ : nullptr;
@@ -69,6 +67,8 @@ public:
         faults_->disks().set_voters([this] { return census_.voters(); });
         w_.add_checker(in_force_);
         consensus_.seen().add(admitted_);
+        consensus_.seen().add(counted_);
+        consensus_.seen().add(faults_->at_changes());
         if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });
         else if (std::ranges::count(what_.faults, fault_kind::secure, &fault::kind) != 0)
             network_.watch_writes([this](const link_write& write) { admitted_.wrote_if_keyed(write); });
@@ -145,10 +145,7 @@ protected:
     /// Called at the end of the run, before the final checks.
     virtual void before_end() {}
     /// Returns a node's state for traces and expectations.
-    virtual standing standing_of(node_id id) {
-        const Program* p = program_of(id);
-        return {p ? p->core() : nullptr, 0, 0};
-    }
+    virtual standing standing_of(node_id id) { return {core_of(id), 0, 0}; }
     /// Whether a node that stops itself for this reason is right to do so, and must stay down.
     virtual bool is_meant_to_stop(machine&, const std::string& /*why*/) { return false; }
     /// Whether a client received the answer to the operation with this number.
@@ -241,6 +238,11 @@ protected:
     std::unique_ptr<fault_plan> faults_;
 
 private:
+    const raft::core* core_of(node_id id) const {
+        const Program* p = program_of(id);
+        return p ? p->core() : nullptr;
+    }
+
     void settle(const std::string& when) {
         const time_point end = w_.now() + what_.calm;
         quiet_since_ = w_.now();
@@ -343,8 +345,7 @@ private:
     }
 
     std::optional<duration> election_timer(const machine& m) const {
-        const Program* p = program_of(m.id());
-        const raft::core* core = p ? p->core() : nullptr;
+        const raft::core* core = core_of(m.id());
         if (!core || core->state_role() == raft::role::leader) return std::nullopt;
         return core->deadline() - m.clock().now();
     }
@@ -433,6 +434,7 @@ private:
     consensus_checkers consensus_;
     census census_;
     configuration_in_force in_force_;
+    counted_peers counted_{w_, [this](node_id id) { return core_of(id); }};
     admitted_keys admitted_{w_, consensus_.record(), [this](node_id id) {
                                 machine& m = *machines_[id.value - 1];
                                 return members_on(m.disk(), m.options().state);

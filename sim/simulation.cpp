@@ -80,7 +80,6 @@ public:
         faults_->disks().set_wiped([this](machine& m) { admin_.wiped(m.id()); });
         admin_.on_departure = [this](node_id id) { users_[id.value - 1]->leave(); };
         admin_.holds_back = [this] { return are_some_left_out(); };
-        add_witness(admin_.watcher());
         add_checker(*trees_);
         add_checker(final_);
         add_checker(contents_);
@@ -481,7 +480,6 @@ private:
             if (u->log) r.log_lines += u->log->writes(), r.logs_open += u->log->has_it_open();
             if (u->saves) r.saves += u->saves->saves();
         }
-        r.faults[static_cast<std::size_t>(fault_kind::crash_changing)] = admin_.aimed_crashes();
         r.configurations = record().configurations().size();
         r.denials_named = denials_named_;
         r.roots_missed = roots_missed_;

@@ -14,9 +14,11 @@
 namespace lockstep::sim {
 
 /// `entry_bytes_max` is the maximum size of one command. An empty queue accepts one frame of any size.
+/// A transport that can check its invariants does so first, because its sizes mean nothing without them.
 template <class Transport>
 void add_sizes_of(const raft::core& core, const Transport& transport, const tunables& tuned,
                   std::uint64_t entry_bytes_max, std::vector<bounded_size>& sizes) {
+    if constexpr (requires { transport.check_invariants(); }) transport.check_invariants();
     const raft::options& o = tuned.node.raft;
     const node_id id = core.self();
     const std::uint64_t control = tuned.messages ? tuned.frames.queue_bytes_max : tuned.transport.queue_bytes_max;

@@ -50,6 +50,9 @@ public:
     void heard(node_id from, node_id to, const shared_bytes& frame) {
         tell(from, to, frame, &witness::heard, on_other_heard);
     }
+    void connected(node_id node, node_id peer, disk_id disk) {
+        for (witness* w : witnesses_) w->connected(node, peer, disk);
+    }
     void told_round_trip(node_id node, node_id peer, duration round_trip) {
         for (witness* w : witnesses_) w->told_round_trip(node, peer, round_trip);
     }

@@ -56,6 +56,8 @@ public:
     virtual void refused(const seen_message&) {}
     /// The transport delivered a message to the node.
     virtual void heard(const seen_message&) {}
+    /// The transport told the node that a peer has connected with this disk.
+    virtual void connected(node_id, node_id /*peer*/, disk_id) {}
     /// The transport told the node the round trip to a peer.
     virtual void told_round_trip(node_id, node_id /*peer*/, duration) {}
     /// The transport told the node when a part of a frame last arrived from a peer, by the node's clock.

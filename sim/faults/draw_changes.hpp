@@ -18,6 +18,20 @@ struct drawn_changes {
     std::map<node_id, duration> arrivals;  ///< when each spare machine is invited; the last one may have no entry
 };
 
+/// Draws a power failure or a partition for one step of the change that begins at `at`. A leader that is cut off is
+/// replaced, and loses the configuration from its log. So does a member that is cut off with it.
+inline fault draw_fault_at_change(random_generator& random, duration at, node_id some_member) {
+    fault f;
+    f.at = at;
+    f.kind = random.one_in(2) ? fault_kind::crash_changing : fault_kind::cut_changing;
+    f.by = static_cast<std::int64_t>(random.between(1, 5));
+    f.lasts = draw(random, std::chrono::milliseconds(1), std::chrono::seconds(3));
+    if (random.one_in(3)) f.who.ids = {some_member};
+    f.who.leader = f.who.ids.empty() || f.kind == fault_kind::cut_changing;
+    if (f.kind == fault_kind::crash_changing && random.one_in(4)) f.who = {.ids = {}, .others = true};
+    return f;
+}
+
 class change_drawer {
 public:
     /// An open cluster has `nodes` founders, and can only shrink. One with keys first grows to `nodes` members.
@@ -72,6 +86,7 @@ private:
     void change() {
         const bool has_spare = keys_ && out_.machines < machines_max_;
         if (has_spare && random_.one_in(4)) return invite();
+        if (!keys_ && random_.one_in(3)) return wipe_and_promote();
         const bool replaces = has_spare && (members_.size() <= 3 ? !random_.one_in(4) : random_.one_in(2));
         if (!replaces && members_.size() == 1) return;
         const node_id gone = any_member();
@@ -101,13 +116,16 @@ private:
     }
 
     void aim_at_a_step() {
-        if (!random_.one_in(3)) return;
-        fault& f = add(fault_kind::crash_changing);
-        if (random_.one_in(4)) f.who.others = true;
-        else if (random_.one_in(3)) f.who.ids = {any_member()};
-        else f.who.leader = true;
-        f.by = number(1, 5);
-        f.lasts = within(std::chrono::seconds(3));
+        if (random_.one_in(2)) out_.faults.push_back(draw_fault_at_change(random_, now_, any_member()));
+    }
+
+    /// A voter of an open cluster loses its state, comes back with a new disk, and is given its vote again.
+    void wipe_and_promote() {
+        const node_id id = any_member();
+        add(fault_kind::wipe, id).lasts = within(std::chrono::seconds(1));
+        now_ += within(std::chrono::seconds(3));
+        aim_at_a_step();
+        add(fault_kind::promote, id);
     }
 
     void transfer() {

@@ -60,12 +60,17 @@ enum class fault_kind : std::uint8_t {
     intrude,         ///< a spare machine tries a bad invitation; `by` selects the kind (members/strangers.hpp)
     come_back,       ///< the removed nodes start again
     crash_changing,  ///< power fails when the `by`-th new configuration first reaches any disk; down for `lasts`
-    promote,         ///< a member is made a voter; not drawn for folders
+    promote,         ///< a member is made a voter
     demote,          ///< a member is made a learner; not drawn for folders
     secure,          ///< an open cluster gets keys; not drawn
+    cut_changing,    ///< nodes are cut off for `lasts` when a leader first sends the `by`-th new configuration
 };
 
-/// Whether the administrator carries out this kind of fault (members/administrator.hpp).
+/// Whether this kind of fault is aimed at a step of a change of members (change_faults.hpp).
+inline bool waits_for_change(fault_kind kind) noexcept {
+    return kind == fault_kind::crash_changing || kind == fault_kind::cut_changing;
+}
+/// Whether this kind of fault waits for a change, or is carried out by the administrator (members/administrator.hpp).
 inline bool is_of_members(fault_kind kind) noexcept { return kind >= fault_kind::invite; }
 inline bool needs_keys(fault_kind kind) noexcept { return kind == fault_kind::intrude; }
 inline bool needs_spares(fault_kind kind) noexcept { return kind == fault_kind::invite || kind == fault_kind::replace; }
@@ -87,7 +92,7 @@ inline bool is_of_folders(fault_kind kind) noexcept {
 /// Whether this kind of fault applies to the machine workload.
 inline bool is_of_machines(fault_kind kind) noexcept {
     return !is_of_folders(kind) || damages(kind) || (kind >= fault_kind::invite && kind <= fault_kind::hand_over) ||
-           kind == fault_kind::promote || kind == fault_kind::demote;
+           kind == fault_kind::promote || kind == fault_kind::demote || waits_for_change(kind);
 }
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
@@ -147,6 +152,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "promote"},
     {.name = "demote"},
     {.name = "secure", .anybody = true},
+    {.name = "cut-changing", .by = true, .lasts = true, .low = 1, .high = 100},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

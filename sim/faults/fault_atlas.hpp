@@ -51,7 +51,8 @@ public:
     /// Whether the damaged members stay a minority if `node` stops being a voter.
     bool can_demote(node_id node) const {
         voter_bounds after = voters_();
-        return after.steady.erase(node) == 0 || damaged_.contains(node) || is_minority(damaged_, after);
+        after.steady.erase(node);
+        return damaged_.contains(node) || is_minority(damaged_, after);
     }
     /// Records that the node's state was wiped. Precondition: take() returned true.
     void wiped(node_id node) { wiped_.insert(node); }

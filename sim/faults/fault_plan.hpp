@@ -1,6 +1,7 @@
 // Injects a run's faults on schedule. All faults end at the same time; then nodes are restarted and partitions healed.
 #pragma once
 
+#include <sim/faults/change_faults.hpp>
 #include <sim/faults/directory_faults.hpp>
 #include <sim/faults/disk_faults.hpp>
 #include <sim/faults/fault.hpp>
@@ -93,6 +94,8 @@ public:
     /// The injector of disk faults, which records the damaged and wiped disks.
     disk_faults& disks() noexcept { return disks_; }
     const fault_atlas& atlas() const noexcept { return disks_.atlas(); }
+    /// Must see the cluster's messages and writes.
+    witness& at_changes() noexcept { return changes_; }
     time_point end() const noexcept { return end_; }
 
 private:
@@ -103,6 +106,8 @@ private:
         std::uint64_t& count = counts_[static_cast<std::size_t>(f.kind)];
         switch (f.kind) {
             case fault_kind::cut: return cut(f);
+            case fault_kind::crash_changing:
+            case fault_kind::cut_changing: return changes_.arm(f);
             case fault_kind::reset: count += network_.reset_one(anybody(f)); return;
             case fault_kind::cut_frame: count += network_.cut_one_in_frame(anybody(f)); return;
             case fault_kind::stall: count += network_.stall_one(anybody(f), f.lasts); return;
@@ -115,6 +120,17 @@ private:
             else if (is_of_members(f.kind)) count += members_ && members_(f, id);
             else count += befall(f, at(id));
         }
+    }
+
+    /// Injects a fault that has waited for a change. It also counts as a crash or a cut.
+    void strike(fault f) {
+        if (world_.now() >= end_) return;
+        ++counts_[static_cast<std::size_t>(f.kind)];
+        f.from_whom.others = f.kind == fault_kind::cut_changing;
+        f.kind = f.kind == fault_kind::cut_changing ? fault_kind::cut : fault_kind::crash;
+        f.how = crash_kind::power;
+        f.at = world_.now().time_since_epoch();
+        begin(f);
     }
 
     /// Injects `f` on one machine. Returns whether to count it as having taken effect.
@@ -353,6 +369,7 @@ private:
     std::map<node_id, time_point> full_until_;
     std::map<node_id, time_point> slow_until_;
     disk_faults disks_;
+    change_faults changes_{world_, [this](const fault& f) { strike(f); }};
     fault_counts counts_{};
     partition_counts partitions_;
     time_point partitions_end_{};

@@ -8,6 +8,7 @@
 #include <lockstep/transport/stream_transport.hpp>
 #include <lockstep/watch/selected_watcher.hpp>
 
+#include <set>
 #include <variant>
 
 namespace lockstep::sim {
@@ -40,9 +41,18 @@ public:
             if (streams_.taps() && streams_.who()->alive) streams_.taps()->heard(from, self_, frame);
             deliver(from, on, std::move(frame));
         };
+        callbacks.connected = [this, tell = std::move(callbacks.connected)](const hello& peer) mutable {
+            if (const auto* taps = live_taps(); taps && taps->connected) taps->connected(self_, peer.node, peer.disk);
+            if (tell) tell(peer);
+        };
+        callbacks.drained = [this, tell = std::move(callbacks.drained)](node_id peer) mutable {
+            awaits_room_.erase(peer);
+            if (tell) tell(peer);
+        };
         return visit([&](auto& t) { return t.start(self, listen, std::move(peers), std::move(callbacks)); });
     }
     void set_peers(peer_list list) {
+        awaits_room_.clear();  // `drained` may follow in a later event, or not at all
         visit([&](auto& t) { t.set_peers(std::move(list)); });
     }
     void ask_to_join(const std::string& address, key_hash inviter, shared_bytes request,
@@ -57,6 +67,7 @@ public:
         const channel carrier = on == channel::urgent && !is_connected(to, on) ? channel::control : on;
         const bool accepted = visit([&](auto& t) { return t.send(to, on, std::move(frame)); });
         if (!streams_.who()->alive) return accepted;
+        if (!accepted && on == channel::bulk) awaits_room_.insert(to);
         if (accepted && !streams_.messages()) trace_frame_sent(streams_.in_world(), self_, to, carrier, copy);
         if (const auto* taps = streams_.taps()) (accepted ? taps->said : taps->refused)(self_, to, copy);
         return accepted;
@@ -88,11 +99,21 @@ public:
         visit([](auto& t) { t.stop(); });
     }
 
+    /// Asserts the invariants of the shipped transport's queues, and that no sender waits for room in an empty one.
+    void check_invariants() const {
+        const auto* const shipped = std::get_if<stream_transport<sim_runtime, sim_streams>>(&which_);
+        if (shipped == nullptr) return;
+        shipped->check_invariants();
+        for (const node_id peer : awaits_room_)
+            LOCKSTEP_ASSERT(!is_connected(peer, channel::bulk) || queued_bytes(peer, channel::bulk) != 0);
+    }
+
 private:
     const sim_streams::frame_taps* live_taps() const { return streams_.who()->alive ? streams_.taps() : nullptr; }
 
     sim_streams& streams_;
     node_id self_;
+    std::set<node_id> awaits_room_;  ///< the peers with a refused bulk frame, until `drained`
     std::variant<std::monostate, sim_transport, stream_transport<sim_runtime, sim_streams>> which_;
 };
 

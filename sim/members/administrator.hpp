@@ -4,9 +4,9 @@
 #pragma once
 
 #include <sim/faults/fault_plan.hpp>
-#include <sim/members/change_crashes.hpp>
 #include <sim/members/named_changes.hpp>
 #include <sim/members/removals.hpp>
+#include <sim/members/stranded.hpp>
 #include <sim/members/strangers.hpp>
 #include <sim/members/unfinished_change.hpp>
 
@@ -23,8 +23,8 @@ public:
     administrator(site& s, fault_plan& plan, const scenario& what)
         : site_(s), world_(s.in_world()), members_(s.members()), plan_(plan), keys_(what.keys),
           founders_(what.founders), joins_(s, what.keys ? 1 : what.nodes),
-          strangers_(s, joins_, what.tuned.node.invitation_lifetime), removals_(s), named_(s, founders_of(what).size()),
-          crashes_(s) {
+          strangers_(s, joins_, what.tuned.node.invitation_lifetime), removals_(s),
+          named_(s, founders_of(what).size()) {
         for (const auto& m : s.machines()) m->set_in_service(members_.has_joined(m->id()));
         plan.set_members([this](const fault& f, node_id id) { return carry_out(f, id); });
     }
@@ -36,14 +36,10 @@ public:
     /// While it returns true, no request is made.
     std::function<bool()> holds_back;
 
-    witness& watcher() noexcept { return crashes_; }
-    std::uint64_t aimed_crashes() const noexcept { return crashes_.crashes(); }
-
     /// Call when the faults end. What was asked for is still carried out.
     void calm() {
         site_.is_calm = true;
         strangers_.stop();
-        crashes_.disarm();
     }
 
     /// Adapts the options of a node that lists all other machines as its peers.
@@ -105,6 +101,8 @@ public:
 private:
     static constexpr duration look_every = std::chrono::milliseconds(100);
     static constexpr duration transfer_timeout = std::chrono::seconds(3);
+    /// How long the whole cluster gets after the faults, and after each remedy, to settle by itself.
+    static constexpr duration patience = std::chrono::seconds(15);
 
     /// `id` is the fault's target, or no_node. Returns whether the fault has an effect.
     bool carry_out(const fault& f, node_id id) {
@@ -130,9 +128,6 @@ private:
             case fault_kind::destroy: return destroy(site_.at(id));
             case fault_kind::intrude: strangers_.add(static_cast<bad_invitation>(f.by), id); return true;
             case fault_kind::come_back: return come_back();
-            case fault_kind::crash_changing:
-                crashes_.arm(id, static_cast<std::uint64_t>(f.by), f.lasts);
-                return false;  // counted when the crash happens
             default: return false;
         }
     }
@@ -147,7 +142,23 @@ private:
             removals_.turn();
             named_.turn();
         }
+        if (!site_.is_calm || holds_back()) remedy_at_ = world_.now() + patience;
+        if (keys_ && world_.now() >= remedy_at_) invite_stranded();
         world_.after(look_every, trace_kind::user, nullptr, 0, [this] { look(); });
+    }
+
+    /// Restarts one stranded member with a new invitation, as the manual says. It then tells the others that know it.
+    void invite_stranded() {
+        remedy_at_ = world_.now() + patience;
+        const auto stranded = stranded_members(members_, [this](node_id a, node_id b) { return site_.lists(a, b); });
+        if (stranded.empty()) return;
+        const node_id id = *stranded.begin();
+        for (const node_id inviter : members_.present()) {
+            if (!members_.knows_members(inviter) || !site_.node_at(inviter)) continue;
+            site_.join_options[id] = site_.invite(inviter).text;
+            site_.at(id).crash(crash_kind::process);
+            return site_.start(id);
+        }
     }
 
     void check_voters() {
@@ -235,9 +246,8 @@ private:
 
     /// Whether a running node lists a present member, which can tell it of its removal.
     bool knows_a_member(node_id id) const {
-        const node_type* const node = site_.node_at(id);
-        return node && std::ranges::any_of(node->status().members.list,
-                                           [this](const member_status& m) { return members_.is_present(m.id); });
+        return site_.node_at(id) &&
+               std::ranges::any_of(members_.present(), [&](node_id member) { return site_.lists(id, member); });
     }
 
     void depart(node_id id) {
@@ -257,7 +267,7 @@ private:
     strangers strangers_;
     removals removals_;
     named_changes named_;
-    change_crashes crashes_;
+    time_point remedy_at_{};
     bool is_looking_ = false;  ///< a run without changes has no events of the administrator
     std::set<node_id> voted_;  ///< the voters of the committed configurations so far
     std::set<node_id> departed_;

@@ -4,6 +4,7 @@
 #include <sim/folder_program.hpp>
 #include <sim/members/census.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -42,6 +43,12 @@ public:
     node_type* node_at(node_id id) const {
         node_type* const node = node_(id);
         return node && node->core() && !node->failed() ? node : nullptr;
+    }
+
+    /// Whether the machine runs a node that knows of `member`.
+    bool lists(node_id id, node_id member) const {
+        const node_type* const node = node_(id);
+        return node && std::ranges::count(node->status().members.list, member, &member_status::id) != 0;
     }
 
     /// Returns `wanted` if that member takes commands, else any member that does, else no_node.

@@ -225,6 +225,8 @@ public:
         /// The transport has answered its node's round_trip(), or its arriving_at(). These two may be empty.
         std::function<void(node_id node, node_id peer, duration)> round_trip = {};
         std::function<void(node_id node, node_id peer, time_point)> arriving = {};
+        /// The transport has told its node of a peer's connection. May be empty.
+        std::function<void(node_id node, node_id peer, disk_id)> connected = {};
     };
     void set_taps(const frame_taps* taps) noexcept { taps_ = taps; }
     const frame_taps* taps() const noexcept { return taps_; }

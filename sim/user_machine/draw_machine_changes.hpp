@@ -1,7 +1,7 @@
 // Draws the changes of members for a run of the user's machine. The operator skips those that make no sense by then.
 #pragma once
 
-#include <sim/faults/fault.hpp>
+#include <sim/faults/draw_changes.hpp>
 #include <sim/world.hpp>
 
 #include <algorithm>
@@ -30,6 +30,8 @@ inline std::vector<fault> draw_machine_changes(const world& w, std::uint64_t& ma
         else if (f.kind != invite) f.who.ids = {node_id(random.between(1, machines))};
         if (f.kind == transfer && f.who.leader) f.who = {};
         if (f.kind == hand_over) f.lasts = draw(random, std::chrono::milliseconds(1), std::chrono::seconds(2));
+        if (f.kind != transfer && f.kind != hand_over && random.one_in(2))
+            faults.push_back(draw_fault_at_change(random, at, node_id(random.between(1, machines))));
         machines += needs_spares(f.kind) ? 1U : 0U;
         faults.push_back(f);
     }

@@ -4,6 +4,7 @@
 
 #include <sim/checkers/witness.hpp>
 #include <sim/faults/fault_plan.hpp>
+#include <sim/members/stranded.hpp>
 #include <sim/members/unfinished_change.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
@@ -34,17 +35,15 @@ public:
             members_.joined(waiting_.front().node);
     }
 
-    /// Switches off the members that have missed the removal of every other member they knew. They admit no newer
-    /// member, so nobody can reach them.
+    /// Switches off the members that nobody can reach. An open cluster has no invitation that would bring them back.
     void give_up_stranded() {
-        if (members_.committed().members.size() < 2) return;
-        for (const node_id id : members_.present()) {
+        const auto may_know = [this](node_id id, node_id other) {
             const machine_program* const p = site_.serving(id);
-            if (!p || !p->core() || members_.knows_members(id)) continue;
-            const auto is_of_help = [&](const member_info& m) {
-                return m.id != id && !members_.is_removed(m.id) && !members_.is_lost(m.id);
-            };
-            if (std::ranges::any_of(p->node.status().members, is_of_help)) continue;
+            return !p || !p->core() || std::ranges::count(p->node.status().members, other, &member_info::id) != 0;
+        };
+        const std::set<node_id> stranded = stranded_members(members_, may_know);
+        if (stranded == members_.present()) return;
+        for (const node_id id : stranded) {
             members_.lost(id);
             site_.at(id).set_in_service(false);
             site_.at(id).crash(crash_kind::process);

@@ -36,6 +36,8 @@ TEST_CASE("a voter that may leave does not count as intact, and a dropped member
     CHECK(atlas.take(n2));
     CHECK(atlas.can_demote(n2));
     CHECK_FALSE(atlas.can_spare({n4}));
+    now.steady.erase(n4);  // it has not heard of the last change, but votes
+    CHECK_FALSE(atlas.can_demote(n4));
 }
 
 TEST_CASE("a wiped disk counts as damaged for the rest of the run") {

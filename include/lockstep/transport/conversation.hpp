@@ -57,6 +57,14 @@ public:
         hub_.counters.frames_dropped += queue_.clear();
     }
 
+    /// Asserts that nothing waits, or takes room, without a write in progress. Only the end of a write starts the next.
+    void check_invariants() const {
+        queue_.check_invariants();
+        if (connection_->writing()) return;
+        LOCKSTEP_ASSERT(queue_.empty() && queue_.bytes() == 0);
+        LOCKSTEP_ASSERT(!ping_owed_ && !pong_owed_);
+    }
+
     // --- events of the connection ---
 
     void received() {

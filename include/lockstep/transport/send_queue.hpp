@@ -5,6 +5,7 @@
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/bytes.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <utility>
@@ -57,6 +58,17 @@ public:
         if (!refused_ || bytes_ > bytes_max_ / 2 || frames_.size() > frames_max_ / 2) return false;
         refused_ = false;
         return true;
+    }
+
+    /// Asserts that bytes() is right, and that the limits hold. Linear in the number of frames.
+    void check_invariants() const {
+        std::size_t queued = 0, largest = writing_;
+        for (const shared_bytes& frame : frames_) {
+            queued += frame.size();
+            largest = std::max(largest, frame.size());
+        }
+        LOCKSTEP_ASSERT(bytes_ == queued + writing_);
+        LOCKSTEP_ASSERT(bytes_ <= std::max(bytes_max_, largest) && frames_.size() <= frames_max_);
     }
 
 private:

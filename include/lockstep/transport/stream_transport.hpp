@@ -144,6 +144,13 @@ public:
     }
     transport_counters counters() const { return hub_->counters; }
 
+    /// Asserts the invariants of all send queues, for tests. Precondition: not called from a callback.
+    void check_invariants() const {
+        for (const auto& [to, l] : links_)
+            for (const bool is_dialled : {true, false})
+                if (const conversation* talk = find(to.first, to.second, is_dialled)) talk->check_invariants();
+    }
+
     /// Closes all connections and drops the queues. Before start(), it only gives up join requests.
     void stop() {
         joins_.clear();
