@@ -50,7 +50,7 @@ TEST_CASE("a member is demoted and promoted, and a change that cannot work is re
     CHECK(roles(n.status(2)) == "1+2+");
 }
 
-TEST_CASE("a leader that is stopped hands over") {
+TEST_CASE("a leader hands over when it is asked to, and when it is stopped") {
     nodes n(3);
     for (std::uint64_t id = 1; id <= 3; ++id) {
         auto options = n.options(id);
@@ -59,8 +59,14 @@ TEST_CASE("a leader that is stopped hands over") {
     }
     for (std::uint64_t id = 1; id <= 3; ++id) n.write(id, "line");
     REQUIRE(n.status(1).leader == node_id(1));
+    CHECK(error_of(n[1].async_transfer_leadership(node_id(7), use_future)) == errc::refused);
+    get(n[3].async_transfer_leadership(node_id(3), use_future));
+    REQUIRE(n.status(3).leader == node_id(3));
+    for (std::uint64_t id = 1; id <= 3; ++id) n.write(id, "line");
+    get(n[1].async_transfer_leadership(node_id(1), use_future));
+    REQUIRE(n.status(1).leader == node_id(1));
     get(n[1].async_stop(use_future));
-    CHECK(n.write(2, "line") == 4);
+    CHECK(n.write(2, "line") == 7);
 }
 
 TEST_CASE("the backup of one node founds a new cluster, which grows again") {
