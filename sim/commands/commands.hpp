@@ -23,6 +23,8 @@ int check_history(int argc, char** argv);
 int view(int argc, char** argv);
 /// Checks every state that a small cluster of consensus cores can reach within bounds.
 int explore(int argc, char** argv);
+/// Tells one run in plain words, then finds a planted bug.
+int demo(int argc, char** argv);
 
 /// Prints one line to stderr and returns the exit code for bad usage.
 int complain(const std::string& line);

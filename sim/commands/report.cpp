@@ -176,16 +176,36 @@ std::string text_of(const failure& f) {
     return std::string(name_of(f.what)) + ": " + named(f);
 }
 
+std::string with_count(std::uint64_t count, const std::string& noun, const char* plural_ending) {
+    return std::to_string(count) + " " + noun + (count == 1 ? "" : plural_ending);
+}
+
+std::string summary_of(const run_result& r) {
+    std::uint64_t crashes = 0;
+    for (const fault_kind kind :
+         {fault_kind::crash, fault_kind::crash_loop, fault_kind::stop_proposing, fault_kind::crash_changing})
+        crashes += count_of(r.faults, kind);
+    std::string line = "  " + with_count(crashes, "crash", "es") + ", " +
+                       with_count(count_of(r.faults, fault_kind::cut), "partition") + ", " +
+                       with_count(r.elections, "election") + ", " + with_count(r.installed, "snapshot") + " installed";
+    if (r.edits != 0) line += ", " + with_count(r.edits, "edit") + " checked";
+    if (r.operations != 0) line += ", " + with_count(r.operations, "operation") + " checked";
+    return line + "\n";
+}
+
 std::string lines_of(std::uint64_t seed, const run_result& r) {
+    const bool has_counts = r.outcome.what != exit_class::crash;  // they are lost with the run's process
     return text("seed %" PRIu64 ": ", seed) + text_of(r.outcome) +
            text("\n  %" PRIu64 " events in %.1f s of virtual time, trace %016" PRIx64 "\n", r.events,
-                seconds_of(r.virtual_time), r.trace_hash);
+                seconds_of(r.virtual_time), r.trace_hash) +
+           (has_counts ? summary_of(r) : "");
 }
 
 std::string lines_of(const totals& all, double seconds) {
     return text("%" PRIu64 " runs, %" PRIu64 " failed\n  %" PRIu64
                 " events in %.0f s of virtual time, %.1f s on this machine\n",
-                all.runs, all.failures(), all.sum.events, seconds_of(all.sum.virtual_time), seconds);
+                all.runs, all.failures(), all.sum.events, seconds_of(all.sum.virtual_time), seconds) +
+           summary_of(all.sum);
 }
 
 std::string details_of(const totals& all, double seconds) {

@@ -32,9 +32,14 @@ struct totals {
 
 /// The kind of a failure, the checker that found it, and its message.
 std::string text_of(const failure& f);
-/// How a run ended, and below that its length and the hash of its trace.
+/// Such as "1 node" or "2 nodes".
+std::string with_count(std::uint64_t count, const std::string& noun, const char* plural_ending = "s");
+/// One indented line: the injected crashes and partitions, the elections, the installed snapshots, and the edits or
+/// operations. A crash loop counts as one crash, and each cut between two sides as one partition.
+std::string summary_of(const run_result& r);
+/// How a run ended, and below that its length, the hash of its trace and its summary.
 std::string lines_of(std::uint64_t seed, const run_result& r);
-/// How many runs failed, and below that how much was simulated.
+/// How many runs failed, and below that how much was simulated and the summary of all runs.
 std::string lines_of(const totals& all, double seconds);
 /// All counts.
 std::string details_of(const totals& all, double seconds);

@@ -1,10 +1,11 @@
 // Shows a trace: as one page for a browser, or in the formats of other tools.
+#include <sim/commands/view.hpp>
+
 #include <sim/commands/clean_text.hpp>
 #include <sim/commands/commands.hpp>
 #include <sim/commands/view_page.hpp>
 #include <sim/scenario.hpp>
 #include <sim/trace/exports.hpp>
-#include <sim/trace/trace_reader.hpp>
 
 #include <CLI/CLI.hpp>
 
@@ -27,7 +28,8 @@ void write_escaped(std::ostream& to, std::string_view line) {
     to << '\n';
 }
 
-/// Writes page.html with the style sheet, the trace and the scripts inserted.
+}  // namespace
+
 void write_page(std::ostream& to, const parsed_trace& t) {
     std::string_view page = view_page.at("page.html");
     const auto until = [&](std::string_view mark) {
@@ -45,8 +47,6 @@ void write_page(std::ostream& to, const parsed_trace& t) {
         to << view_page.at(part);
     to << page;
 }
-
-}  // namespace
 
 int view(int argc, char** argv) {
     CLI::App app{

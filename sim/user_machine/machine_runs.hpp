@@ -22,6 +22,8 @@ struct machine_report {
 LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const scenario& what,
                                           const run_hooks& hooks = {});
 
+/// The scenario that check_seeds() runs for a seed.
+LOCKSTEP_DECL scenario draw_machine_scenario(std::uint64_t seed);
 /// Stops at the first seed that fails, and shrinks its scenario.
 LOCKSTEP_DECL machine_report check_seeds(const machine_subject& subject, std::uint64_t first, std::uint64_t count);
 LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, const scenario& what,

@@ -58,9 +58,13 @@ LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const 
     return machine_cluster(subject, what, hooks).run();
 }
 
+LOCKSTEP_DECL scenario draw_machine_scenario(std::uint64_t seed) {
+    return draw_scenario(seed, {.workload = workload_kind::machine, .faulty = detail::seed_length});
+}
+
 LOCKSTEP_DECL machine_report check_seeds(const machine_subject& subject, std::uint64_t first, std::uint64_t count) {
     for (std::uint64_t i = 0; i < count; ++i) {
-        scenario what = draw_scenario(first + i, {.workload = workload_kind::machine, .faulty = detail::seed_length});
+        scenario what = draw_machine_scenario(first + i);
         const run_result r = simulate_machine(subject, what);
         if (r.outcome.what != exit_class::passed) return detail::shrunk(subject, std::move(what), r);
     }

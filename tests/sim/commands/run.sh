@@ -90,21 +90,49 @@ says "  lockstep-sim --scenario less.scenario"
 
 # The verdict comes first, and details only if they are asked for.
 exits 0 42 --faulty 1
-[ "${said%%$'\n'*}" = "seed 42: passed" ] && [ "$(wc -l <<<"$said")" = 2 ] || fail "42: $said"
+[ "${said%%$'\n'*}" = "seed 42: passed" ] && [ "$(wc -l <<<"$said")" = 3 ] || fail "42: $said"
 exits 128 --scenario seed-5.scenario
-[[ $said == "seed 5: liveness: "* ]] && [ "$(wc -l <<<"$said")" = 3 ] || fail "seed-5.scenario: $said"
+[[ $said == "seed 5: liveness: "* ]] && [ "$(wc -l <<<"$said")" = 4 ] || fail "seed-5.scenario: $said"
 exits 128 --scenario seed-5.scenario --verbose
 [[ $said == "seed 5: liveness: "*"Reports of the nodes:"*leads* ]] || fail "seed-5.scenario --verbose: $said"
 exits 0 --seeds 0..2 --faulty 1
-[ "${said%%$'\n'*}" = "3 runs, 0 failed" ] && [ "$(wc -l <<<"$said")" = 2 ] || fail "--seeds 0..2: $said"
+[ "${said%%$'\n'*}" = "3 runs, 0 failed" ] && [ "$(wc -l <<<"$said")" = 3 ] || fail "--seeds 0..2: $said"
 exits 0 --seeds 0..2 --faulty 1 --verbose
 says "probes: "
 exits 0 explore --terms 1 --entries 0 --crashes 0 --drops 0
 [[ $said == "passed: "* ]] || fail "explore: $said"
-for command in run consensus machine explore view check-history; do
+for command in run consensus machine explore view check-history demo; do
     exits 0 "$command" --help
     says "Exit status: 0 "
 done
+
+# A run ends with a summary of its events, and many runs end with the sums.
+printf 'scenario 1\nfaulty 6s\nquiet\nat 2s edit 1 n1 write f 10\nat 3s crash 2 process down 1s\nat 5s cut 3 | others for 100ms\n' >counted.scenario
+exits 0 --scenario counted.scenario
+[[ $said == *$'\n  1 crash, 1 partition, '[1-9]" election"*", 0 snapshots installed, 1 edit checked" ]] || fail "summary: $said"
+exits 0 --scenarios counted.scenario counted.scenario
+[[ $said == *$'\n  2 crashes, 2 partitions, '*", 2 edits checked" ]] || fail "summary of two runs: $said"
+for command in consensus machine; do
+    exits 0 "$command" --faulty 2
+    says " operations checked"
+done
+
+# The demo tells a run in 20 lines, finds the planted bug, and writes its page. Another seed gives another run.
+exits 0 demo
+story=${said%%$'\n\n'*}
+[ "$(wc -l <<<"$story")" -le 20 ] || fail "demo: more than 20 lines: $story"
+for part in "is elected leader" "write notes.txt" " crashes " " restarts " "cuts node 3 off" "the partition heals" \
+    "installing a snapshot" "conflict copy" "passed: the directories" "Shrunk to " "with the counter in serialize(): passed" \
+    "Likely cause: serialize() leaves out a field of the machine"; do
+    says "$part"
+done
+grep -q '"violation".*same_machine' lockstep-demo.html || fail "demo: the page lacks the violation"
+exits 0 demo 1 -o other.html
+[ -s other.html ] && [[ $said != "$story"* ]] || fail "demo 1: $said"
+refused "nowhere/page.html: cannot be written" demo -o nowhere/page.html
+refused ".: cannot be written" demo -o .
+refused "--page: is empty" demo -o ""
+refused "seed x: want a number of at most 64 bits" demo x
 
 # Failing to write a requested file is an error, but the exit code of a failed run takes precedence.
 exits 1 --scenario small.scenario --trace /dev/full
