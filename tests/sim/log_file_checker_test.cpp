@@ -64,6 +64,7 @@ TEST_CASE("half a line, a splice of two states and a byte that nobody wrote are 
         if (what == 2) wrong[40] = '?';
         b.show_there(wrong);
         REQUIRE(b.w.failed());
+        CHECK(b.w.failed()->checker == "log_file_checker");
         CHECK(b.w.failed()->text.find("of log-1 that the original file never contained") != std::string::npos);
     }
 }

@@ -159,6 +159,7 @@ TEST_CASE("a log_storage that acknowledges before it has written is detected") {
     CHECK(found.what == exit_class::correctness);
     INFO(found.text);
     CHECK(says(found, "acknowledged"));
+    CHECK(found.checker == "observations");
 }
 
 TEST_CASE("a state machine that differs from node to node is detected") {
@@ -171,6 +172,7 @@ TEST_CASE("stale reads are detected in the clients' history") {
     const failure found = first_failure(flaw::old_reads, 100);
     CHECK(found.what == exit_class::correctness);
     CHECK(says(found, "not linearizable"));
+    CHECK(found.checker == "linearizability_checker");
     CHECK(says(found, "get register"));
 }
 

@@ -38,6 +38,7 @@ TEST_CASE("announcing a commit that only one of three disks holds is detected") 
     b.replicate({n2}, 1, 1, 1);
     b.say(n1, n2, 1, raft::append_request{{}, {}, log_index(2), {}});
     CHECK(b.verdict() == "node 1 announces commit index 2, but the durable logs justify a commit up to 1 only");
+    CHECK(b.failed_checker() == "commit_on_majority");
 }
 
 TEST_CASE("an entry of an older term is not committed merely because a majority holds it") {
@@ -111,6 +112,7 @@ TEST_CASE("a follower may apply entries only up to the commit index that it rece
     CHECK(b.verdict().empty());
     apply(b, n2, entry_at(3, 1));
     CHECK(b.verdict() == "node 2 applied beyond its known commit index 2, at index 3");
+    CHECK(b.failed_checker() == "follower_commit");
 }
 
 TEST_CASE("an append commits no further than this term's appends reached") {
@@ -169,6 +171,7 @@ TEST_CASE("a process applies each entry once, starting after its initial or inst
     CHECK(b.verdict().empty());
     apply(b, n1, entry_at(10, 1));
     CHECK(b.verdict() == "node 1 applied out of order: index 10 was followed by the entry at index 10");
+    CHECK(b.failed_checker() == "apply_order");
 }
 
 TEST_CASE("a snapshot must be durable before it is installed") {
@@ -201,6 +204,7 @@ TEST_CASE("nodes that apply different entries or reach different states are dete
     CHECK(b.verdict().empty());
     b.seen.installed(n3, {log_index(1), term(1)}, 8);
     CHECK(b.verdict() == "node 3 reached a different state from other nodes at index 1");
+    CHECK(b.failed_checker() == "state_machine_safety");
 
     consensus_bench<state_machine_safety> c;
     apply(c, n1, entry_at(1, 1), 7);
@@ -220,6 +224,7 @@ TEST_CASE("a forwarded read must reflect every entry applied before it was reque
     b.say(n1, n2, 0, raft::read_reply{43, true, log_index(7)});
     CHECK(b.verdict() ==
           "node 1 serves a stale read: index 8 was applied before the request, but the read is at index 7");
+    CHECK(b.failed_checker() == "read_freshness");
 }
 
 TEST_CASE("the commit index may grow, and may fall back to the snapshot after a restart") {
@@ -241,6 +246,7 @@ TEST_CASE("a decreasing commit index is detected when it is sent") {
     b.say(n1, n2, 1, raft::append_request{{}, {}, log_index(4), {}});
     b.say(n1, n3, 2, raft::append_request{{}, {}, log_index(3), {}});
     CHECK(b.verdict() == "node 1 sends commit index 3, down from 4");
+    CHECK(b.failed_checker() == "commit_order");
 }
 
 TEST_CASE("a commit index below the applied index or the initial snapshot is detected") {

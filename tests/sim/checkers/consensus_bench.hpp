@@ -27,6 +27,7 @@ struct consensus_bench {
 
     /// The failure message, or an empty string if the checker passed.
     std::string verdict() const { return w.failed() ? w.failed()->text : std::string(); }
+    std::string failed_checker() const { return w.failed() ? w.failed()->checker : std::string(); }
 
     void say(node_id from, node_id to, std::uint64_t t, raft::message_body body) {
         seen.said({from, to, term(t), std::move(body)});

@@ -26,6 +26,7 @@ TEST_CASE("acting as leader with one durable vote of three is detected") {
     b.write(n1, 2, n1);
     b.say(n1, n2, 2, raft::heartbeat{});
     CHECK(b.verdict() == "node 1 acts as leader without a majority of durable votes in term 2");
+    CHECK(b.failed_checker() == "election_safety");
 }
 
 TEST_CASE("a vote that becomes durable late may win a term after a later term was won") {
@@ -68,6 +69,7 @@ TEST_CASE("a vote that is sent before it is durable is detected") {
     b.write(n2, 3, no_node);
     b.say(n2, n1, 3, raft::vote_reply{false, true});
     CHECK(b.verdict() == "node 2 votes for node 1 in term 3, but its disk holds term 3 with a vote for node 0");
+    CHECK(b.failed_checker() == "vote_durability");
 }
 
 TEST_CASE("a candidate's own vote must be durable before it requests votes") {
@@ -112,6 +114,7 @@ TEST_CASE("a decreasing durable term is detected") {
     b.write(n1, 3, no_node);
     b.write(n1, 2, no_node);
     CHECK(b.verdict() == "node 1 went back from the durable term 3 to 2");
+    CHECK(b.failed_checker() == "term_order");
 }
 
 TEST_CASE("an entry with a term above the durable term is detected") {
@@ -143,6 +146,7 @@ TEST_CASE("a received pre-vote request must not raise the term") {
     b.hear(n2, n1, 3, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
     b.write(n1, 3, no_node);
     CHECK(b.verdict() == "node 1 went from term 0 to 3 without receiving that term or winning a pre-vote");
+    CHECK(b.failed_checker() == "pre_vote");
 }
 
 TEST_CASE("a candidate that times out needs another pre-vote for its next term") {
@@ -203,6 +207,7 @@ TEST_CASE("the election of a candidate that lacks committed entries is detected 
     b.write(n2, 2, n3);
     CHECK(b.verdict() == "node 3 was elected in term 2 with a log that ends at index 2 of term 1, older than the "
                          "committed entry at index 3");
+    CHECK(b.failed_checker() == "leader_completeness");
 }
 
 TEST_CASE("a leader that overstated its log is detected at its first write") {
@@ -227,6 +232,8 @@ TEST_CASE("a node must not campaign within an election timeout of hearing from i
         now += after;
         b.say(n2, n3, 2, raft::vote_request{.pre = true, .last_index = {}, .last_term = {}});
         CHECK(b.verdict() == (wrong ? "node 2 campaigns for term 2 only 300 ms after hearing from its leader" : ""));
+        if (!wrong) continue;
+        CHECK(b.failed_checker() == "election_timer");
     }
 }
 
@@ -302,6 +309,7 @@ TEST_CASE("a leader that hears from no majority must step down") {
     }
     CHECK(b.verdict() ==
           "node 1 remains leader in term 1, but heard from only 0 of 2 peers within an election timeout");
+    CHECK(b.failed_checker() == "quorum_contact");
 }
 
 TEST_CASE("a leader may wait four round trips longer for its majority") {
@@ -361,4 +369,6 @@ TEST_CASE("on slow links a new term is detected once all have followed one leade
     }
     b.elect(n3, 2);
     CHECK(b.verdict() == expected);
+    if (expected.empty()) return;
+    CHECK(b.failed_checker() == "steady_leader");
 }

@@ -1,6 +1,7 @@
 // Tests the checkers of user-visible files, each with valid and invalid sequences of events.
 #include <tests/catch.hpp>
 
+#include <sim/checkers/absent_files.hpp>
 #include <sim/checkers/barrier_promise.hpp>
 #include <sim/checkers/chunks_before_apply.hpp>
 #include <sim/checkers/confinement.hpp>
@@ -8,7 +9,9 @@
 #include <sim/checkers/nothing_lost.hpp>
 #include <sim/checkers/stands_since.hpp>
 #include <sim/checkers/stood_somewhere.hpp>
+#include <sim/checkers/successive_saves.hpp>
 #include <sim/checkers/trees_equal.hpp>
+#include <sim/checkers/users_modes.hpp>
 #include <sim/checkers/visible_files.hpp>
 
 using namespace lockstep;
@@ -24,6 +27,7 @@ struct disk_bench {
         make("/", "elsewhere");
     }
     std::string verdict() const { return w.failed() ? w.failed()->text : std::string(); }
+    std::string failed_checker() const { return w.failed() ? w.failed()->checker : std::string(); }
 
     void make(const std::string& in, const std::string& name) {
         in_directory(in, [&](auto dir) { REQUIRE(disk.make_directory(dir, name, 0755)); });
@@ -125,6 +129,7 @@ TEST_CASE("a node may change anything in its root, and nothing outside it") {
     CHECK(b.verdict().empty());
     b.as_node([&] { b.write("/elsewhere", "mine", "of a node"); });
     CHECK(b.verdict() == "node 1 changed /elsewhere/mine, outside of its directory /data");
+    CHECK(b.failed_checker() == "confinement");
 }
 
 TEST_CASE("a node may still change its root after the root was moved") {
@@ -162,6 +167,7 @@ TEST_CASE("a partial version that becomes visible is detected") {
         b.rename("/data/.lockstep", "1", "/data", "f");
     });
     CHECK(b.verdict() == "node 1 shows /data/f with 6 bytes that match no closed or committed version");
+    CHECK(b.failed_checker() == "visible_files");
 }
 
 TEST_CASE("a node's in-place write to a visible file is detected") {
@@ -289,6 +295,7 @@ TEST_CASE("a difference between two disks is reported with the entry of each") {
     checker.at_end(a.w);
     REQUIRE(a.w.failed());
     CHECK(a.w.failed()->what == exit_class::liveness);
+    CHECK(a.failed_checker() == "trees_equal");
 }
 
 TEST_CASE("a disk may have a file under another name that its node reports, but must have it") {
@@ -314,7 +321,88 @@ TEST_CASE("a missing closed content counts as lost, unless a user removed or rep
         nothing_lost checker(b.disk, "/data", history);
         checker.at_end(b.w);
         CHECK(b.verdict() == (given_up ? "" : "lost: the content that node 2 closed as a/g (9 bytes, at 0 ns)"));
+        if (given_up) continue;
+        CHECK(b.failed_checker() == "nothing_lost");
     }
+}
+
+TEST_CASE("a committed file must stay in the tree while its disk is hidden") {
+    disk_bench b;
+    edit_history history;
+    absent_files checker(b.w, history);
+    b.write("/data", "f", "text");
+    history.closed(node_id(2), "f", as_bytes("text"), {}, false);
+    folder::entry file;
+    file.id = two_trees::id(1);
+    file.where = {root_entry, "f"};
+    file.hash = sha256(as_bytes("text"));
+    folder::tree tree;
+    const auto verdict = [&] {
+        checker.came_back(node_id(1), *b.disk.find("/data"), tree);
+        return b.verdict();
+    };
+    CHECK(verdict().empty());  // not committed yet
+    history.committed(file.hash);
+    SECTION("it is in the tree") {
+        tree.put(file);
+        CHECK(verdict().empty());
+        CHECK(checker.looks() == 1);
+    }
+    SECTION("a user removed it elsewhere") {
+        history.given_up(as_bytes("text"));
+        CHECK(verdict().empty());
+    }
+    SECTION("it is gone") {
+        CHECK(verdict() == "the content that node 2 closed as f was removed while it was hidden from node 1");
+        CHECK(b.failed_checker() == "absent_files");
+    }
+}
+
+TEST_CASE("a file that one program saves must end with the last save, and without a conflict copy of its node") {
+    disk_bench b;
+    edit_history history;
+    saver program(b.w, b.disk, node_id(1), history, "/data");
+    program.start();
+    bool excused = false;
+    successive_saves checker(b.disk, "/data", [&](node_id) { return excused; });
+    checker.add(program);
+    b.write("/data", "save-1.conflict-n2-7", "of another node");
+    checker.at_end(b.w);
+    CHECK(b.verdict().empty());
+
+    std::string expected = "save-1 does not contain the last save: " + program.last();
+    SECTION("an older save") { b.write("/data", "save-1", "save 0"); }
+    SECTION("no file") { b.remove("/data", "save-1"); }
+    SECTION("a conflict copy") {
+        b.write("/data", "save-1.conflict-n1-8", "save 0");
+        expected = "node 1 is in conflict with itself: save-1.conflict-n1-8";
+    }
+    excused = true;
+    checker.at_end(b.w);
+    CHECK(b.verdict().empty());
+    excused = false;
+    checker.at_end(b.w);
+    CHECK(b.verdict() == expected);
+    CHECK(b.failed_checker() == "successive_saves");
+}
+
+TEST_CASE("each directory must end with a mode that a user gave") {
+    disk_bench b;
+    edit_history history;
+    const auto verdict = [&](bool excused) {
+        users_modes(b.disk, "/data", history, [excused] { return excused; }).at_end(b.w);
+        return b.verdict();
+    };
+    b.make("/data", "d");
+    b.make("/data/d", "e");
+    b.disk.find("/data/.lockstep")->mode = 0700;
+    b.disk.find("/data/d/e")->mode = 0500;
+    history.gave_mode(0500);
+    CHECK(verdict(false).empty());
+    b.disk.find("/data/d/e")->mode = 0700;
+    CHECK(verdict(true).empty());
+    CHECK(verdict(false) == "no user gave /d/e its mode 448");
+    CHECK(b.failed_checker() == "users_modes");
 }
 
 TEST_CASE("a passed barrier requires contents closed earlier on its node to be committed") {
@@ -341,6 +429,7 @@ TEST_CASE("a passed barrier requires contents closed earlier on its node to be c
     CHECK_FALSE(passes(6));
     CHECK(w.failed()->text ==
           "a barrier passed on node 1 without the content previously closed there as later (5 bytes)");
+    CHECK(b.failed_checker() == "barrier_promise");
 }
 
 TEST_CASE("a passed barrier requires contents closed earlier on its node to be on all reachable disks") {
@@ -423,6 +512,7 @@ TEST_CASE("a committed content must have existed in a file, possibly as the resu
     CHECK(b.verdict().empty());
     applied(5, "half old, half new");
     CHECK(b.verdict() == "node 1 proposed f at index 5 with a content that no file ever had");
+    CHECK(b.failed_checker() == "stood_somewhere");
 }
 
 namespace {
@@ -503,6 +593,7 @@ TEST_CASE("a demoted member counts as a holder until it is dropped") {
     c.members.erase(node_id(3));
     commit(4);
     CHECK(b.verdict() == "the content of f, committed at index 2, is on 1 of 2 nodes");
+    CHECK(b.w.failed().value().checker == "content_checker");
 }
 
 TEST_CASE("a node holds an inline content while it is in the log or in the chunk store") {
@@ -543,6 +634,8 @@ TEST_CASE("an undamaged node may apply a chunked command only if it has all chun
             const bool passes = damaged || missing.empty();
             CHECK((w.failed() ? w.failed()->text : std::string()) ==
                   (passes ? "" : "node 2 applies index 3 without the chunks of f"));
+            if (passes) continue;
+            CHECK(w.failed().value().checker == "chunks_before_apply");
         }
     }
 }

@@ -119,6 +119,7 @@ TEST_CASE("two different entries with the same index and term are detected") {
     b.write(n1, 2, no_node, {entry_at(1, 1, "a")});
     b.say(n3, n2, 2, append(0, 0, {entry_at(1, 1, "b")}));
     CHECK(b.verdict() == "node 3 sends a conflicting entry of term 1 at index 1");
+    CHECK(b.failed_checker() == "log_matching");
 }
 
 TEST_CASE("an entry with different predecessors on two nodes is detected") {
@@ -144,6 +145,7 @@ TEST_CASE("an entry that first appears on a node that did not win its term is de
     b.say(n1, n2, 1, append(0, 0, {entry_at(1, 1)}));
     b.write(n2, 1, n1, {entry_at(1, 1), entry_at(2, 1)});
     CHECK(b.verdict() == "node 2 holds a previously unseen entry of term 1, which it did not win, at index 2");
+    CHECK(b.failed_checker() == "entry_provenance");
 }
 
 TEST_CASE("an append with a gap, decreasing terms or future terms is detected") {
@@ -171,6 +173,7 @@ TEST_CASE("an append whose previous term contradicts its sender's disk is detect
     CHECK(b.verdict().empty());
     b.say(n1, n3, 2, append(2, 1, {}));
     CHECK(b.verdict() == "node 1 sends previous term 1 in an append, but its disk holds term 2 at index 2");
+    CHECK(b.failed_checker() == "append_shape");
 }
 
 TEST_CASE("the number of appends in flight is bounded, and the count restarts after a loss") {
@@ -198,6 +201,7 @@ TEST_CASE("the number of appends in flight is bounded, and the count restarts af
     b.say(n1, n2, 2, append(8, 2, {entry_at(9, 2)}));
     CHECK(b.verdict() ==
           "node 1 overruns its window to node 2, with 2 appends of 130 bytes already unacknowledged, at index 9");
+    CHECK(b.failed_checker() == "append_window");
 }
 
 TEST_CASE("the bytes in flight and the size of each append are bounded") {
@@ -237,6 +241,7 @@ TEST_CASE("an acknowledgement of entries that are not durable is detected") {
     b.write(n2, 2, n1, {entry_at(1, 2)});
     b.say(n2, n1, 2, accepted(2));
     CHECK(b.verdict() == "node 2 acknowledges index 2 in term 2, but its disk holds entries up to 1 only");
+    CHECK(b.failed_checker() == "ack_durability");
 }
 
 TEST_CASE("an acknowledgement in a term that is not durable is detected") {
@@ -283,6 +288,7 @@ TEST_CASE("a committed entry must stay on each disk that holds it") {
     CHECK(b.verdict().empty());
     b.write(n1, 2, n2, {entry_at(2, 2)});
     CHECK(b.verdict() == "node 1 truncated a committed entry at index 2");
+    CHECK(b.failed_checker() == "committed_stays");
 }
 
 // A node's disk can stall while a later term begins and commits entries.
@@ -310,6 +316,7 @@ TEST_CASE("a leader must not resend entries that the follower has acknowledged")
     CHECK(b.verdict().empty());
     b.say(n1, n2, 2, append(4, 2, {}));
     CHECK(b.verdict() == "node 1 sends an append after index 4 to node 2, which already acknowledged 5 in term 2");
+    CHECK(b.failed_checker() == "match_progress");
 }
 
 TEST_CASE("probing a diverged log term by term passes, and entry by entry fails") {
@@ -323,5 +330,7 @@ TEST_CASE("probing a diverged log term by term passes, and entry by entry fails"
         else
             CHECK(b.verdict() == "node 2 lowered its rejection hint 12 times in term 9, although the two logs have "
                                  "only 7 terms in all, at index 27");
+        if (b.verdict().empty()) continue;
+        CHECK(b.failed_checker() == "probe_economy");
     }
 }

@@ -2,6 +2,7 @@
 #include <tests/sim/checkers/consensus_bench.hpp>
 
 #include <sim/checkers/admitted_keys.hpp>
+#include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/one_change.hpp>
 #include <sim/checkers/snapshot_members.hpp>
 
@@ -102,6 +103,7 @@ TEST_CASE("a configuration that is written too early or changes too much is caug
         b.store({n1}, entry_of(3, 1, joint));
         b.store({n1}, entry_of(4, 1, swapped));
         CHECK_THAT(b.verdict(), Contains("before the previous one is committed"));
+        CHECK(b.failed_checker() == "one_change");
     }
     SECTION("before an entry of the leader's term is committed") {
         b.elect(n1, 2);
@@ -139,6 +141,7 @@ TEST_CASE("a stranger gets only a refusal, and a removed member nothing from a n
     SECTION("a stranger") {
         b.checker.wrote({n3, stranger, welcome});
         CHECK_THAT(b.verdict(), Contains("no configuration lists"));
+        CHECK(b.failed_checker() == "admitted_keys");
     }
     SECTION("a removed member") {
         stored = {log_index(2), c};
@@ -156,4 +159,36 @@ TEST_CASE("a snapshot must carry the configuration at its own index") {
     CHECK(b.verdict().empty());
     b.say(n1, n4, 1, raft::snapshot_offer{at, raft::configuration_at{log_index(3), joint}});
     CHECK_THAT(b.verdict(), Contains("the configuration of index 3 instead of that of index 2"));
+    CHECK(b.failed_checker() == "snapshot_members");
+}
+
+TEST_CASE("a node must work with the last configuration of its log") {
+    growing<one_change> b;
+    b.store({n1}, entry_of(3, 1, joint));
+    raft::initial_state start;
+    start.self = n1;
+    start.disk = disk_of(n1);
+    start.hard = {term(1), n1};
+    start.runs = {{log_index(1), term(1)}};
+    start.last_index = log_index(3);
+    start.configuration = {log_index(), with_learner};
+    start.later_configurations = {{log_index(2), with_learner}};
+    const auto verdict = [&] {
+        const raft::core core({}, start, {});
+        configuration_in_force checker(b.record(), [&](node_id id) { return id == n1 ? &core : nullptr; });
+        for (int event = 0; event < 100; ++event) checker.after_event(b.w);
+        return b.verdict();
+    };
+    SECTION("the last one passes") {
+        start.later_configurations.push_back({log_index(3), joint});
+        CHECK(verdict().empty());
+    }
+    SECTION("a log that differs from the disk is not judged") {
+        start.last_index = log_index(2);
+        CHECK(verdict().empty());
+    }
+    SECTION("an earlier one is detected") {
+        CHECK(verdict() == "node 1 uses the configuration of index 2, but the last one in its log has index 3");
+        CHECK(b.failed_checker() == "configuration_in_force");
+    }
 }

@@ -40,6 +40,7 @@ TEST_CASE("a command that takes effect twice is detected by the change of state"
     b.checker.applied(n2, {log_index(3), first_run, 1, false}, {1, 1}, 12, 13);
     CHECK(b.verdict() ==
           "node 2 changed its state by command 1 of session 1 of node 1, which should have been ignored, at index 3");
+    CHECK(b.failed_checker() == "exactly_once");
 }
 
 TEST_CASE("a session table that contradicts the log is detected") {
@@ -72,6 +73,7 @@ TEST_CASE("a queue that outgrows its bound is named") {
     checker.after_event(w);
     REQUIRE(w.failed());
     CHECK(w.failed()->text == "node 2 keeps 9 in proposals_max, above the limit of 8");
+    CHECK(w.failed()->checker == "bounds");
 }
 
 TEST_CASE("invariants are checked less often as the nodes have more records") {
@@ -121,6 +123,7 @@ TEST_CASE("a node may request more chunks after an answer, a reconnection or a t
         CHECK(verdict().empty());
         ask(1);
         CHECK(verdict() == "node 1 has 8 queries outstanding at node 2, above the limit of 7");
+        CHECK(w.failed().value().checker == "pull_window");
     }
     SECTION("a query for too many bytes fails") {
         ask(2);
@@ -162,6 +165,16 @@ TEST_CASE("an idle cluster may only send heartbeats") {
               for (int i = 0; i < 100; ++i) b.w.after(duration(1), trace_kind::timer, nullptr, 0, [] {});
               b.w.run_until(b.w.now() + 1ms);
           }).starts_with("the idle cluster ran 100 events in 0.001000 s"));
+}
+
+TEST_CASE("an election is a failure only once the cluster is idle") {
+    consensus_bench<idle_cluster> b(raft::options{}, 1s);
+    b.say(n2, n1, 2, raft::vote_request{});
+    CHECK(b.verdict().empty());
+    b.checker.begin();
+    b.say(n2, n1, 3, raft::vote_request{});
+    b.checker.end();
+    CHECK(b.failed_checker() == "idle_cluster");
 }
 
 TEST_CASE("the recovered state of a custom log is compared with its acknowledged writes") {
