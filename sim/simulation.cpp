@@ -31,7 +31,8 @@ namespace {
 class folder_cluster final : public cluster<folder_program> {
 public:
     folder_cluster(const scenario& what, const run_hooks& hooks)
-        : cluster(what, hooks), contents_([this] { return content_views(); }, founders_of(what)),
+        : cluster(what, hooks),
+          contents_([this] { return content_views(); }, founders_of(what), {history_, what.tuned.node.cuts}),
           folders_(w_, root_path, history_, what.tuned,
                    [this](node_id id) -> const node_type* { return node_of(*machines()[id.value - 1]); }) {
         std::map<node_id, const sim_disk*> disks;
@@ -516,13 +517,15 @@ private:
     /// entries after a restart. The set is shared with the programs, which outlive this member.
     std::shared_ptr<std::set<node_id>> lacked_room_ = std::make_shared<std::set<node_id>>();
     chunks_before_apply with_chunks_{
-        w_, [this](node_id id, const content_hash& hash) { return program_of(id)->node.chunks().holds(hash); },
+        w_,
+        [this](node_id id, const content_hash& hash) { return program_of(id)->node.chunks().holds(hash); },
         // A failed chunk store reports every chunk as missing.
         [this](node_id id) {
             const node_type& node = program_of(id)->node;
             const bool lacked_room = node.gate().passed() != 0 || lacked_room_->contains(id);
             return lacked_room || faults_->atlas().is_damaged(id) || !node.chunks().works();
-        }};
+        },
+        {history_, what_.tuned.node.cuts}};
     folder_checkers<node_type> folders_;
     std::unique_ptr<trees_equal> trees_;
     std::unique_ptr<log_file_checker> log_files_;

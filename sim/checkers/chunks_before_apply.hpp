@@ -4,12 +4,13 @@
 // Source: docs/architecture.md, "The log carries decisions, chunks carry contents".
 #pragma once
 
+#include <sim/checkers/needed_chunks.hpp>
 #include <sim/world.hpp>
 
 #include <lockstep/codec/command.hpp>
-#include <lockstep/content/manifest.hpp>
 #include <lockstep/raft/entry.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>
@@ -20,20 +21,18 @@ class chunks_before_apply {
 public:
     /// `holds` tells whether a node's store has a chunk. `damaged` tells whether a node may have lost stored data.
     chunks_before_apply(world& w, std::function<bool(node_id, const content_hash&)> holds,
-                        std::function<bool(node_id)> damaged)
-        : world_(w), holds_(std::move(holds)), damaged_(std::move(damaged)) {}
+                        std::function<bool(node_id)> damaged, needed_chunks needed = {})
+        : world_(w), holds_(std::move(holds)), damaged_(std::move(damaged)), needed_(needed) {}
     chunks_before_apply(const chunks_before_apply&) = delete;
     chunks_before_apply& operator=(const chunks_before_apply&) = delete;
 
     void applied(node_id node, const raft::entry& e) {
         if (e.kind != raft::entry_kind::command || !is_chunked_command(e.data.view()) || damaged_(node)) return;
         const auto command = decode_command(e.data);
-        const auto list = command ? content::decode_manifest(command->content.view()) : make_error_code(errc::corrupt);
-        if (!list) return;
+        const auto names = command ? needed_.of(*command) : std::vector<content_hash>();
+        if (names.empty()) return;
         ++looks_;
-        bool all = holds_(node, sha256(command->content.view()));
-        for (const auto& ref : list->refs) all = all && holds_(node, ref.hash);
-        if (all) return;
+        if (std::ranges::all_of(names, [&](const content_hash& name) { return holds_(node, name); })) return;
         world_.fail(exit_class::correctness, "node " + std::to_string(node.value) + " applies index " +
                                                  std::to_string(e.index.value) + " without the chunks of " +
                                                  command->path);
@@ -46,6 +45,7 @@ private:
     world& world_;
     std::function<bool(node_id, const content_hash&)> holds_;
     std::function<bool(node_id)> damaged_;
+    needed_chunks needed_;
     std::uint64_t looks_ = 0;
 };
 

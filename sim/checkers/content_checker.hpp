@@ -5,10 +5,10 @@
 // Source: docs/decisions/0015 and 0016.
 #pragma once
 
+#include <sim/checkers/needed_chunks.hpp>
 #include <sim/world.hpp>
 
 #include <lockstep/codec/command.hpp>
-#include <lockstep/content/manifest.hpp>
 #include <lockstep/folder/apply.hpp>
 #include <lockstep/raft/configuration.hpp>
 #include <lockstep/raft/entry.hpp>
@@ -35,8 +35,8 @@ public:
     using look = std::function<std::vector<content_view>()>;
 
     /// Without `founders`, all machines vote from the beginning.
-    explicit content_checker(look l, const std::vector<node_id>& founders = {})
-        : look_(std::move(l)), members_(founders.begin(), founders.end()) {
+    explicit content_checker(look l, const std::vector<node_id>& founders = {}, needed_chunks needed = {})
+        : look_(std::move(l)), needed_(needed), members_(founders.begin(), founders.end()) {
         voter_sets_.insert(members_);
     }
 
@@ -50,14 +50,7 @@ public:
         const auto command = decode_command(e.data);
         if (!command) return;
         folder::apply(committed_, e.index, *command);
-        if (!command->chunked) return;
-        const content_hash name = sha256(command->content.view());
-        const auto list = content::decode_manifest(command->content.view());
-        if (!list) return;
-        auto& names = chunks_[name];
-        if (!names.empty()) return;
-        names.push_back(name);
-        for (const auto& ref : list->refs) names.push_back(ref.hash);
+        if (const auto names = needed_.of(*command); !names.empty()) chunks_.try_emplace(names.front(), names);
     }
 
     void after_event(world& w) override {
@@ -114,6 +107,7 @@ private:
     }
 
     look look_;
+    needed_chunks needed_;
     std::set<node_id> members_;
     std::set<std::set<node_id>>
         voter_sets_;  ///< each set of voters since the last drop; an empty one means all machines

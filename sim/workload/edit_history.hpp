@@ -51,8 +51,12 @@ public:
         if (found != contents_.end()) found->second.given_up = true;
     }
     /// Records that a file, open or closed, held this content after a user's write or a power failure.
-    void stood(byte_view content) { stood_.insert(key(content)); }
+    void stood(byte_view content) { stood_.try_emplace(key(content), content.begin(), content.end()); }
     bool has_stood(const content_hash& hash) const { return stood_.contains(key(hash)); }
+    /// The bytes of a content that has stood in a file; otherwise empty.
+    byte_view bytes_of(const content_hash& hash) const {
+        return has_stood(hash) ? byte_view(stood_.at(key(hash))) : byte_view();
+    }
     /// A user gave a directory this mode.
     void gave_mode(std::uint32_t mode) { modes_.insert(mode & 0777); }
     bool is_users_mode(std::uint32_t mode) const { return modes_.contains(mode & 0777); }
@@ -114,7 +118,7 @@ private:
     std::map<node_id, std::map<std::uint64_t, std::set<std::string>>> moves_;
     std::map<node_id, std::set<std::uint64_t>> ever_moved_;
     std::set<std::uint64_t> given_up_;
-    std::set<std::uint64_t> stood_;
+    std::map<std::uint64_t, byte_buffer> stood_;
     std::set<std::uint32_t> modes_{0755};  ///< users create directories with mode 0755
     std::set<std::pair<node_id, std::uint64_t>> unlinked_;
 };
