@@ -53,6 +53,8 @@ void for_each_feature(const tunables& t, F f) {
     f("barriers", on(t.barrier_pause_max != duration::zero()));
     f("history", on(t.node.history.enabled));
     f("purges", on(t.erases));
+    f("ignore-rules", on(t.ignores));
+    f("feed", on(t.feed && t.node.history.enabled));
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 

@@ -23,6 +23,7 @@
 #include <sim/workload/machine_users.hpp>
 #include <sim/workload/mount_points.hpp>
 
+#include <functional>
 #include <map>
 
 namespace lockstep::sim {
@@ -47,6 +48,8 @@ public:
                 [this, id = m->id()](duration timeout, auto done) { ask_barrier(id, timeout, std::move(done)); }));
             m->set_state(state_path());
             if (what.tuned.state_apart) make_state_directory(m->disk());
+            if (what.tuned.ignores) add_private_user(*m, *users_.back());
+            if (what.tuned.feed && what.tuned.node.history.enabled) add_feed_client(m->id(), *users_.back());
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
@@ -96,6 +99,24 @@ private:
         (void)disk.make_directory(top, state_path().substr(1), 0700);
         (void)disk.sync_directory(top);
         disk.close(top);
+    }
+
+    void add_private_user(machine& m, machine_users& u) {
+        const node_id id = m.id();
+        const auto damaged = [this, id] { return faults_->atlas().is_damaged(id); };
+        const auto why = [this, id](const std::string& path, const std::function<void(path_state)>& done) {
+            if (history_of(id)) program_of(id)->node.why(path, [done](const path_explanation& e) { done(e.state); });
+        };
+        u.ignored = std::make_unique<ignored_files>(w_, m.disk(), id, root_path, state_path(), damaged);
+        u.privately = std::make_unique<private_user>(w_, m.disk(), id, what_, history_, *u.ignored, why);
+        add_checker(*u.ignored);
+    }
+    void add_feed_client(node_id home, machine_users& u) {
+        const feed_listing listing(w_, home, history_, std::bind_front(&past_states::committed_at, &past_));
+        u.feed = std::make_unique<feed_client>(w_, home, what_.nodes, listing, [this](node_id id) {
+            return feed_client::source{history_of(id),
+                                       faults_->atlas().is_damaged(id) ? nullptr : &machines()[id.value - 1]->disk()};
+        });
     }
 
     /// Mounts two disks, one inside the other.
@@ -186,20 +207,20 @@ private:
         for (auto& u : users_) u->user.start(what_.edits);
         for (auto& u : users_)
             if (u->log) u->log->start();
-        for (auto& u : users_)
+        for (auto& u : users_) {
             if (u->saves) u->saves->start();
+            if (u->privately) u->privately->start();
+            if (u->feed) u->feed->start();
+        }
     }
     void end_workload() override {
         workload_ended_ = w_.now();
         admin_.calm();
         past_.stop();
         for (auto& u : users_) u->asker.stop();
-        for (auto& u : users_) u->user.stop();
-        for (auto& u : users_) u->racer.stop();
+        for (auto& u : users_) u->stop_editing();
         for (auto& u : users_)
-            if (u->log) u->log->stop();
-        for (auto& u : users_)
-            if (u->saves) u->saves->stop();
+            if (u->feed) u->feed->stay_home();
     }
 
     void ask_once_more() override {
@@ -228,6 +249,8 @@ private:
         admin_.configure(o);
         const bool is_mistaken = mistakes_.spoil(m, o);
         past_.started(id);
+        for (auto& u : users_)
+            if (u->feed) u->feed->started(id);
         folders_.started(id, faults_->atlas().is_damaged(id));
         const auto tell = [this, &m, who = s.who](const report& r) { reported(m, who, r); };
         auto p = std::make_shared<folder_program>(std::move(o), s, tell);
@@ -243,6 +266,8 @@ private:
             }
             contents_.applied(e);
             whole_.applied(e);
+            for (auto& u : users_)
+                if (u->ignored) u->ignored->applied(e);
             with_chunks_.applied(id, e);
             if (e.kind == raft::entry_kind::command) accepted(e, tree);
         };
@@ -446,10 +471,17 @@ private:
             if (!takes_part(id)) continue;
             if (!users_[i]->user.idle()) return "a user is not done";
             if (!users_[i]->racer.idle()) return "a racing user is not done";
+            // The nodes have settled with the rule. Without it, their directories must become equal.
+            if (users_[i]->privately && !users_[i]->privately->remove_rules()) return "ignore rules remain";
             if (!users_[i]->asker.idle() && !faults_->atlas().is_wiped(id)) return "no barrier passes";
         }
         if (some([&](const node_status& s) { return looks_on(s); })) return "a node is still scanning";
         if (!difference().empty()) return "trees differ";
+        for (auto& m : machines()) {
+            const auto& feed = users_[m->id().value - 1]->feed;
+            if (!feed || !takes_part(m->id()) || m->id().value <= what_.tuned.disks_without_case) continue;
+            if (!feed->listing().equals(m->disk(), root_path)) return "a listing from the feed differs from the disk";
+        }
         return {};
     }
 

@@ -5,6 +5,8 @@
 #error "define LOCKSTEP_SEPARATE_COMPILATION in the whole program"
 #endif
 
+#include <sim/checkers/impl/feed_listing.ipp>
+#include <sim/checkers/impl/ignored_files.ipp>
 #include <sim/checkers/impl/wal_image.ipp>
 #include <sim/disk/impl/disk_inode.ipp>
 #include <sim/disk/impl/sim_disk.ipp>
@@ -25,5 +27,7 @@
 #include <sim/trace/impl/trace_reader.ipp>
 #include <sim/user_machine/impl/machine_runs.ipp>
 #include <sim/workload/impl/choose_edit.ipp>
+#include <sim/workload/impl/feed_client.ipp>
+#include <sim/workload/impl/private_user.ipp>
 #include <sim/workload/impl/sim_user.ipp>
 #include <sim/workload/impl/user_edits.ipp>

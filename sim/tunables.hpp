@@ -62,6 +62,8 @@ struct tunables {
     bool state_apart = false;  ///< nodes keep their state outside the replicated directory, and check their files
     std::uint64_t history_bytes_max = 0;  ///< 0: the node's default
     bool erases = false;                  ///< users purge and trim the history
+    bool ignores = false;                 ///< users switch an ignore rule on and off, and write files that match it
+    bool feed = false;  ///< a client on each machine follows the feed of changes, if nodes keep a history
 };
 
 /// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
@@ -238,6 +240,8 @@ void for_each_tunable(T& t, F f) {
     number("history-max", t.history_bytes_max, 0, 1 << 20);
     number("history-segment", t.node.history.segment_bytes, 512, 4 << 20);
     flag("erases", t.erases);
+    flag("ignores", t.ignores);
+    flag("feed", t.feed);
 }
 
 /// Disables random faults.

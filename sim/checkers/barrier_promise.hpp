@@ -6,6 +6,7 @@
 
 #include <sim/disk/sim_disk.hpp>
 #include <sim/workload/edit_history.hpp>
+#include <sim/workload/private_names.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -63,6 +64,7 @@ public:
             // A file that was moved after the request is exempt: only a later scan may find its new path.
             if (c.node != node || c.at >= q.at || c.moved_at >= q.at || c.given_up || c.maybe_lost || c.move_lost)
                 continue;
+            if (is_private(c.path)) continue;  // an ignore rule may keep it on its node
             const auto linked = names.find(key);
             const std::size_t wanted = linked == names.end() ? 1 : linked->second;
             const auto has = [&, k = key](const auto& disk) { return disk.contains(k) && disk.at(k) >= wanted; };

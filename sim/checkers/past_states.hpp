@@ -67,6 +67,9 @@ public:
     }
     void stop() noexcept { goes_on_ = false; }
 
+    /// Precondition: some node has applied `index`.
+    const folder::tree& committed_at(log_index index) const { return trees_.at(index); }
+
     std::uint64_t trees() const noexcept { return trees_checked_; }
     std::uint64_t contents() const noexcept { return contents_checked_; }
 

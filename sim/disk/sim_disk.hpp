@@ -142,6 +142,7 @@ public:
     void enforce_modes(bool on) noexcept { enforces_modes_ = on; }
     /// Whether nodes are denied access to all names in the directory.
     bool denies(fd dir) const { return !denied_.empty() && is_denied(inode_of(dir), ""); }
+    bool denies(const disk_inode& inode) const { return denied_.contains(inode.serial); }
 
     /// Closes the descriptors and releases the locks of a process that ended.
     LOCKSTEP_DECL void release(std::uint64_t owner);

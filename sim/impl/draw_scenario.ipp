@@ -67,6 +67,7 @@ inline void draw_users(const world& w, const drawing& how, std::uint64_t nodes, 
         t.barrier_pause_max = duration(random.between(200'000'000, 10'000'000'000));
     if (!how.swarm) return;
     t.user.closes_directories = w.fork("closed directories").one_in(3);
+    t.ignores = w.fork("ignore rules").one_in(4);
     random_generator random = w.fork("users");
     if (random.one_in(3)) t.user.logs = random.between(1, nodes);
     if (random.one_in(3)) t.races_one_in = random.between(20, 400);
@@ -95,6 +96,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "history",
                                           "history-segment",
                                           "erases",
+                                          "ignores",
+                                          "feed",
                                           "round-trip"};
     return std::ranges::find(apart, name) != std::end(apart);
 }
@@ -106,6 +109,7 @@ inline void draw_history(const world& w, const drawing& how, tunables& t) {
     t.node.history.enabled = true;
     t.node.history.segment_bytes = draw_between<std::uint64_t>(random, 2 << 10, 64 << 10);
     t.erases = how.swarm && random.one_in(3);
+    t.feed = how.swarm && w.fork("feed").one_in(3);
 }
 
 /// Lowers a threshold between two code paths in some runs, so that small contents exercise both paths.

@@ -1,12 +1,14 @@
 // The actors on one machine and the hooks that run them: a user, a racing user and a barrier asker. Some machines also
-// have a log writer or a saver.
+// have a log writer, a saver, a user with ignored files, or a client of the feed.
 #pragma once
 
 #include <sim/checkers/stood_somewhere.hpp>
 #include <sim/machine/machine.hpp>
 #include <sim/scenario.hpp>
 #include <sim/workload/barrier_asker.hpp>
+#include <sim/workload/feed_client.hpp>
 #include <sim/workload/log_writer.hpp>
+#include <sim/workload/private_user.hpp>
 #include <sim/workload/racing_user.hpp>
 #include <sim/workload/saver.hpp>
 #include <sim/workload/sim_user.hpp>
@@ -32,6 +34,7 @@ public:
             racer.power_lost();
             if (log) log->power_lost();
             if (saves) saves->power_lost();
+            if (privately) privately->power_lost();
             note_all(m.disk(), history);
         });
         m.set_before_call([this, one_in = tuned.users_at_calls_one_in,
@@ -47,17 +50,26 @@ public:
     /// Ends all editing, because the machine has left the cluster.
     void leave() {
         user.leave();
-        racer.stop();
         asker.give_up();
+        stop_editing();
+    }
+    /// Edits in progress run to completion.
+    void stop_editing() {
+        user.stop();
+        racer.stop();
         if (log) log->stop();
         if (saves) saves->stop();
+        if (privately) privately->stop();
     }
 
     sim_user user;
     racing_user racer;
     barrier_asker asker;
-    std::unique_ptr<log_writer> log;  ///< null if the machine has no log writer
-    std::unique_ptr<saver> saves;     ///< null if the machine has no saver
+    std::unique_ptr<log_writer> log;          ///< null if the machine has no log writer
+    std::unique_ptr<saver> saves;             ///< null if the machine has no saver
+    std::unique_ptr<ignored_files> ignored;   ///< null in a run without ignore rules
+    std::unique_ptr<private_user> privately;  ///< null in a run without ignore rules
+    std::unique_ptr<feed_client> feed;        ///< null in a run without clients of the feed
 };
 
 }  // namespace lockstep::sim

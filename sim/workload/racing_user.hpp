@@ -4,6 +4,7 @@
 #include <sim/machine/machine.hpp>
 #include <sim/workload/log_writer.hpp>
 #include <sim/workload/mount_points.hpp>
+#include <sim/workload/private_names.hpp>
 #include <sim/workload/saver.hpp>
 #include <sim/workload/sim_user.hpp>
 
@@ -63,7 +64,7 @@ private:
             path = at->name + "/" + path;
         }
         const bool is_others = path.starts_with(log_prefix) || path.starts_with(saved_prefix) || is_mount_point(path);
-        if (!is_others) path_ = std::move(path);
+        if (!is_others && !is_of_private_user(path)) path_ = std::move(path);
     }
 
     static constexpr std::string_view control_name = ".lockstep";

@@ -71,12 +71,16 @@ public:
     LOCKSTEP_DECL void act();
     /// If the user is idle, starts an edit of `path` and runs its first call. Called from within a node's call.
     LOCKSTEP_DECL void race(const std::string& path);
+    /// If the user is idle, starts an edit and runs its first call. `queue_calls` calls the specific edits below.
+    LOCKSTEP_DECL void edit(const std::function<void()>& queue_calls);
+    /// Returns the path of a random existing file or directory, or an empty string if there is none.
+    LOCKSTEP_DECL std::string some_path(bool directories);
     /// Called after a power failure. Abandons the current edit and its descriptor.
     LOCKSTEP_DECL void power_lost();
     bool idle() const noexcept { return steps_.empty() && due_.empty(); }
     std::uint64_t edits() const noexcept { return edits_; }
 
-    // Specific edits, public for tests. Each queues its steps, which world events or act() then run.
+    // Specific edits. Each queues its steps, which world events or act() then run.
     LOCKSTEP_DECL void write_file(const std::string& path, shared_bytes content, bool truncate, bool synced);
     LOCKSTEP_DECL void save_by_rename(const std::string& path, shared_bytes content, bool synced);
     LOCKSTEP_DECL void append(const std::string& path, shared_bytes content);
@@ -105,6 +109,7 @@ private:
     static constexpr int rewrites = 3;  ///< writes per rewrite()
 
     LOCKSTEP_DECL void wake();
+    LOCKSTEP_DECL void run_first_step();
     LOCKSTEP_DECL void run_step();
     LOCKSTEP_DECL void begin(const planned_edit& edit);
     LOCKSTEP_DECL void choose();
@@ -114,7 +119,6 @@ private:
     LOCKSTEP_DECL void come_again();
     LOCKSTEP_DECL shared_bytes new_content();
     LOCKSTEP_DECL std::string new_path();
-    LOCKSTEP_DECL std::string some_path(bool directories);
     LOCKSTEP_DECL void collect(const inode_ptr& directory, const std::string& path, bool directories,
                                std::vector<std::string>& into) const;
     LOCKSTEP_DECL void queue_open(const std::string& path, open_mode om, bool truncate);

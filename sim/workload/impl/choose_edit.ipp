@@ -3,6 +3,7 @@
 
 #include <sim/workload/log_writer.hpp>
 #include <sim/workload/mount_points.hpp>
+#include <sim/workload/private_names.hpp>
 #include <sim/workload/saver.hpp>
 #include <sim/workload/sim_user.hpp>
 
@@ -11,7 +12,7 @@ namespace lockstep::sim {
 LOCKSTEP_DECL void sim_user::collect(const inode_ptr& directory, const std::string& path, bool directories,
                                      std::vector<std::string>& into) const {
     for (const auto& [name, inode] : directory->entries) {
-        if (name == ".lockstep") continue;
+        if (name == ".lockstep" || is_of_private_user(name)) continue;
         if (path.empty() && (name.starts_with(log_prefix) || name.starts_with(saved_prefix))) continue;
         if (inode->out_of_use) continue;
         const std::string at = path.empty() ? name : path + "/" + name;
@@ -20,7 +21,6 @@ LOCKSTEP_DECL void sim_user::collect(const inode_ptr& directory, const std::stri
     }
 }
 
-/// Returns the path of a random existing file or directory, or an empty string if there is none.
 LOCKSTEP_DECL std::string sim_user::some_path(bool directories) {
     std::vector<std::string> paths;
     if (const inode_ptr root = disk_.find(options_.root); root && root->is_directory())

@@ -81,6 +81,18 @@ LOCKSTEP_DECL void sim_user::race(const std::string& path) {
     random_ = world_.fork("race", node_.value * 1'000'000'007 + edits_);
     hold_ = {};
     choose_race(path);
+    run_first_step();
+}
+
+LOCKSTEP_DECL void sim_user::edit(const std::function<void()>& queue_calls) {
+    if (!idle()) return;
+    ++edits_;
+    slow_ = random_.one_in(options_.slow_one_in);
+    queue_calls();
+    run_first_step();
+}
+
+LOCKSTEP_DECL void sim_user::run_first_step() {
     run_step();
     if (!awake_ && !idle()) {
         awake_ = true;
