@@ -65,7 +65,7 @@ struct cluster {
         outcome last;
         within(seconds(10), [&] {
             last = run_barrier(host, admin[id], time);
-            return last.err.find("did not wait") == std::string::npos ||
+            return last.err.find("did not wait for node") == std::string::npos ||
                    !std::all_of(node.begin() + 1, node.end(), runs);
         });
         return last;
@@ -87,13 +87,22 @@ struct cluster {
                                    [&](const auto& file) { return file.second.find(text) != std::string::npos; });
     }
 
-    /// Runs a barrier on each node, then checks that the three directories are equal.
-    void settle() const {
+    /// Runs a barrier on each node. Returns false if a node runs a release that may leave out a node without saying so.
+    bool pass_barriers() const {
+        bool is_certain = true;
         for (std::size_t id : {1u, 2u, 3u}) {
             const auto reached = barrier(id);
             INFO("barrier on node " << id << ": " << reached.err << status(id));
             REQUIRE(reached.code == 0);
+            if (reached.err.find("earlier release") != std::string::npos) is_certain = false;
         }
+        return is_certain;
+    }
+
+    /// Runs a barrier on each node, then checks that the three directories are equal.
+    void settle() const {
+        // After one round every edit is committed. In a second round, each node waits for its own disk.
+        if (!pass_barriers()) pass_barriers();
         const auto first = tree_of(dir[1]);
         CHECK(first == tree_of(dir[2]));
         CHECK(first == tree_of(dir[3]));

@@ -20,7 +20,7 @@ struct machine {
     std::unique_ptr<process> spawn(const arguments& given, const std::filesystem::path& from = {}) const {
         arguments all = wrapper;
         all.insert(all.end(), {"env", "-C", from.empty() ? home : from, "XDG_STATE_HOME=" + (home / "state").string()});
-        return std::make_unique<process>(host, given, all);
+        return std::make_unique<process>(host, given, all, program);
     }
     outcome command(const arguments& given, const std::filesystem::path& from = {}) const {
         return spawn(given, from)->wait(seconds(100));
@@ -58,6 +58,7 @@ struct machine {
     void join(const std::string& invited) { start({"--listen", listen, "--join", invited}); }
 
     void barrier() const { ask({"barrier", "--timeout", barrier_timeout}); }
+    void barrier_for_all() const { ask({"barrier", "--all", "--timeout", barrier_timeout}); }
     /// Waits until the output of `members` mentions `part`.
     bool shows(const std::string& part) const {
         return within(seconds(60), [&] { return mentions(command({"members", dir}).out, part); });
@@ -75,7 +76,22 @@ struct machine {
     std::filesystem::path dir;
     std::string listen = free_address();
     arguments wrapper;
+    std::string program = LOCKSTEP_PROGRAM;
     std::unique_ptr<process> node;
+};
+
+/// A cluster with keys. Machine N runs node N.
+struct three_machines {
+    explicit three_machines(const std::string& program = LOCKSTEP_PROGRAM) {
+        one.program = two.program = three.program = program;
+        one.found();
+        two.join(one.invitation());
+        three.join(two.invitation());
+        for (const machine* m : {&one, &two, &three}) REQUIRE(m->shows("1 voter may fail"));
+    }
+
+    scratch s;
+    machine one{s, "one"}, two{s, "two"}, three{s, "three"};
 };
 
 }  // namespace program_test

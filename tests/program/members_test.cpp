@@ -5,23 +5,6 @@
 using namespace program_test;
 namespace fs = std::filesystem;
 
-namespace {
-
-/// Machine N runs node N.
-struct three_machines {
-    three_machines() {
-        one.found();
-        two.join(one.invitation());
-        three.join(two.invitation());
-        for (const machine* m : {&one, &two, &three}) REQUIRE(m->shows("1 voter may fail"));
-    }
-
-    scratch s;
-    machine one{s, "one"}, two{s, "two"}, three{s, "three"};
-};
-
-}  // namespace
-
 TEST_CASE("a node that ran alone invites once it has an address, and the newcomer's files are merged") {
     scratch s;
     machine one(s, "one"), two(s, "two");

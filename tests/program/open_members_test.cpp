@@ -49,7 +49,7 @@ TEST_CASE("an open cluster adds, replaces, demotes and promotes members under a 
         one.barrier();
         four.start_with({&three});
     }
-    one.ask({"barrier", "--all", "--timeout", barrier_timeout});
+    one.barrier_for_all();
     CHECK(tree_of(one.dir).size() == written);
     for (const machine* m : {&three, &four, &five}) CHECK(tree_of(m->dir) == tree_of(one.dir));
 }

@@ -53,7 +53,7 @@ TEST_CASE("an open cluster gets keys under a writer, keeps its command lines, an
     three.start({"--listen", three.listen});
     four.join(two.invitation());
     CHECK(one.shows("4   learner  "));
-    one.ask({"barrier", "--all", "--timeout", barrier_timeout});
+    one.barrier_for_all();
     CHECK(tree_of(one.dir).size() == written);
     for (const fs::path& dir : {two.dir, three.dir, four.dir}) CHECK(tree_of(dir) == tree_of(one.dir));
 
