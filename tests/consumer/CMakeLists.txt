@@ -13,30 +13,31 @@ foreach(place Boost_DIR Boost_INCLUDE_DIR BOOST_ROOT OPENSSL_ROOT_DIR XXHASH_INC
     endif()
 endforeach()
 
-# add_consumer_test(NAME SOURCES COMMAND OPTION...): COMMAND is a list, and runs in the build directory.
-function(add_consumer_test name sources command)
+# add_consumer_test(TIER NAME SOURCES COMMAND OPTION...): COMMAND is a list, and runs in the build directory.
+function(add_consumer_test tier name sources command)
     add_test(NAME consumer_${name} COMMAND ${CMAKE_CTEST_COMMAND}
         --build-and-test ${sources} ${CMAKE_CURRENT_BINARY_DIR}/${name}
         --build-generator ${CMAKE_GENERATOR} --build-makeprogram ${CMAKE_MAKE_PROGRAM}
         --build-options ${consumer_options} ${ARGN}
         --test-command ${command})
     set_tests_properties(consumer_${name} PROPERTIES TIMEOUT 1800 LABELS consumer)
-    add_to_suites(thorough consumer_${name})
+    add_to_suites(${tier} consumer_${name})
 endfunction()
 
-add_consumer_test(subdirectory ${CMAKE_CURRENT_SOURCE_DIR}/project consumer -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
+add_consumer_test(thorough subdirectory ${CMAKE_CURRENT_SOURCE_DIR}/project consumer
+    -DLOCKSTEP_SOURCES=${PROJECT_SOURCE_DIR})
 # The project of docs/library.md, as the page shows it.
-add_consumer_test(tutorial ${manual_dir} simulate -DFETCHCONTENT_SOURCE_DIR_LOCKSTEP=${PROJECT_SOURCE_DIR})
+add_consumer_test(thorough tutorial ${manual_dir} simulate -DFETCHCONTENT_SOURCE_DIR_LOCKSTEP=${PROJECT_SOURCE_DIR})
 if(LOCKSTEP_INSTALL)
     # Empty the prefix first, so that the tests cannot find files of an earlier installation.
     add_test(NAME consumer_install COMMAND sh -c
         "rm -rf '${consumer_prefix}' && '${CMAKE_COMMAND}' --install '${PROJECT_BINARY_DIR}' \
 --component development --prefix '${consumer_prefix}'")
     set_tests_properties(consumer_install PROPERTIES TIMEOUT 60 LABELS consumer FIXTURES_SETUP installed_lockstep)
-    add_to_suites(thorough consumer_install)
-    add_consumer_test(package ${CMAKE_CURRENT_SOURCE_DIR}/project consumer
+    add_to_suites(long consumer_install)
+    add_consumer_test(long package ${CMAKE_CURRENT_SOURCE_DIR}/project consumer
         -DCMAKE_PREFIX_PATH=${consumer_prefix} -DLOCKSTEP_PREFIX=${consumer_prefix})
-    add_consumer_test(compiled ${CMAKE_CURRENT_SOURCE_DIR}/compiled "${CMAKE_CTEST_COMMAND};--output-on-failure"
+    add_consumer_test(thorough compiled ${CMAKE_CURRENT_SOURCE_DIR}/compiled "${CMAKE_CTEST_COMMAND};--output-on-failure"
         -DCMAKE_PREFIX_PATH=${consumer_prefix} -DMANUAL=${manual_dir})
     set_tests_properties(consumer_package consumer_compiled PROPERTIES FIXTURES_REQUIRED installed_lockstep)
 endif()
