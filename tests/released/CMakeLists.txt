@@ -1,5 +1,6 @@
 # Tests compatibility with releases: their stored data, their binaries, and users' programs written against them. These
-# files are in LOCKSTEP_RELEASED_DIR (default: ../shared/released). Without them the tests are skipped.
+# files are in LOCKSTEP_RELEASED_DIR (default: ../shared/released), and in that path with "-library" appended. Without
+# them the tests are skipped.
 
 add_dependencies(test_released lockstep_main)
 target_compile_definitions(test_released PRIVATE
@@ -24,7 +25,7 @@ function(add_installed_test name)
     add_to_suites(thorough released_${name})
 endfunction()
 
-foreach(check kv kv_directories embed)
+foreach(check kv kv_directories embed ledger)
     add_installed_test(${check} ${CMAKE_CURRENT_SOURCE_DIR}/user_program.sh
         ${check} ${CMAKE_CURRENT_BINARY_DIR}/${check} -G ${CMAKE_GENERATOR} ${options})
 endforeach()

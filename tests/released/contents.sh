@@ -4,7 +4,7 @@ set -euo pipefail
 source "$(dirname "$0")/releases.sh"
 
 status=0
-complain() { echo "$released/$1" >&2; status=1; }
+complain() { echo "$1" >&2; status=1; }
 
 # is_used RELEASE PATH: whether a test uses this path of a release.
 is_used() {
@@ -13,17 +13,26 @@ is_used() {
         kv | kv/CMakeLists.txt | kv/kv.hpp | kv/server.cpp) ;;                   # user_program.sh kv
         embed | embed/CMakeLists.txt | embed/main.cpp) ;;                        # user_program.sh embed
         kv-directories.tar.xz | kv-directories.md) [ "$1" = deb6be92 ] ;;        # user_program.sh knows these answers
+        ledger | ledger/CMakeLists.txt | ledger/main.cpp) ;;                     # user_program.sh ledger
+        ledger-directories.tar.xz) ;;                                            # user_program.sh ledger
         *) false ;;
     esac
 }
 
-check_release() {
-    local path states=("$released/$1"/*state.tar.xz)
-    [ -x "$released/$1/lockstep" ] || complain "$1 has no program lockstep"
-    [ ${#states[@]} -eq 1 ] || complain "$1 needs either state.tar.xz or moved-state.tar.xz"
+# check_files DIRECTORY
+check_files() {
+    local path
     while IFS= read -r -d '' path; do
-        is_used "$1" "$path" || complain "$1/$path is used by no test: add one to tests/released"
-    done < <(find -L "$released/$1" -mindepth 1 -printf '%P\0')
+        is_used "${1##*/}" "$path" || complain "$1/$path is used by no test: add one to tests/released"
+    done < <(find -L "$1" -mindepth 1 -printf '%P\0')
+}
+
+# check_release DIRECTORY
+check_release() {
+    local states=("$1"/*state.tar.xz)
+    [ -x "$1/lockstep" ] || complain "$1 has no program lockstep"
+    [ ${#states[@]} -eq 1 ] || complain "$1 needs either state.tar.xz or moved-state.tar.xz"
+    check_files "$1"
 }
 
 shopt -s dotglob
@@ -32,11 +41,12 @@ for item in "$released"/*; do
     name=${item##*/}
     if [ -d "$item" ]; then
         releases+=("$name")
-        check_release "$name"
+        check_release "$item"
     elif [ "$name" != make-state ] && [ "$name" != open-state ]; then   # tools that make and open the archives by hand
-        complain "$name belongs to no release"
+        complain "$item belongs to no release"
     fi
 done
+for item in "$released_library"/*; do check_files "$item"; done
 [ $status -eq 0 ] || exit 1
 [ ${#releases[@]} -gt 0 ] || skip "no release in $released"
 echo "the tests use every file of ${releases[*]}"

@@ -39,7 +39,7 @@ TEST_CASE("a cluster of a release replaces a node that died before the upgrade, 
         four.write("new", "text");
         four.barrier();
         c.start(1);
-        four.ask({"barrier", "--all", "--timeout", barrier_timeout});
+        four.barrier_for_all();
         CHECK(tree_of(four.dir).size() == c.files.size() + 1);
         for (std::size_t id : {1u, 3u}) CHECK(tree_of(c.dir[id]) == tree_of(four.dir));
     }

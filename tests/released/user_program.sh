@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the programs that users wrote against a release with an installed copy of the current library, and runs them.
-#   user_program.sh kv|kv_directories|embed BUILD_DIRECTORY [CMAKE_OPTION ...]
+#   user_program.sh kv|kv_directories|embed|ledger BUILD_DIRECTORY [CMAKE_OPTION ...]
 set -euo pipefail
 source "$(dirname "$0")/releases.sh"
 check=$1 build=$2
@@ -100,13 +100,23 @@ check_embed() {
     "$binaries/embed"
 }
 
+# The program checks the balances, a session and the members of a lockstep::cluster. It does so in new directories, and
+# in those that it wrote with the release.
+check_ledger() {
+    build_program "$1"
+    mkdir "$state/new" "$state/stored"
+    "$binaries/ledger" fill "$state/new"
+    tar -xJf "$1-directories.tar.xz" -C "$state/stored"
+    "$binaries/ledger" check "$state/stored"
+}
+
 case $check in
-    kv | embed) name=$check ;;
+    kv | embed | ledger) name=$check ;;
     kv_directories) name=kv-directories.tar.xz ;;
     *) echo "unknown check: $check" >&2; exit 2 ;;
 esac
-inputs=("$released"/*/"$name")
-[ ${#inputs[@]} -gt 0 ] || skip "no release in $released has $name"
+inputs=("$released"/*/"$name" "$released_library"/*/"$name")
+[ ${#inputs[@]} -gt 0 ] || skip "no release in $released or $released_library has $name"
 
 for input in "${inputs[@]}"; do
     release=$(basename "$(dirname "$input")")
