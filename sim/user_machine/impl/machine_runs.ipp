@@ -2,6 +2,7 @@
 
 #include <sim/user_machine/machine_runs.hpp>
 
+#include <sim/seed_range.hpp>
 #include <sim/shrink.hpp>
 #include <sim/user_machine/machine_cluster.hpp>
 
@@ -75,7 +76,9 @@ LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, cons
                                             const run_hooks& hooks) {
     if (what.workload != workload_kind::machine)
         return {false, what.seed, "the scenario lacks the line \"workload machine\"", what};
-    return detail::report_of(what, simulate_machine(subject, what, hooks).outcome);
+    seed_range seeds(what, seed_range::extent::until_met);
+    while (!seeds.is_decided()) seeds.add(simulate_machine(subject, seeds.next(), hooks));
+    return detail::report_of(with_seed(what, seeds.seed()), seeds.result().outcome);
 }
 
 }  // namespace lockstep::sim
