@@ -182,8 +182,7 @@ std::string with_count(std::uint64_t count, const std::string& noun, const char*
 
 std::string summary_of(const run_result& r) {
     std::uint64_t crashes = 0;
-    for (const fault_kind kind :
-         {fault_kind::crash, fault_kind::crash_loop, fault_kind::stop_proposing, fault_kind::crash_changing})
+    for (const fault_kind kind : {fault_kind::crash, fault_kind::crash_loop, fault_kind::stop_proposing})
         crashes += count_of(r.faults, kind);
     std::string line = "  " + with_count(crashes, "crash", "es") + ", " +
                        with_count(count_of(r.faults, fault_kind::cut), "partition") + ", " +

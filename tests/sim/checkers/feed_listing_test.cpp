@@ -53,7 +53,8 @@ TEST_CASE("an event must lead a client's listing to the committed tree") {
 TEST_CASE("an event must not come twice") {
     feed_bench b;
     CHECK(b.tell({feed_bench::kind::attributes, "a"}).empty());
-    CHECK(b.tell({feed_bench::kind::attributes, "a"}) == "feed_listing");
+    b.tell({feed_bench::kind::attributes, "a"});
+    CHECK(b.failed_checker() == "feed_listing");
 }
 
 TEST_CASE("an event comes after its file, or says that the disk lacks it") {

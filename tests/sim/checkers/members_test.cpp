@@ -3,6 +3,7 @@
 
 #include <sim/checkers/admitted_keys.hpp>
 #include <sim/checkers/configuration_in_force.hpp>
+#include <sim/checkers/counted_peers.hpp>
 #include <sim/checkers/one_change.hpp>
 #include <sim/checkers/snapshot_members.hpp>
 
@@ -191,4 +192,22 @@ TEST_CASE("a node must work with the last configuration of its log") {
         CHECK(verdict() == "node 1 uses the configuration of index 2, but the last one in its log has index 3");
         CHECK(b.failed_checker() == "configuration_in_force");
     }
+}
+
+TEST_CASE("a node must not count a voter that has shown it another disk") {
+    raft::initial_state start;
+    start.self = n1;
+    start.disk = disk_of(n1);
+    start.configuration = {log_index(), with_learner};
+    raft::core core({}, start, {});
+    core.step(raft::peer_standing{.peer = n2, .disk = disk_of(n2)}, {});
+    consensus_bench<counted_peers> b([&](node_id id) { return id == n1 ? &core : nullptr; });
+    b.seen.connected(n1, n2, disk_of(n2));
+    b.write(n1, 1, n1);
+    CHECK(b.verdict().empty());
+
+    b.seen.connected(n1, n2, disk_id::from(2, 2));
+    b.write(n1, 2, n1);
+    CHECK_THAT(b.verdict(), Contains("counts node 2"));
+    CHECK(b.failed_checker() == "counted_peers");
 }
