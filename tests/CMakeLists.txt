@@ -24,10 +24,10 @@ set(libraries_of_sim lockstep_sim_program)
 
 # Areas and entries that take long to build or to run. All others are everyday tests. Among those, the simulator and the
 # real nodes run the code of member, mirror, snapshot and transfer.
-set(long_tests embed explore manual member mirror sim snapshot transfer traps
+set(long_tests embed explore manual member mirror policies sim snapshot transfer traps
     content_chunker codec_tree_snapshot raft_cluster raft_changing_cluster
     program_file_systems program_full_disk program_hosts program_mounts program_publish program_restored_state program_subvolumes)
-set(thorough_tests policies program_embed)
+set(thorough_tests program_embed)
 # The address sanitizer sees most of the library in the simulator. These areas add foreign bytes and the real system.
 set(address_tests codec history http machine os storage transport watch)
 # The thread sanitizer also finds uses of freed memory in the real node.

@@ -37,14 +37,14 @@ add_test(NAME mutants_apply COMMAND ${PROJECT_SOURCE_DIR}/sim/mutants/run --chec
 set_tests_properties(mutants_apply PROPERTIES TIMEOUT 120 LABELS mutants)
 add_to_suites(everyday mutants_apply)
 
-# The remaining tests do not depend on the compiler, and need an optimised simulator.
-if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release"))
-    return()
-endif()
+add_test(NAME sim_checkers_can_fail COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/checkers/each_can_fail.sh)
+add_test(NAME sim_scenarios_name_their_case COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scenarios_name_their_case.sh)
+add_to_suites(everyday sim_checkers_can_fail sim_scenarios_name_their_case)
 
-# Each seed and each scenario must give the same run twice, and together the runs must reach every probe.
-add_sim_test(thorough sim_repeats_more sim
-    ${sim} --seeds 0..299 --swarm-seeds 200..315 --scenarios ${scenarios} --check-determinism --all-probes --jobs 2)
+# The remaining tests need an optimised simulator. In other builds, ctest lists them as not run.
+add_sim_test(thorough sim_all_probes sim ${sim} --seeds 0..299 --swarm-seeds 200..315 --scenarios ${scenarios} --all-probes --jobs 2)
+add_sim_test(thorough sim_every_seed sim ${sim} --scenarios ${scenarios} --every-seed --keep-going --jobs 2)
+add_sim_test(thorough sim_repeats_more sim ${sim} --seeds 300..339 --swarm-seeds 316..345 --scenarios ${scenarios} --check-determinism --jobs 2)
 add_sim_test(thorough sim_consensus_more sim ${sim} consensus --seeds 40..299 --jobs 2 --check-determinism)
 add_sim_test(thorough sim_machine_more sim ${sim} machine --seeds 40..299 --swarm-seeds 0..39 --jobs 2 --check-determinism)
 add_sim_test(thorough explore_more explore ${sim} explore --nodes 3 --terms 2 --entries 2 --crashes 1 --drops 1 --memory 2048 --quiet)
@@ -59,10 +59,15 @@ set_tests_properties(sim_replay_more PROPERTIES TIMEOUT 600 LABELS sim ENVIRONME
 add_to_suites(thorough sim_replay_more NEEDS test_sim)
 
 # Checks that the simulator detects a sample of quickly found mutants. The sample has one from each category that has
-# such mutants in .ipp files, which compile in seconds. All others are run by hand (sim/mutants/README.md).
+# such mutants in .ipp files, which compile in seconds. .ci/run hunts all mutants in turn.
 add_sim_test(thorough mutants mutants
     ${lockstep_in_the_background} ${PROJECT_SOURCE_DIR}/sim/mutants/run --built --build ${PROJECT_BINARY_DIR} --seeds 0..399
     vote_not_durable own_disk_counted_early append_cuts_what_is_there acknowledged_before_durable
     covered_entries_applied_again read_before_own_term_commit lease_before_own_term_commit conflict_name_of_ones_own
     damaged_frame_believed)
-set_tests_properties(sim_repeats_more sim_consensus_more sim_machine_more mutants PROPERTIES PROCESSORS 2)
+
+set(on_two_cores sim_all_probes sim_every_seed sim_repeats_more sim_consensus_more sim_machine_more mutants)
+set_tests_properties(${on_two_cores} PROPERTIES PROCESSORS 2)
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+    set_tests_properties(${on_two_cores} explore_more sim_view sim_replay_more PROPERTIES DISABLED ON)
+endif()
