@@ -61,6 +61,7 @@ TEST_CASE("a node that is restored as the manual says brings back no old file, a
     if (is_new_machine) fs::remove_all(c.one.home);
     follow(c.one, recipe::restore);
     CHECK(text_of(c.one.dir / "edited") == "before the backup");
+    if (!is_new_machine) CHECK(tree_of(c.one.dir.string() + ".replaced/files") == newest);
     c.one.start({"--listen", c.one.listen});
     CHECK(within(seconds(60), [&] { return mentions(c.one.ask({"status", "--json"}), R"("state":"following")"); }));
     follow(c.one, recipe::promote);
@@ -82,7 +83,22 @@ TEST_CASE("the commands of the manual neither overwrite a backup nor restore an 
     follow(one, recipe::back_up);
     one.write("newer", "text");
     CHECK(attempt(one, recipe::back_up).code != 0);
-    REQUIRE(fs::remove(backup_of(one) / "complete"));
+    REQUIRE(fs::remove(backup_of(one) / "taken-from"));
     CHECK(attempt(one, recipe::restore).code != 0);
+    CHECK(text_of(one.dir / "newer") == "text");
+}
+
+TEST_CASE("the commands of the manual refuse a node that runs") {
+    scratch s;
+    machine one(s);
+    one.found();
+    one.barrier();
+    CHECK(mentions(attempt(one, recipe::back_up).err, "not the directory of a stopped node"));
+    one.stop();
+    follow(one, recipe::back_up);
+    one.start({"--listen", one.listen});
+    one.write("newer", "text");
+    one.barrier();
+    CHECK(mentions(attempt(one, recipe::restore).err, "stop the node first"));
     CHECK(text_of(one.dir / "newer") == "text");
 }
