@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/checkers/raft_record.hpp>
+#include <sim/trace/recorder.hpp>
 #include <sim/user_machine/machine_program.hpp>
 #include <sim/user_machine/watched_machine.hpp>
 
@@ -150,6 +151,10 @@ private:
     // --- single calls ------------------------------------------------------------------------------------------------
 
     void send(const operation_ptr& op, node_id id, std::uint64_t command, const continuation& then) {
+        if (trace_recorder* const r = world_.recorder())
+            r->record(trace_lane::client(op->number % what_.tuned.clients.clients + 1), traced::call,
+                      promises_.command(command).text() + ", to node " + std::to_string(id.value),
+                      trace_values().add("command", command));
         call(op, id, call_kind::command, then, command, [&](std::uint64_t number, duration timeout, const life& who) {
             return site_.serving(id)->node.apply(numbered(promises_.command(command).encoded, command), timeout,
                                                  [this, number, who](error_code error, const machine_answer& a) {

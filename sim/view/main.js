@@ -1,5 +1,6 @@
 // Assembles the page. User input updates one shared model, and the affected views are then redrawn.
 
+const WHOLE_RUN_EVENTS_MAX = 200;   // the page of such a short trace opens with the whole run
 const KEYS = [['← →', 'previous or next event on the same lane'], ['↑ ↓', 'nearest event on the lane above or below'],
               ['Shift ← →', 'pan'], ['+ −', 'zoom'], ['0', 'show the whole run'], ['V', 'go to the violation'], ['C', 'causal past on or off'],
               ['/', 'filter by text'], ['Esc', 'clear the selection'], ['wheel, drag', 'zoom, pan']];
@@ -27,6 +28,7 @@ class Page {
     this.filterChanged();
     this.setInstant(trace.begin);
     this.showMoment(trace.violation !== NONE ? trace.violation : trace.faults.length ? trace.faults[0].place : NONE);
+    if (trace.size <= WHOLE_RUN_EVENTS_MAX) this.diagram.show(trace.begin, trace.end);
     this.loadTime = performance.now() - begin;
   }
 
@@ -38,7 +40,7 @@ class Page {
     byId('outcome').classList.toggle('bad', failed);
     const dropped = head.dropped ? ` (the last ones; ${head.dropped.toLocaleString('en')} before them were left out)` : '';
     byId('run-facts').replaceChildren(
-      `${trace.size.toLocaleString('en')} events${dropped}, ${seconds(trace.begin, 1e9)} to ${seconds(trace.end, 1e9)} s of virtual time, ${trace.nodes.length} nodes, built from ${head.commit}. To run it again: `,
+      `${trace.size.toLocaleString('en')} events${dropped}, ${seconds(trace.begin, 1e9)} to ${seconds(trace.end, 1e9)} s of virtual time, ${trace.nodes.length} node${trace.nodes.length === 1 ? '' : 's'}, built from ${head.commit}. To run it again: `,
       element('code', {}, head.command), ...(head.scenario ? [', or ', this.scenarioLink(head.scenario)] : []));
     if (failed) {
       byId('violation').hidden = false;

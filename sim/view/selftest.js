@@ -38,7 +38,8 @@ function selftest(page) {
   const drawn = diagram.context.getImageData(0, 0, diagram.canvas.width, diagram.canvas.height).data;
   for (let i = 0; i < drawn.length; i += 4 * 97) seen.add((drawn[i] << 16) | (drawn[i + 1] << 8) | drawn[i + 2]);
   check('the diagram has many colours', seen.size > 5, seen.size);
-  check('another time range looks different', image.length !== drawn.length || trace.violation === NONE || image.some((v, i) => v !== drawn[i]));
+  check('another time range looks different', image.length !== drawn.length || trace.violation === NONE ||
+        trace.size <= WHOLE_RUN_EVENTS_MAX || image.some((v, i) => v !== drawn[i]));
 
   // Hit testing finds an event where it is drawn.
   const some = [...filter.places].filter((i) => ['role', 'crash', 'apply', 'start'].includes(trace.events[i].kind)).slice(0, 5);
