@@ -17,6 +17,11 @@ public:
         std::uint64_t number = 0;  ///< the order of start(), from 0
         seed_range seeds;
     };
+    struct ended_run {
+        numbered_range range;  ///< has taken the result
+        std::uint64_t seed = 0;
+        run_result result;
+    };
 
     range_runs(std::size_t at_once, seed_range::extent how_far, bool twice)
         : runs_(at_once), how_far_(how_far), twice_(twice) {}
@@ -26,23 +31,23 @@ public:
     /// Precondition: has_room().
     void start(scenario s) { run_next({ranges_started_++, seed_range(std::move(s), how_far_)}); }
 
-    /// Waits up to `timeout_ms` for a scenario to be decided. Returns nullopt, possibly early, if none is.
-    std::optional<numbered_range> wait(int timeout_ms) {
-        auto done = runs_.wait(timeout_ms);
-        if (!done) return std::nullopt;
-        numbered_range range = std::move(running_.extract(done->number).mapped());
-        range.seeds.add(std::move(done->result));
-        if (range.seeds.is_decided()) return range;
-        run_next(std::move(range));
-        return std::nullopt;
-    }
-
-private:
+    /// Preconditions: has_room(), and the range is not decided.
     void run_next(numbered_range range) {
         runs_.start(range.seeds.next(), twice_);
         running_.emplace(runs_started_++, std::move(range));
     }
 
+    /// Waits up to `timeout_ms` for a run to end. Returns nullopt, possibly early, if none does.
+    std::optional<ended_run> wait(int timeout_ms) {
+        auto done = runs_.wait(timeout_ms);
+        if (!done) return std::nullopt;
+        numbered_range range = std::move(running_.extract(done->number).mapped());
+        const std::uint64_t seed = range.seeds.next().seed;
+        range.seeds.add(done->result);
+        return ended_run{std::move(range), seed, std::move(done->result)};
+    }
+
+private:
     isolated_runs runs_;
     seed_range::extent how_far_;
     bool twice_;

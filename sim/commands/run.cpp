@@ -202,17 +202,19 @@ int run_file(const run_request& r, const scenario& in_file) {
         s.more_seeds = r.to - r.from;
     }
     if (s.more_seeds != 0) {
-        seed_range seeds(s, r.extent());
+        seed_range seeds(s, r.range.empty() ? r.extent() : seed_range::extent::whole);
         while (!seeds.is_decided()) seeds.add(*run_isolated(seeds.next(), r.twice));
         if (!r.json)
-            std::printf("%" PRIu64 " of %" PRIu64 " seeds that were run met the expectations\n", seeds.met(),
-                        seeds.runs());
+            std::printf("%s run, %" PRIu64 " passed and met the expectations\n",
+                        with_count(seeds.runs(), "seed").c_str(), seeds.met());
+        if (r.shrink && is_missed_expectation(seeds.result().outcome))
+            return complain("--shrink: no seed reaches the scenario's case, and a smaller scenario would miss it too");
         s = with_seed(s, seeds.seed());
     }
     return run_one(r, s, r.command_of(r.scenario_file, in_file, s.seed));
 }
 
-/// Runs numbered from 0. A scenario counts as one: the run that decides its range of seeds.
+/// Scenarios numbered from 0. One with a range of seeds may take several runs.
 struct many_runs {
     std::uint64_t count = 0;
     std::function<scenario(std::uint64_t)> what;
@@ -231,36 +233,49 @@ struct findings {
     std::optional<first_failure> first;
 };
 
+/// Prints the run that has decided a scenario, if it failed or with --json.
+void tell_verdict(const run_request& r, const many_runs& wanted, const range_runs::numbered_range& decided,
+                  findings& found) {
+    const run_result& result = decided.seeds.result();
+    const bool passed = result.outcome.what == exit_class::passed;
+    if (passed && !r.json) return;
+    const scenario s = with_seed(wanted.what(decided.number), decided.seeds.seed());
+    const std::string command = wanted.command(decided.number, s.seed);
+    if (r.json) tell_object(json_of(s, result, command));
+    else tell_outcome(s.seed, result, command);
+    if (r.verbose) tell_options(s, false);
+    if (!passed && !found.first) found.first = {s, result.outcome, command};
+}
+
 void run_each(const run_request& r, const many_runs& wanted, findings& found) {
     const double limit = std::chrono::duration<double>(r.time_limit).count();
-    const std::uint64_t up_to = found.all.runs + wanted.count;
+    const auto goes_on = [&] {
+        return told_to_end == 0 && (r.keep_going || !found.first) && seconds_since(found.begin) < limit;
+    };
     found.all.wanted += wanted.count;
     std::uint64_t begun = 0;
     range_runs runs(r.jobs, r.extent(), r.twice);
     progress_line line;
     for (;;) {
-        const bool go_on = told_to_end == 0 && (r.keep_going || !found.first);
-        while (go_on && begun < wanted.count && runs.has_room() && seconds_since(found.begin) < limit)
-            runs.start(wanted.what(begun++));
+        while (begun < wanted.count && runs.has_room() && goes_on()) runs.start(wanted.what(begun++));
         if (runs.empty()) break;
-        const auto done = runs.wait(200);
-        if (told_to_end != 0) break;
-        if (done) found.all.add(done->seeds.seed(), done->seeds.result());
         const double seconds = seconds_since(found.begin);
-        line.show({found.all.runs, up_to, found.all.failures(), seconds,
+        line.show({found.all.runs, found.all.wanted, found.all.failures(), seconds,
                    r.time_text.empty() ? -1 : std::max(limit - seconds, 0.0)});
-        const bool passed = !done || done->seeds.result().outcome.what == exit_class::passed;
-        if (!done || (passed && !r.json)) continue;
-        const scenario s = with_seed(wanted.what(done->number), done->seeds.seed());
-        const std::string command = wanted.command(done->number, s.seed);
-        if (r.json) tell_object(json_of(s, done->seeds.result(), command));
-        if (passed) continue;
-        line.clear();
-        if (!r.json) {
-            tell_outcome(s.seed, done->seeds.result(), command);
-            if (r.verbose) tell_options(s, false);
+        auto done = runs.wait(200);
+        if (told_to_end != 0) break;
+        if (!done) continue;
+        // A run that only misses an expectation is no failure. The last run of a range counts for the whole range.
+        const bool is_last = done->range.seeds.is_decided();
+        done->result.outcome = is_last ? done->range.seeds.result().outcome : failure{};
+        found.all.add(done->seed, done->result);
+        if (done->result.outcome.what != exit_class::passed) line.clear();
+        if (is_last) {
+            tell_verdict(r, wanted, done->range, found);
+        } else {
+            ++found.all.wanted;
+            if (goes_on()) runs.run_next(std::move(done->range));
         }
-        if (!found.first) found.first = {s, done->seeds.result().outcome, command};
     }
 }
 

@@ -59,7 +59,7 @@ set_tests_properties(sim_replay_more PROPERTIES TIMEOUT 600 LABELS sim ENVIRONME
 add_to_suites(thorough sim_replay_more NEEDS test_sim)
 
 # Checks that the simulator detects a sample of quickly found mutants. The sample has one from each category that has
-# such mutants in .ipp files, which compile in seconds. .ci/run hunts all mutants in turn.
+# such mutants in .ipp files, which compile in seconds. .ci/run hunts two of all.
 add_sim_test(thorough mutants mutants
     ${lockstep_in_the_background} ${PROJECT_SOURCE_DIR}/sim/mutants/run --built --build ${PROJECT_BINARY_DIR} --seeds 0..399
     vote_not_durable own_disk_counted_early append_cuts_what_is_there acknowledged_before_durable

@@ -117,6 +117,23 @@ for command in consensus machine; do
     says " operations checked"
 done
 
+# A range ends at the first seed that meets its expectations, unless all seeds are asked for.
+printf 'scenario 1\nseeds 0..2\nfaulty 2s\nquiet\nexpect events 100000\n' >range.scenario
+exits 0 --scenario range.scenario
+says "1 seed run, 1 passed"
+exits 0 --scenario range.scenario --seeds 5..8
+says "4 seeds run, 4 passed"
+exits 0 --scenarios range.scenario --every-seed
+says "3 runs, 0 failed"
+sed 's/events .*/events 1/' range.scenario >missed.scenario
+exits 128 --scenarios missed.scenario
+says "3 runs, 1 failed"
+exits 1 --scenario missed.scenario --shrink
+says "no seed reaches the scenario's case"
+sed 's/^seeds .*/seeds 0..99999/' range.scenario >long.scenario
+exits 0 --scenarios long.scenario --every-seed --time-limit 1s
+says "stopped by the time limit"
+
 # The demo tells a run in 20 lines, finds the planted bug, and writes its page. Another seed gives another run.
 exits 0 demo
 story=${said%%$'\n\n'*}
@@ -127,6 +144,7 @@ for part in "is elected leader" "write notes.txt" " crashes " " restarts " "cuts
     says "$part"
 done
 grep -q '"violation".*same_machine' lockstep-demo.html || fail "demo: the page lacks the violation"
+grep -q '"call".*, to node ' lockstep-demo.html || fail "demo: the page lacks the clients' commands"
 exits 0 demo 1 -o other.html
 [ -s other.html ] && [[ $said != "$story"* ]] || fail "demo 1: $said"
 refused "nowhere/page.html: cannot be written" demo -o nowhere/page.html
