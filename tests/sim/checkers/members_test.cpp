@@ -200,7 +200,7 @@ TEST_CASE("a node must not count a voter that has shown it another disk") {
     start.disk = disk_of(n1);
     start.configuration = {log_index(), with_learner};
     raft::core core({}, start, {});
-    core.step(raft::peer_standing{.peer = n2, .disk = disk_of(n2)}, {});
+    core.step(raft::input::peer_standing{.peer = n2, .disk = disk_of(n2)}, {});
     consensus_bench<counted_peers> b([&](node_id id) { return id == n1 ? &core : nullptr; });
     b.seen.connected(n1, n2, disk_of(n2));
     b.write(n1, 1, n1);
