@@ -28,6 +28,10 @@ public:
           holds_back_(std::move(holds_back)), random_(w.fork("operator")), last_(members.present().size()) {
         for (const auto& m : site.machines) m->set_in_service(members.has_joined(m->id()));
         plan.set_members([this](const fault& f, node_id id) { return carry_out(f, id); });
+        // With an empty directory, the only founder would found a second cluster (docs/library.md).
+        plan.disks().set_wiped([this, founders = members.present()](const machine& m) {
+            if (founders == std::set{m.id()}) give_up(m.id());
+        });
     }
 
     void persisted(const seen_write&) override {
@@ -43,11 +47,7 @@ public:
         };
         const std::set<node_id> stranded = stranded_members(members_, may_know);
         if (stranded == members_.present()) return;
-        for (const node_id id : stranded) {
-            members_.lost(id);
-            site_.at(id).set_in_service(false);
-            site_.at(id).crash(crash_kind::process);
-        }
+        for (const node_id id : stranded) give_up(id);
     }
 
     /// What is still to be done once the faults are over, or an empty string.
@@ -60,6 +60,12 @@ private:
     using what = member_change::what;
     static constexpr duration look_every = std::chrono::milliseconds(100);
     static constexpr duration timeout = std::chrono::seconds(2);
+
+    void give_up(node_id id) {
+        members_.lost(id);
+        site_.at(id).set_in_service(false);
+        site_.at(id).crash(crash_kind::process);
+    }
 
     /// `id` is the fault's target, or no_node. Returns whether the fault has an effect.
     bool carry_out(const fault& f, node_id id) {
