@@ -7,6 +7,7 @@
 
 #include <sim/disk/sim_disk.hpp>
 
+#include <lockstep/base/sha256.hpp>
 #include <lockstep/mirror/local/path_state.hpp>
 #include <lockstep/raft/entry.hpp>
 
