@@ -71,14 +71,14 @@ private:
 }  // namespace
 
 TEST_CASE("a barrier does not wait for later saves of files that always have an undecided edit") {
-    saving_world w(GENERATE(1, 4), GENERATE(false, true));
+    saving_world w(GENERATE(1U, 4U), GENERATE(false, true));
     bool passed = false;
     w[1].sync->flush([&] { passed = true; });
     CHECK(w.run(4 * saving_world::commit_ticks, [&] { return passed; }));
 }
 
 TEST_CASE("a disk does not count as behind because its own user goes on saving") {
-    saving_world w(GENERATE(1, 4), GENERATE(false, true));
+    saving_world w(GENERATE(1U, 4U), GENERATE(false, true));
     const lockstep::log_index last(w.log().size());
     CHECK(w.run(4 * saving_world::commit_ticks,
                 [&] { return w[1].applied >= last.value && w[1].sync->first_behind().value_or(last + 1) > last; }));

@@ -29,7 +29,8 @@ seed_range decided(std::string_view runs, seed_range::extent how_far) {
 
 failure outcome_of_lines(const std::string& lines) {
     const auto read = parse_scenario("scenario 1\nquiet\nfaulty 3s\nat 2s edit 1 n1 write a 10\n" + lines);
-    REQUIRE(read.wrong == "");
+    INFO(read.wrong);
+    REQUIRE(read.wrong.empty());
     CHECK(parse_scenario(to_text(read.what)).what.expected == read.what.expected);
     return simulate(read.what).outcome;
 }

@@ -1,6 +1,7 @@
 // Implements hosted_node for a real node, which is a machine_node or a folder_node.
 #pragma once
 
+#include <lockstep/base/time.hpp>
 #include <lockstep/embed/hosted_node.hpp>
 #include <lockstep/member/start_result.hpp>
 
