@@ -45,7 +45,7 @@ Try it in another terminal. The barrier returns once every node has the file:
   $(printf %q "$lockstep") barrier --admin 127.0.0.1:$(admin_port 1)
   cat $(printf %q "$(node_dir 3)")/hello.txt
 
-To see the nodes and their changes live, open this page in a browser:
+To see the nodes and their changes live, open this page in a browser within five minutes:
   $("$lockstep" page -C "$(node_dir 1)")
 
 To see their status in a terminal:

@@ -53,7 +53,7 @@ TEST_CASE("the demonstration's example works when it is pasted, and cleaning up 
     CHECK(pasted.out == "hello\n");
     CHECK(pasted.err.empty());
     CHECK(std::filesystem::exists(demo.data / "state1/identity"));
-    CHECK(example_after(running.said(), "open this page").find("/#token=") != std::string::npos);
+    CHECK(example_after(running.said(), "open this page").find("/#ticket=") != std::string::npos);
     CHECK(running.end(SIGTERM).code == 0);
     const outcome cleaned = demo.clean_up();
     CHECK(cleaned.code == 0);

@@ -8,6 +8,7 @@
 #include <lockstep/http/foreign_requests.hpp>
 #include <lockstep/http/history_routes.hpp>
 #include <lockstep/http/metrics_text.hpp>
+#include <lockstep/http/page_sessions.hpp>
 #include <lockstep/http/request_parameters.hpp>
 #include <lockstep/http/status_json.hpp>
 #include <lockstep/http/tree_routes.hpp>
@@ -54,7 +55,7 @@ public:
 
     void allow_host(std::string name) { host_names_.push_back(std::move(name)); }
     void set_token(std::string token) { token_ = std::move(token); }
-    const std::string& token() const noexcept { return token_; }
+    page_sessions& sessions() noexcept { return sessions_; }
 
     /// An `admin_wait` refers to this object.
     reaction react(const http_request& asked, admin_caller caller) {
@@ -70,7 +71,7 @@ public:
             return admin_answer::failure(http_status::forbidden, why);
         if (route != routes_.end() && route->needs == admin_route::access::socket && caller != admin_caller::owner)
             return admin_answer::failure(http_status::forbidden, path + " is answered only on the node's Unix socket");
-        if (needs_token && caller != admin_caller::owner && !has_token(asked["Authorization"], token_))
+        if (needs_token && caller != admin_caller::owner && !is_authorised(asked))
             return with_header(admin_answer::failure(http_status::unauthorized,
                                                      "send the token of this node as Authorization: Bearer TOKEN"),
                                "WWW-Authenticate", "Bearer");
@@ -138,12 +139,18 @@ private:
         return !members.list.empty() && !members.encrypted;
     }
 
+    /// The session of a page only reads.
+    bool is_authorised(const http_request& asked) const {
+        const std::string_view shown = asked["Authorization"];
+        return has_token(shown, token_) || (is_method(asked, http_verb::get) && sessions_.has_session(shown));
+    }
+
     /// Why this caller may not send this request. Empty if it may.
     std::string refusal(const http_request& asked, const std::string& path, admin_caller caller, bool needs_token) {
         namespace http = boost::beast::http;
         if (caller == admin_caller::owner) return {};
         if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
-        if (caller == admin_caller::viewer && !is_method(asked, http_verb::get))
+        if (caller == admin_caller::viewer && !is_method(asked, http_verb::get) && path != "/page-session")
             return "this port serves the page, and takes no commands";
         if (path == "/invite") return path + " is answered only on the node's Unix socket";
         // /secure changes nothing in a cluster with keys. Its sender repeats it until every member has switched.
@@ -246,6 +253,7 @@ private:
     admin_hooks hooks_;
     std::vector<std::string> host_names_;
     std::string token_;
+    page_sessions sessions_;
     shared_history history_ = std::make_shared<history_source>();
     std::vector<admin_route> routes_;
 };

@@ -95,12 +95,17 @@ public:
 
     /// Serves the page, for which `overview` gives the answer to GET /overview. POST /open-page on the Unix socket then
     /// tells the page's address. If the server has no port, that request opens one on 127.0.0.1, which takes no commands.
+    /// The address holds a ticket, which the page trades for a session with POST /page-session.
     void serve_page(unique_function<std::string()> overview) {
         auto routes = detail::page_routes(std::move(overview));
         routes.push_back({.path = "/open-page",
                           .method = detail::http_verb::post,
                           .needs = detail::admin_route::access::socket,
                           .react = [this](const detail::query&, const detail::http_request&) { return open_page(); }});
+        routes.push_back({.path = "/page-session",
+                          .method = detail::http_verb::post,
+                          .needs = detail::admin_route::access::anybody,
+                          .react = [this](const detail::query&, const auto& asked) { return begin_session(asked); }});
         all_->routes.add(std::move(routes));
     }
 
@@ -146,8 +151,19 @@ public:
 private:
     using tcp = boost::asio::ip::tcp;
 
+    detail::admin_answer begin_session(const detail::http_request& asked) {
+        using detail::http_status;
+        const auto session = all_->routes.sessions().trade(asked["Authorization"], detail::page_sessions::clock::now());
+        if (session) return {http_status::ok, boost::json::serialize(boost::json::object{{"session", *session}})};
+        if (session.error() != errc::permission_denied)
+            return detail::admin_answer::failure(http_status::service_unavailable, session.error().message());
+        return detail::admin_answer::failure(http_status::forbidden, "this address was used before, or has expired");
+    }
+
     detail::admin_answer open_page() {
         using detail::http_status;
+        const auto ticket = all_->routes.sessions().new_ticket(detail::page_sessions::clock::now());
+        if (!ticket) return detail::admin_answer::failure(http_status::service_unavailable, ticket.error().message());
         if (!port_->acceptor.is_open()) {
             if (const auto listening = listen("127.0.0.1", "0"); !listening) {
                 port_->close();
@@ -161,7 +177,7 @@ private:
         const std::string host =
             address.is_unspecified() ? (address.is_v4() ? "127.0.0.1" : "::1") : address.to_string();
         const std::string url = "http://" + (address.is_v4() ? host : "[" + host + "]") + ":" + std::to_string(port()) +
-                                "/#token=" + all_->routes.token();
+                                "/#ticket=" + *ticket;
         return {http_status::ok, boost::json::serialize(boost::json::object{{"url", url}})};
     }
 

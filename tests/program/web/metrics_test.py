@@ -46,7 +46,7 @@ with cluster() as nodes:
 
     print("the port of --metrics answers nothing but metrics and health")
     until("the node is healthy", lambda: request(address, "/healthz")[0] == 200)
-    token = one.ask("page").strip().split("#token=")[1]
+    token = (one.directory.with_name("state") / "token").read_text().strip()
     for target in ("/", "/status", "/overview", "/log", "/file?path=private-name"):
         assert request(address, target, Authorization=f"Bearer {token}")[0] == 404, target
     for target in ("/barrier", "/accept-removals", "/invite", "/secure", "/open-page"):

@@ -10,17 +10,20 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
 PATIENCE_S = 60
 
 
-def tool(name: str) -> str:
-    """The path of a program. Without it the test is skipped, as by tests/skip.sh."""
-    if path := shutil.which(name):
-        return path
-    print(f"skipped: {name} is not installed")
+def skip(reason: str) -> NoReturn:
+    """Ends the test as tests/skip.sh does."""
+    print(f"skipped: {reason}")
     sys.exit("LOCKSTEP_NO_SKIPS=1 forbids that" if os.environ.get("LOCKSTEP_NO_SKIPS") == "1" else 77)
+
+
+def tool(name: str) -> str:
+    """The path of a program. Without it the test is skipped."""
+    return shutil.which(name) or skip(f"{name} is not installed")
 
 
 def until(what: str, condition: Callable[[], Any]) -> Any:

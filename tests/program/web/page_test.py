@@ -97,8 +97,8 @@ with cluster() as nodes:
 
     print("`lockstep page` opens one port on a node without --admin, and that port changes nothing")
     address = third.ask("page").strip()
-    assert third.ask("page").strip() == address
     port = address.split("/")[2]
+    assert third.ask("page").split("/")[2] == port
     assert port.startswith("127.0.0.1:")
     assert request(port, "/accept-removals", "POST")[0] == 403
     assert request(port, "/status", Host="other.invalid")[0] == 403
@@ -107,19 +107,26 @@ with cluster() as nodes:
     browser.call("Page.navigate", url=address)
     shows("#files", "site")
 
-    print("with a wrong token, the page shows the status and no history")
-    browser.call("Page.navigate", url=f"http://{admin}/#token=0123")
+    print("an address works once")
+    assert request(port, "/page-session", "POST", Authorization=f"Bearer {address.split('=')[1]}")[0] == 403
+
+    print("with a wrong ticket, the page shows the status and no history")
+    browser.call("Page.navigate", url=f"http://{admin}/#ticket=0123")
+    shows("#locked", "used before, or has expired")
     shows("#locked", "lockstep page")
     agrees_with_status("In sync")
     assert "site" not in browser.text("body")
     inspect("locked")
 
-    print("the token leaves the address, and changes appear as they happen")
+    print("the ticket leaves the address, and changes appear as they happen")
     address = viewed.ask("page").strip()
-    assert address.startswith(f"http://{admin}/#token=")
+    assert address.startswith(f"http://{admin}/#ticket=")
     browser.call("Page.navigate", url=address)
     shows("#live", "Live")
     assert browser.value("location.hash + document.cookie") == ""
+    session = "Bearer " + browser.value("sessionStorage.getItem('lockstep-session')")
+    assert request(admin, "/log", Authorization=session)[0] == 200
+    assert request(admin, "/history/trim", "POST", Authorization=session)[0] == 401
     second.save("site/index.html", "second\n")
     shows("#changes", "site/index.html\nChanged on node 2")
     agrees_with_status("In sync")
@@ -176,19 +183,15 @@ with cluster() as nodes:
     until("nothing needs a person", lambda: browser.text("#attention") == "")
     third.start()
 
-    print("the page says that its node is gone, and recovers by itself")
+    print("the page says that its node is gone, and needs a new address after the restart")
     viewed.kill()
     shows("h1", "Node 1 does not answer")
     assert "In sync" not in browser.text("body")
     inspect("gone")
     second.save("meanwhile")
-    token = viewed.directory.with_name("state") / "token"
-    token.rename(nodes.root / "token")
     viewed.start()
-    shows("#locked", "does not take the token")  # as for a moment of every start
-    viewed.kill()
-    (nodes.root / "token").rename(token)
-    viewed.start()
+    shows("#locked", "session of this tab has ended")
+    browser.call("Page.navigate", url=viewed.ask("page").strip())
     shows("#changes", "meanwhile")
     shows("#files", "meanwhile")
     agrees_with_status("In sync")

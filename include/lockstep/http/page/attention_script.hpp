@@ -91,7 +91,7 @@ function nodeRows(status) {
 }
 
 /**
- * `conflicts` are all conflict copies, or null without the token. The status has only those of the last day.
+ * `conflicts` are all conflict copies, or null without a session. The status has only those of the last day.
  * @type {(status: Status, conflicts: Conflict[] | null) => void}
  */
 export function showAttention(status, conflicts) {

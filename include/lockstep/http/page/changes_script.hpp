@@ -8,7 +8,7 @@ namespace lockstep::detail::page {
 inline constexpr asset changes_script{
     "/page-changes.js", R"asset(import { button, byId, disc, element, note, redraw, visible } from "./page-dom.js";
 import { visit } from "./page-files.js";
-import { getWithToken, hasToken, linesOf, objectsOf, pause } from "./page-requests.js";
+import { getInSession, hasSession, linesOf, objectsOf, pause } from "./page-requests.js";
 import { capitalised, counted, parentOf, rawPath, timeText } from "./page-text.js";
 
 /** @import { Tone } from "./page-dom.js" */
@@ -82,7 +82,7 @@ function showLive(isLive) {
  */
 async function stream(signal, heard) {
   /** @type {Extent} */
-  const extent = await (await getWithToken("/history", signal)).json();
+  const extent = await (await getInSession("/history", signal)).json();
   /** @type {LogRecord[]} */
   const records = await objectsOf(`/log?limit=${RECORDS_MAX}`, RECORDS_MAX, signal);
   newestFirst = records.map(summarise);
@@ -100,7 +100,7 @@ async function stream(signal, heard) {
 /** Never ends. A hidden tab gives its stream back, since a browser has only six connections to a node. */
 export async function followChanges() {
   for (; ; await pause(RETRY_MS)) {
-    if (!hasToken() || document.hidden) continue;
+    if (!hasSession() || document.hidden) continue;
     const request = new AbortController();
     const end = () => request.abort();
     let silence = setTimeout(end, SILENCE_MAX_MS);

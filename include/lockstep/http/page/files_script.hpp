@@ -8,7 +8,7 @@ namespace lockstep::detail::page {
 inline constexpr asset files_script{
     "/page-files.js",
     R"asset(import { button, byId, command, element, icon, note, redraw, toast, visible } from "./page-dom.js";
-import { getWithToken, objectsOf, Refusal, reasonOf } from "./page-requests.js";
+import { getInSession, objectsOf, Refusal, reasonOf } from "./page-requests.js";
 import {
   capitalised,
   grouped,
@@ -26,7 +26,7 @@ import {
 /** @typedef {number | Date | null} Moment An index, a time, or null for now. */
 
 const ENTRIES_MAX = 1000;
-/** A download passes through the browser's memory, because a link cannot send the token. */
+/** A download passes through the browser's memory, because a link cannot send the session. */
 const DOWNLOAD_BYTES_MAX = 1024 ** 3;
 const DOWNLOAD_START_MS = 60_000;
 const SLIDER_REST_MS = 80;
@@ -54,7 +54,7 @@ const query = (path) => `path=${percentEncoded(path)}${view.moment === null ? ""
 async function download(path, size) {
   if (size > DOWNLOAD_BYTES_MAX) return toast("This file is too large for the page. Use “lockstep cat”.");
   try {
-    const address = URL.createObjectURL(await (await getWithToken(`/file?${query(path)}`)).blob());
+    const address = URL.createObjectURL(await (await getInSession(`/file?${query(path)}`)).blob());
     element("a", { href: address, download: pathText(nameOf(path)) }).click();
     setTimeout(() => URL.revokeObjectURL(address), DOWNLOAD_START_MS);
   } catch (error) {
@@ -124,7 +124,7 @@ async function showMoment(signal) {
   if (moment === null) return redraw("moment", ["The latest state"]);
   if (moment instanceof Date) {
     redraw("moment", [`As they were at ${timeText(moment)}`]);
-    const answer = await getWithToken(`/tree?${query("")}&depth=0`, signal).catch(() => null);
+    const answer = await getInSession(`/tree?${query("")}&depth=0`, signal).catch(() => null);
     if (!signal.aborted) slider.value = answer?.headers.get("Lockstep-Index") ?? slider.min;
     return;
   }

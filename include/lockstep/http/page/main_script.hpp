@@ -11,14 +11,14 @@ import { followChanges } from "./page-changes.js";
 import { byId, command, redraw, visible } from "./page-dom.js";
 import { updateFiles } from "./page-files.js";
 import {
+  getInSession,
   getOverview,
-  getWithToken,
-  hasToken,
+  hasSession,
   objectsOf,
   pause,
   reasonOf,
-  takeToken,
-  WrongToken,
+  SessionEnded,
+  tradeTicket,
 } from "./page-requests.js";
 import { showAbsence, showStatus } from "./page-status.js";
 import { capitalised } from "./page-text.js";
@@ -55,18 +55,18 @@ async function settledOverview() {
 
 /** The loops call it as a task of its own, so that an error here cannot end them. */
 function draw() {
-  const showsHistory = hasToken() && directory !== "";
+  const showsHistory = hasSession() && directory !== "";
   byId("history").hidden = !showsHistory;
   byId("live").hidden = absentSince !== null;
-  byId("locked").hidden = showsHistory || absentSince !== null || (hasToken() && refusal === "");
-  redraw("refusal", hasToken() ? [visible(capitalised(refusal))] : []);
+  byId("locked").hidden = showsHistory || absentSince !== null || (hasSession() && refusal === "");
+  redraw("refusal", [visible(capitalised(refusal))]);
   if (absentSince) {
     showAbsence(last, absentSince);
     hideAttention();
   } else if (last) {
     redraw("place", [`Node ${last.status.id}`, visible(directory && ` · ${directory}`)]);
     showStatus(last);
-    showAttention(last.status, hasToken() && conflicts ? conflicts.copies : null);
+    showAttention(last.status, hasSession() && conflicts ? conflicts.copies : null);
   }
 }
 
@@ -86,7 +86,7 @@ async function followStatus() {
 async function readHistory({ status }) {
   const signal = AbortSignal.timeout(HISTORY_ANSWER_MS);
   /** @type {Extent} */
-  const extent = await (await getWithToken("/history", signal)).json();
+  const extent = await (await getInSession("/history", signal)).json();
   directory = extent.directory;
   updateFiles(extent, status.applied);
   const [applied, recent, at] = [status.applied, status.counters.conflict_copies, performance.now()];
@@ -97,9 +97,9 @@ async function readHistory({ status }) {
 /** A loop of its own, so that a slow disk cannot delay the status. */
 async function followHistory() {
   for (; ; await pause(directory === "" && refusal === "" ? SETTLE_MS : POLL_MS)) {
-    if (!last || absentSince || !hasToken() || document.hidden) continue;
+    if (!last || absentSince || !hasSession() || document.hidden) continue;
     await readHistory(last).catch((error) => {
-      if (error instanceof WrongToken) directory = "";
+      if (error instanceof SessionEnded) directory = "";
       refusal = reasonOf(error);
       conflicts = null;
     });
@@ -107,10 +107,13 @@ async function followHistory() {
   }
 }
 
-takeToken();
-addEventListener("hashchange", takeToken);
+async function unlock() {
+  refusal = await tradeTicket().then(() => "", reasonOf);
+}
+
+addEventListener("hashchange", unlock);
 redraw("unlock", [command("lockstep page")]);
-followStatus();
+unlock().then(followStatus);
 followHistory();
 followChanges();
 )asset"};

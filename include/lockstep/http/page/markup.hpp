@@ -74,7 +74,7 @@ inline constexpr asset markup{"/", R"asset(<!doctype html>
   <section id="locked" class="card" aria-labelledby="locked-title" hidden>
     <svg class="icon" aria-hidden="true"><use href="#icon-lock"/></svg>
     <div>
-      <h2 id="locked-title">Changes and files need the token</h2>
+      <h2 id="locked-title">Changes and files are locked</h2>
       <p>Run this command in the directory, and open the address that it prints.</p>
       <p id="refusal"></p>
     </div>

@@ -1,4 +1,4 @@
-// The script that keeps the token and sends requests, with the types of the answers.
+// The script that keeps the session and sends requests, with the types of the answers.
 #pragma once
 
 #include <lockstep/http/page/asset.hpp>
@@ -26,13 +26,13 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  */
 
 const ANSWER_MS = 5000;
-const TOKEN_KEY = "lockstep-token";
+const SESSION_KEY = "lockstep-session";
 
 /** An answer of the node with another status than 200. */
 export class Refusal extends Error {}
 
-/** The page keeps the token all the same, since a starting node refuses every token until it has read its own. */
-export class WrongToken extends Refusal {}
+/** A session ends when its node stops. */
+export class SessionEnded extends Refusal {}
 
 /** @type {(error: unknown) => string} */
 export const reasonOf = (error) => (error instanceof Refusal ? error.message : "the node does not answer");
@@ -40,38 +40,39 @@ export const reasonOf = (error) => (error instanceof Refusal ? error.message : "
 /** @type {(ms: number) => Promise<void>} */
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Moves the token out of the address, so that a copied link or a bookmark does not have it. */
-export function takeToken() {
-  const token = /^#token=(\w+)$/.exec(location.hash)?.[1];
-  if (!token) return;
-  sessionStorage.setItem(TOKEN_KEY, token);
+/** Trades the ticket in the address, if there is one, for a session of this tab. */
+export async function tradeTicket() {
+  const ticket = /^#ticket=(\w+)$/.exec(location.hash)?.[1];
+  if (!ticket) return;
   history.replaceState(null, "", location.pathname);
+  const answer = await send("/page-session", { method: "POST", headers: { Authorization: `Bearer ${ticket}` } });
+  sessionStorage.setItem(SESSION_KEY, (await answer.json()).session);
 }
 
 /** @type {() => boolean} */
-export const hasToken = () => sessionStorage.getItem(TOKEN_KEY) !== null;
+export const hasSession = () => sessionStorage.getItem(SESSION_KEY) !== null;
 
 /** @type {(target: string, options: RequestInit) => Promise<Response>} */
-async function get(target, options) {
+async function send(target, options) {
   const answer = await fetch(target, { cache: "no-store", ...options });
   if (answer.ok) return answer;
-  if (answer.status === 401) throw new WrongToken("the node does not take the token of this tab");
+  if (answer.status === 401) throw new SessionEnded("the session of this tab has ended");
   throw new Refusal((await answer.json()).error);
 }
 
 /** @type {() => Promise<Overview>} */
-export const getOverview = async () => (await get("/overview", { signal: AbortSignal.timeout(ANSWER_MS) })).json();
+export const getOverview = async () => (await send("/overview", { signal: AbortSignal.timeout(ANSWER_MS) })).json();
 
 /** @type {(target: string, signal?: AbortSignal) => Promise<Response>} */
-export const getWithToken = (target, signal) =>
-  get(target, { signal, headers: { Authorization: `Bearer ${sessionStorage.getItem(TOKEN_KEY)}` } });
+export const getInSession = (target, signal) =>
+  send(target, { signal, headers: { Authorization: `Bearer ${sessionStorage.getItem(SESSION_KEY)}` } });
 
 /**
  * Yields the lines of an answer as they arrive. Leaving the loop ends the request.
  * @type {(target: string, signal: AbortSignal) => AsyncGenerator<string>}
  */
 export async function* linesOf(target, signal) {
-  const reader = (await getWithToken(target, signal)).body?.pipeThrough(new TextDecoderStream()).getReader();
+  const reader = (await getInSession(target, signal)).body?.pipeThrough(new TextDecoderStream()).getReader();
   if (!reader) return;
   try {
     let begun = "";
