@@ -49,6 +49,8 @@
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
 #include <lockstep/os/impl/posix_open_files.ipp>
+#include <lockstep/os/impl/posix_owners.ipp>
+#include <lockstep/os/impl/trusted_path.ipp>
 #include <lockstep/raft/impl/configuration.ipp>
 #include <lockstep/raft/impl/core.ipp>
 #include <lockstep/raft/impl/election.ipp>

@@ -64,7 +64,8 @@ TEST_CASE("another user is refused at the socket, even if its mode lets everybod
     for (const auto& path : {s.path, program, m.home, m.dir}) ::chmod(path.c_str(), 0755);
     const auto status = [&] { return process(s, {"status", m.dir}, as_user, program).wait(); };
     check_refused(status(), {"permission denied"});
-    for (const char* name : {".lockstep", ".lockstep/admin.sock"}) ::chmod((m.dir / name).c_str(), 0777);
+    ::chmod((m.dir / ".lockstep").c_str(), 0755);  // the node would take back a permission to write
+    ::chmod((m.dir / ".lockstep/admin.sock").c_str(), 0777);
     check_refused(status(), {"only the node's user and root"});
 }
 

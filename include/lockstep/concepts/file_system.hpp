@@ -251,6 +251,47 @@ concept lists_open_files = requires(F& fs) {
     { fs.open_files() } -> std::same_as<result<std::vector<open_inode>>>;
 };
 
+/// The result of keep_private(), from best to worst.
+enum class privacy : std::uint8_t {
+    kept,
+    narrowed,  ///< permissions were taken from other users
+    exposed,   ///< the file system keeps no owners, or the permissions cannot be changed
+};
+inline constexpr std::uint32_t others_write = 0022, others_access = 0077;  ///< permission bits, with the group's
+
+/// Optional: a `file_system` may protect a node's own files from the other users of the machine.
+template <class F>
+concept knows_users = requires(F& fs, const typename F::directory& dir, const std::string& native_path,
+                               std::string_view name, std::uint32_t forbidden) {
+    // Like open_directory, but fails with foreign_link at a link that another user could have placed.
+    { fs.open_trusted_directory(native_path) } -> std::same_as<result<typename F::directory>>;
+    // Clears the permission bits `forbidden` of `name`, or of `dir` if the name is empty. Fails with foreign_owner
+    // unless it belongs to this user or root.
+    { fs.keep_private(dir, name, forbidden) } -> std::same_as<result<privacy>>;
+};
+
+/// Opens a directory in which the node will create its state.
+template <class F>
+result<typename F::directory> open_trusted_directory(F& fs, const std::string& native_path) {
+    if constexpr (knows_users<F>) return fs.open_trusted_directory(native_path);
+    else return fs.open_directory(native_path);
+}
+
+/// Returns `opened`, unless it belongs to another user. Clears its permission bits `forbidden`.
+template <class F>
+result<typename F::directory> own_directory(F& fs, result<typename F::directory> opened,
+                                            [[maybe_unused]] std::uint32_t forbidden = 0) {
+    if constexpr (knows_users<F>)
+        if (opened) LOCKSTEP_TRY(fs.keep_private(*opened, "", forbidden));
+    return opened;
+}
+
+/// Opens a state directory. Errors: those of open_directory, foreign_link and foreign_owner.
+template <class F>
+result<typename F::directory> open_own_directory(F& fs, const std::string& native_path) {
+    return own_directory(fs, open_trusted_directory(fs, native_path));
+}
+
 /// The result of copying or inheriting attributes.
 struct attributes_given {
     bool changed = false;         ///< attributes were changed; they are durable only after another sync

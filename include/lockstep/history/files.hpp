@@ -105,7 +105,7 @@ public:
 
 private:
     result<typename FileSystem::directory> directory() {
-        auto state = fs_.open_directory(state_);
+        auto state = open_own_directory(fs_, state_);
         if (!state) return state;
         auto found = fs_.open_directory_at(*state, directory_name);
         if (found || found.error() != errc::not_found) return found;

@@ -76,15 +76,15 @@ private:
     state_locks<FileSystem>& locks() { return state_->locks(); }
     const std::string& state_path() const { return state_->state_path_text(); }
 
-    /// Opens the directory at the root's path, if it is this node's.
+    /// Opens the directory at the root's path, if it is this node's. Takes back what `chmod -R` did to `.lockstep`.
     std::optional<own_root> open() {
         auto root = fs_.open_directory(where_.native_path);
         if (!root) return std::nullopt;
         own_root found{std::move(*root), std::nullopt};
-        auto control = fs_.open_directory_at(found.root, sync::control_directory);
+        auto control = locks().open_control(found.root, privacy_work::narrow_top);
         const auto marked = control ? sync::has_marker(fs_, *control, where_.marker)
                                     : result<bool>(boost::system::in_place_error, control.error());
-        if (!marked && marked.error() != errc::not_found) return std::nullopt;
+        if (!marked && marked.error() != errc::not_found && !is_foreign_control(marked.error())) return std::nullopt;
         found.is_marked = marked && *marked;
         if (control) found.control.emplace(std::move(*control));
         const bool is_own = locks().is_apart() ? found.is_marked || is_known_root(fs_, *locks().home(), found.root)
@@ -104,7 +104,7 @@ private:
     void hide_new_volumes(directory& root, const sync::local_tree& local) {
         local.for_each_mount_or_held([&](const sync::local_record& record, const std::string& path) {
             if (record.volume == 0 || record.held != sync::hold::none || !hidden_.insert(record.volume).second) return;
-            auto control = fs_.open_directory_at(root, folder::join(path, sync::control_directory));
+            auto control = own_directory(fs_, fs_.open_directory_at(root, folder::join(path, sync::control_directory)));
             if (control) sync::hide_from_git(fs_, *control);
         });
     }

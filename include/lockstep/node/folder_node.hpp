@@ -388,6 +388,7 @@ private:
         recovery_.open(directory_, std::move(opened.disk), std::move(opened.proposed));
         for (const std::string* text : {&opened.warning, &opened.file_system, &opened.copied, &opened.strays})
             if (!text->empty()) observe(report::level::warning, *text);
+        for (const std::string& text : opened.permissions) observe(report::level::warning, text);
         member_start with;
         with.identity = directory_->identity();
         with.write_identity = [state = directory_](const node_identity& identity) { return state->write(identity); };

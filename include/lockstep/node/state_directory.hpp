@@ -47,6 +47,7 @@ public:
         std::string copied;                       ///< a warning if a copied or restored directory was detected
         std::string file_system;                  ///< a warning if the file system lacks a feature
         std::string strays;                       ///< a warning if staging contains files of unknown origin
+        std::vector<std::string> permissions;     ///< warnings if other users had or have access
         std::optional<snapshot_record> snapshot;  ///< the snapshot that the log continues from, if any
     };
 
@@ -69,6 +70,7 @@ public:
             // Another process may have used the directories while they were not locked.
             if (auto why = s.examine(options, *root, fresh, check); why.code) return failed(std::move(why));
         }
+        if (auto why = s.locks_.narrow(out.permissions); why.code) return failed(std::move(why));
         auto staging = s.locks_.subdirectory(s.control(), sync::staging_name);
         auto marks = s.locks_.subdirectory(s.control(), sync::marks_name);
         if (!staging || !marks) return failed(s.locks_.about_root(errc::io_error, ": .lockstep cannot be written: "));

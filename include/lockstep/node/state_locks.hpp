@@ -1,16 +1,20 @@
 // Finds, creates and locks the directories of a folder_node: `.lockstep` in the replicated directory, and the state
-// directory, which is the same one by default. Blocking.
+// directory, which is the same one by default. Uses none that belongs to another user. Blocking.
 #pragma once
 
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/node/foreign_control.hpp>
+#include <lockstep/node/known_root.hpp>
 #include <lockstep/node/member_files.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/node/private_files.hpp>
 
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace lockstep {
 
@@ -27,11 +31,12 @@ public:
     /// Opens the directories that exist, and takes the locks whose files exist. Creates nothing.
     start_result take_existing(directory& root) {
         if (auto why = refuse_if_nested(); why.code) return why;
-        auto control = fs_.open_directory_at(root, sync::control_directory);
-        if (control) control_ = std::make_shared<directory>(std::move(*control));
-        else if (control.error() != errc::not_found) return about_root(control.error(), "/.lockstep: ");
+        if (auto why = is_apart_ ? find_state_apart(root) : check_way_to_root(); why.code) return why;
+        if (auto why = find_control(root); why.code) return why;
         if (!is_apart_) home_ = control_;
-        else if (auto why = find_state_apart(root); why.code) return why;
+        if (home_)
+            if (auto found = guard_node_files(fs_, *home_, privacy_work::check_all); !found.foreign.empty())
+                return about_state(errc::foreign_owner, "/" + found.foreign + ": ");
         return lock(/*create=*/false);
     }
     /// Returns why take_existing() would refuse the start. For use on a temporary, which releases the locks again.
@@ -45,13 +50,13 @@ public:
     start_result take_rest(directory& root) {
         if (!home_ && is_apart_) {
             const auto [parent, name] = split_directory_path(state_path_);
-            auto above = fs_.open_directory(parent);
+            auto above = open_trusted_directory(fs_, parent);
             auto made = above ? subdirectory(*above, name) : result<directory>(above.error());
             if (!made) return about_state(made.error());
             home_ = std::make_shared<directory>(std::move(*made));
         }
         if (!control_) {
-            auto made = subdirectory(root, sync::control_directory);
+            auto made = make_control(root);
             if (!made) return about_root(made.error(), ": .lockstep cannot be created: ");
             control_ = std::make_shared<directory>(std::move(*made));
         }
@@ -60,10 +65,31 @@ public:
         return refuse_if_nested();  // again, since another node may have started meanwhile
     }
 
+    /// Takes from other users their permissions for the node's files, and adds warnings. Precondition: holds_all().
+    start_result narrow(std::vector<std::string>& warnings) {
+        const privacy_finding state = guard_node_files(fs_, *home_, privacy_work::narrow_all);
+        if (!state.foreign.empty()) return about_state(errc::foreign_owner, "/" + state.foreign + ": ");
+        if (state.worst != privacy::kept) warnings.push_back(privacy_warning(state.worst, state_path_));
+        if (!is_apart_) return {};
+        const privacy reached = guard_node_files(fs_, *control_, privacy_work::narrow_all).worst;
+        if (reached != privacy::kept) warnings.push_back(privacy_warning(reached, root_path_ + "/.lockstep"));
+        return {};
+    }
+
+    /// Opens the present `.lockstep`. Fails with foreign_owner if it belongs to another user. One without the state also
+    /// fails if one of the node's files in it does.
+    result<directory> open_control(directory& root, privacy_work work) const {
+        auto opened = own_directory(fs_, fs_.open_directory_at(root, sync::control_directory));
+        if (!opened) return opened;
+        const privacy_finding found = guard_node_files(fs_, *opened, work);
+        if (is_apart_ && !found.foreign.empty()) return make_error_code(errc::foreign_owner);
+        return opened;
+    }
+
     /// Creates and locks `.lockstep` again, after users have removed it or its lock file. Fails with busy if another
     /// node has taken it meanwhile.
     result<> retake_control(directory& root) {
-        auto made = subdirectory(root, sync::control_directory);
+        auto made = make_control(root);
         if (!made) return made.error();
         auto& held = is_apart_ ? root_lock_ : state_lock_;
         held.reset();
@@ -74,9 +100,9 @@ public:
 
     /// Opens the state directory by its path, and creates it if users have removed it. Takes no lock.
     result<directory> make_home_again() const {
-        if (auto there = fs_.open_directory(state_path_)) return there;
+        if (auto there = open_own_directory(fs_, state_path_)) return there;
         const auto [parent, name] = split_directory_path(state_path_);
-        auto above = fs_.open_directory(parent);
+        auto above = open_trusted_directory(fs_, parent);
         if (!above) return above.error();
         return subdirectory(*above, name);
     }
@@ -94,7 +120,7 @@ public:
         } else if (made.error() != errc::already_exists) {
             return made.error();
         }
-        return fs_.open_directory_at(parent, name);
+        return own_directory(fs_, fs_.open_directory_at(parent, name));
     }
 
     // For messages.
@@ -116,8 +142,42 @@ public:
 private:
     static constexpr int levels_max = 4096;  ///< ancestors of a directory that are examined
 
+    /// The path of a state in `.lockstep` leads through that of the root.
+    start_result check_way_to_root() {
+        if constexpr (knows_users<FileSystem>)
+            if (const auto way = fs_.open_trusted_directory(root_path_); !way) return about_root(way.error());
+        return {};
+    }
+
+    start_result find_control(directory& root) {
+        auto found = open_control(root, privacy_work::check_all);
+        const error_code why = found.error();
+        if (found) control_ = std::make_shared<directory>(std::move(*found));
+        if (!why || why == errc::not_found || (is_foreign_control(why) && may_displace_control(root))) return {};
+        return about_root(why, "/.lockstep: ");
+    }
+
+    /// True if the state knows this root, or if no node uses its `.lockstep`, as after `lockstep leave`.
+    bool may_displace_control(directory& root) {
+        if (!is_apart_) return false;
+        if (home_ && is_known_root(fs_, *home_, root)) return true;
+        auto foreign = fs_.open_directory_at(root, sync::control_directory);
+        return foreign && fs_.status_at(*foreign, sync::marker_name).error() == errc::not_found &&
+               fs_.status_at(*foreign, identity_file_name).error() == errc::not_found;
+    }
+
+    result<directory> make_control(directory& root) {
+        if constexpr (knows_users<FileSystem>) {
+            if (is_foreign_control(open_control(root, privacy_work::check_all).error()) && may_displace_control(root)) {
+                root_lock_.reset();  // after `chown -R`, this node holds the lock there
+                LOCKSTEP_TRY(displace_control(fs_, root));
+            }
+        }
+        return subdirectory(root, sync::control_directory);
+    }
+
     start_result find_state_apart(directory& root) {
-        auto there = fs_.open_directory(state_path_);
+        auto there = open_own_directory(fs_, state_path_);
         if (!there && there.error() != errc::not_found) return about_state(there.error());
         if (lies_in(there ? state_path_ : split_directory_path(state_path_).first, root))
             return state_refused(errc::invalid_argument,

@@ -4,6 +4,8 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/os/descriptor.hpp>
 #include <lockstep/os/file_error.hpp>
+#include <lockstep/os/impl/attribute_access.hpp>
+#include <lockstep/os/trusted_path.hpp>
 
 #include <boost/asio/local/stream_protocol.hpp>
 
@@ -26,12 +28,13 @@ public:
 
     /// Opens `directory`, whose path may have any length. The socket need not exist.
     static result<admin_socket> in(const std::string& directory) {
-        os::descriptor opened(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-        if (!opened) return os::file_error(errno);
+        auto opened = os::open_trusted_path(directory);
+        if (!opened) return opened.error();
+        // The path through /proc is short, and no rename can redirect it.
         std::string path = directory + "/" + name;
-        if (path.size() >= sizeof(sockaddr_un::sun_path) - 1)
-            path = "/proc/self/fd/" + std::to_string(opened.get()) + "/" + name;
-        return admin_socket(std::move(opened), std::move(path));
+        if (os::detail::has_proc() || path.size() >= sizeof(sockaddr_un::sun_path) - 1)
+            path = os::detail::path_through_proc(opened->get(), name);
+        return admin_socket(std::move(*opened), std::move(path));
     }
 
     /// Valid while this object exists.
@@ -60,7 +63,7 @@ public:
         ::ucred peer{};
         ::socklen_t size = sizeof peer;
         if (::getsockopt(connection.native_handle(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return false;
-        return peer.uid == 0 || peer.uid == ::geteuid();
+        return os::is_self_or_root(peer.uid);
     }
 
 private:

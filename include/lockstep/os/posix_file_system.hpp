@@ -100,6 +100,17 @@ public:
     LOCKSTEP_DECL bool has_lost_name(const directory& dir, std::string_view name, const file& opened);
     LOCKSTEP_DECL result<std::string> absolute_path(const std::string& native_path);
 
+    // --- other users ---
+
+    /// Takes over a descriptor of a directory. One with O_PATH reaches the entries, but cannot be listed or synced.
+    static directory adopt(descriptor fd) noexcept { return directory(std::move(fd)); }
+    /// Takes over a descriptor of a regular file that is open for writing.
+    static file adopt_file(descriptor fd) noexcept { return file(std::move(fd), true); }
+    /// Resolves the path with open_trusted_path().
+    LOCKSTEP_DECL result<directory> open_trusted_directory(const std::string& native_path);
+    /// Accepts another owner if the file system gives this process's new files to that owner, too.
+    LOCKSTEP_DECL result<privacy> keep_private(const directory& dir, std::string_view name, std::uint32_t forbidden);
+
     // --- files ---
 
     LOCKSTEP_DECL result<file> open_file(const directory& dir, std::string_view name, open_mode how,
@@ -129,10 +140,11 @@ private:
     LOCKSTEP_DECL result<descriptor> open_components(int dir, std::string_view path);
 
     std::atomic<bool> use_openat2_;
+    std::atomic<std::uint64_t> imposed_owner_ = 0;  ///< device and user of the last file system that kept no owners
 };
 
 static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_system> && finds_data<posix_file_system> &&
-              clones_files<posix_file_system>);
+              clones_files<posix_file_system> && knows_users<posix_file_system>);
 
 }  // namespace lockstep::os
 
@@ -141,4 +153,5 @@ static_assert(file_system<posix_file_system> && keeps_attributes<posix_file_syst
 #include <lockstep/os/impl/posix_file_system.ipp>
 #include <lockstep/os/impl/posix_file_system_files.ipp>
 #include <lockstep/os/impl/posix_open_files.ipp>
+#include <lockstep/os/impl/posix_owners.ipp>
 #endif

@@ -290,7 +290,7 @@ private:
         works(fs().sync_file(*f), "sync_file");
         works(fs().sync_directory(root()), "sync_directory");
         const auto space = fs().available_bytes(root());
-        expect(space && *space > 0, "available_bytes returned 0");
+        expect(space ? *space > 0 : space.error() == errc::unsupported, "available_bytes returned 0");
     }
 };
 

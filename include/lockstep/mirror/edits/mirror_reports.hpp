@@ -27,6 +27,10 @@ public:
             if (!std::exchange(told_no_files_, true))
                 observe_({report::level::error, root_ + ": " + why.message() +
                                                     ": replication is slowed down. Raise the limit of open files"});
+        } else if (why == errc::foreign_owner) {
+            if (!std::exchange(told_missing_, true))
+                observe_({report::level::error, root_ + "/.lockstep belongs to another user. Until it is the node's "
+                                                        "own again, nothing is read or written in the directory"});
         } else if (!std::exchange(told_missing_, true)) {
             observe_({report::level::error, root_ + ": the directory or its marker file .lockstep/marker is missing (" +
                                                 why.message() +

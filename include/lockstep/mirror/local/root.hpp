@@ -90,12 +90,13 @@ result<bool> has_marker(FileSystem& fs, typename FileSystem::directory& control,
     return as_text(byte_view(bytes).first(*got)) == text;
 }
 
-/// Opens the root and its control directory. Returns not_found if the root is missing or has another marker.
+/// Opens the root and its control directory. Returns not_found if the root is missing or has another marker, and
+/// foreign_owner if `.lockstep` is another user's.
 template <file_system FileSystem>
 result<open_root_result<FileSystem>> open_root(FileSystem& fs, const root_location& where) {
     auto root = fs.open_directory(where.native_path);
     if (!root) return root.error();
-    auto control = fs.open_directory_at(*root, control_directory);
+    auto control = own_directory(fs, fs.open_directory_at(*root, control_directory));
     if (!control) return control.error();
     const auto ours = has_marker(fs, *control, where.marker);
     if (!ours) return ours.error();

@@ -40,7 +40,7 @@ std::vector<std::string> keep_stray_files(FileSystem& fs, typename FileSystem::d
     std::vector<std::string> places;
     for (const std::string& volume : volumes) {
         const std::string path = folder::join(folder::join(volume, control_directory), staging_name);
-        auto staging = fs.open_directory_at(root, path);
+        auto staging = own_directory(fs, fs.open_directory_at(root, path));
         if (!staging) continue;
         const auto items = fs.list(*staging);
         if (!items) continue;

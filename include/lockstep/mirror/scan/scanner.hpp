@@ -245,6 +245,9 @@ private:
             return note(finding::kind::of_file_system, path, root_entry);
         if (!known && is_state_of_node(request_.committed, path, name, status->type))
             return note(finding::kind::of_node, path, root_entry);
+        if (!known && is_renamed_control(fs_, parent, name, *status, request_.root) &&
+            !request_.committed.resolve(path))
+            return note(finding::kind::of_node, path, root_entry);
         finding found;
         found.path = path;
         found.disk = *status;

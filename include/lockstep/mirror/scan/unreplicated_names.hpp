@@ -28,6 +28,19 @@ inline bool is_state_of_node(const folder::tree& committed, const std::string& p
     return name == control_directory && type == file_type::directory && !committed.resolve(path);
 }
 
+/// Whether `name` is this node's `.lockstep`, which a user has renamed. Its files are private.
+template <file_system FileSystem>
+bool is_renamed_control(FileSystem& fs, typename FileSystem::directory& parent, const std::string& name,
+                        const file_status& status, const root_location& where) {
+    constexpr std::uint32_t others_read = 0044;
+    if (!knows_users<FileSystem> || status.type != file_type::directory || (status.mode & others_read) != 0)
+        return false;
+    auto opened = fs.open_directory_at(parent, name);
+    if (!opened) return false;
+    const auto marked = has_marker(fs, *opened, where.marker);
+    return marked && *marked;
+}
+
 /// Whether the file system reserves this name, such as `lost+found`. Returns false if the committed tree already has
 /// the path, which is then replicated like any other.
 template <file_system FileSystem>

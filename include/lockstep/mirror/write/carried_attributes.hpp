@@ -58,14 +58,15 @@ private:
 
     bool find_place(directory& root) {
         if (!std::exchange(searched_, true))
-            if (auto opened = fs_.open_directory_at(root, folder::join(control_directory, place_name)))
+            if (auto opened =
+                    own_directory(fs_, fs_.open_directory_at(root, folder::join(control_directory, place_name))))
                 place_.emplace(std::move(*opened));
         return place_.has_value();
     }
 
     bool make_place(directory& root) {
         if (find_place(root)) return true;
-        auto control = fs_.open_directory_at(root, control_directory);
+        auto control = own_directory(fs_, fs_.open_directory_at(root, control_directory));
         if (!control) return false;
         if (auto made = detail::subdirectory(fs_, *control, place_name, /*make=*/true))
             place_.emplace(std::move(*made));

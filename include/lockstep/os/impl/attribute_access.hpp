@@ -19,10 +19,10 @@ namespace lockstep::os::detail {
 
 inline bool has_proc() noexcept { return ::access("/proc/self/fd", F_OK) == 0; }
 
+inline std::string path_through_proc(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
+
 /// The path of `name` in the open directory `dir`. An empty name gives the directory itself.
-inline std::string path_through_proc(int dir, const char* name) {
-    return "/proc/self/fd/" + std::to_string(dir) + "/" + name;
-}
+inline std::string path_through_proc(int dir, const char* name) { return path_through_proc(dir) + "/" + name; }
 
 /// The members return what their system calls return, and set errno. None follows a symlink.
 class attribute_access {
@@ -56,10 +56,12 @@ public:
         if (error_ != 0) return fail();
         return fd_ >= 0 ? ::fremovexattr(fd_, name) : ::lremovexattr(path_.c_str(), name);
     }
-    /// Precondition: the file is not a symlink.
-    int change_mode(mode_t mode) const noexcept {
+    int change_mode(mode_t mode) const {
         if (error_ != 0) return fail();
-        return fd_ >= 0 ? ::fchmod(fd_, mode) : ::chmod(path_.c_str(), mode);
+        if (fd_ >= 0) return ::fchmod(fd_, mode);
+        // chmod() would follow a link that has taken the name. Through the descriptor, it reaches only the link itself.
+        const descriptor pinned(::open(path_.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+        return pinned ? ::chmod(path_through_proc(pinned.get()).c_str(), mode) : -1;
     }
 
 private:

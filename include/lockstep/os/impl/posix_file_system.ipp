@@ -243,6 +243,7 @@ LOCKSTEP_DECL result<std::uint64_t> posix_file_system::available_bytes(const dir
     struct statvfs space {};
     if (detail::retry_interrupted([&] { return ::fstatvfs(dir.native_handle(), &space); }) != 0)
         return file_error(errno);
+    if (space.f_blocks == 0) return make_error_code(errc::unsupported);  // ramfs and some FUSE servers count no blocks
     return static_cast<std::uint64_t>(space.f_bavail) * space.f_frsize;
 }
 

@@ -31,7 +31,8 @@ inline public_key key_of(const X509* certificate) {
     return raw;
 }
 
-/// The calls below take no input that could be invalid. They fail only without memory, so they are assertions.
+/// The calls below take no input that could be invalid. They are assertions, which fail only without memory, or if
+/// the configuration of OpenSSL leaves out Ed25519, X25519 or AES-GCM.
 class tls_identity {
 public:
     explicit tls_identity(const private_key& key) : context_(SSL_CTX_new(TLS_method())) {
@@ -55,6 +56,7 @@ private:
     static void configure(SSL_CTX* c) {
         // The machine's openssl.cnf is written for certificate authorities. A higher level there would refuse Ed25519.
         SSL_CTX_set_security_level(c, 2);
+        SSL_CTX_clear_options(c, SSL_OP_NO_TLSv1_3);  // set by `Protocol` in that file
         LOCKSTEP_ASSERT(SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION) == 1);
         LOCKSTEP_ASSERT(SSL_CTX_set_max_proto_version(c, TLS1_3_VERSION) == 1);
         LOCKSTEP_ASSERT(SSL_CTX_set_ciphersuites(c, "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256") == 1);
