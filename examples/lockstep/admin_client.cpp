@@ -1,9 +1,10 @@
 #include "admin_client.hpp"
 
 #include "json_fields.hpp"
-#include "state_place.hpp"
+#include "node_user.hpp"
 #include "status_text.hpp"
 
+#include <lockstep/http/history_json.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/connect_to_any.hpp>
 
@@ -52,14 +53,14 @@ public:
         return over(std::move(*connected), admin.text());
     }
 
-    lockstep::result<answer> with_socket_in(const std::string& state) {
-        const auto place = lockstep::admin_socket::in(state);
-        if (!place) return place.error();
+    lockstep::result<answer> with_socket_of(const local_node& node) {
+        auto connected = connect_to_node(node);
+        if (!connected) return connected.error();
         lockstep::admin_socket::protocol::socket socket(context_);
         error_code error;
-        socket.async_connect(place->endpoint(), [&](error_code connected) { error = connected; });
-        context_.run();  // connecting to a Unix socket never waits
+        socket.assign({}, connected->get(), error);
         if (error) return error;
+        connected->release();
         return over(std::move(socket), "localhost");
     }
 
@@ -101,25 +102,12 @@ answer no_answer(std::string problem, bool is_hopeless = false) {
 }
 
 answer ask_through_socket(const node_target& node, exchange& request) {
-    const auto start = real_directory(node.directory.value_or("."));
-    if (!start) return no_answer(node.directory.value_or(".") + ": " + start.error().message(), /*is_hopeless=*/true);
-    found_state found = find_state_upwards(*start);
-    // Members of --admin-group cannot look into `.lockstep`, so they name the state directory.
-    if (found.kind == found_state::what::none && node.directory && holds_state(*start))
-        found = {found_state::what::apart, *start, *start};
-    // The first start of a node may be under way in a directory that the user has named.
-    if (found.kind == found_state::what::none)
-        return no_answer(*start + " is not in a replicated directory. Name one with -C DIR, or a node with --admin",
-                         /*is_hopeless=*/!node.directory);
-    // A first start writes the marker a moment before it names the state.
-    if (!found.is_usable()) return no_answer(found.problem(), /*is_hopeless=*/!found.state.empty());
-    auto got = request.with_socket_in(found.state);
+    const node_search search = search_local_node(node, /*takes_admin=*/true);
+    if (!search.node) return no_answer(search.problem, search.is_hopeless);
+    auto got = request.with_socket_of(*search.node);
     if (got) return std::move(*got);
-    if (got.error() == boost::system::errc::no_such_file_or_directory || got.error() == asio::error::connection_refused)
-        return no_answer("no node is running on " + found.directory + ": nothing listens on " + found.state + "/" +
-                         lockstep::admin_socket::name);
-    return no_answer("the node of " + found.directory + " does not answer: " + got.error().message(),
-                     /*is_hopeless=*/got.error() == asio::error::access_denied);
+    return no_answer(unreachable_text(*search.node, got.error()),
+                     /*is_hopeless=*/got.error() == lockstep::errc::permission_denied);
 }
 
 answer ask(const node_target& node, exchange& request) {
@@ -159,6 +147,20 @@ answer ask_settled_status(const node_target& node) {
         if (!got.problem.empty() || !is_catching_up(got.body) || steady_clock::now() >= give_up_at) return got;
         wait_for(std::chrono::milliseconds(100));
     }
+}
+
+std::string ask_directory(const local_node& node) {
+    const auto got = exchange(http::verb::get, "/history", {}, std::chrono::seconds(5)).with_socket_of(node);
+    return got ? lockstep::detail::get_path(got->body, "directory") : "";
+}
+
+std::string unreachable_text(const local_node& node, const error_code& why) {
+    const std::string socket = node.state + "/" + lockstep::admin_socket::name;
+    if (why == lockstep::errc::connection_refused)
+        return "no node is running on " + node.directory + ": nothing listens on " + socket;
+    if (why == lockstep::errc::foreign_owner)
+        return "the user who listens on " + socket + " does not own the node's state and .lockstep";
+    return "the node of " + node.directory + " does not answer: " + why.message();
 }
 
 std::string unexpected_answer_text(const node_target& node, const answer& got) {

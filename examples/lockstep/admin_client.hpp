@@ -2,6 +2,7 @@
 #pragma once
 
 #include "commands.hpp"
+#include "local_node.hpp"
 
 #include <boost/json/object.hpp>
 
@@ -26,6 +27,11 @@ answer ask_status(const node_target& node);
 /// Like ask_status(), but asks again for up to a second while edits are in transit. They usually arrive by then.
 answer ask_settled_status(const node_target& node);
 
+/// The directory that the node says it replicates. Empty if it does not answer.
+std::string ask_directory(const local_node& node);
+
+/// The message for an error of connect_to_node(), or of a request.
+std::string unreachable_text(const local_node& node, const lockstep::error_code& why);
 std::string unexpected_answer_text(const node_target& node, const answer& got);
 
 void wait_for(std::chrono::steady_clock::duration time);

@@ -52,8 +52,7 @@ void add_run(CLI::App& app, command_line& line) {
         ->allow_extra_args(false);
     add_text(command, "--metrics", given.metrics,
              "HOST:PORT on which to answer only /metrics and /healthz; it need not be a loopback address");
-    add_text(command, "--admin-group", given.admin_group,
-             "a group whose members may give commands, too; they name the state directory with -C");
+    add_text(command, "--admin-group", given.admin_group, "a group whose members may give commands, too");
     command.add_flag(
         "--found-on-request", given.found_on_request,
         "found a cluster with keys only if the state directory holds a file named found, as for a service");

@@ -50,8 +50,9 @@ std::uint64_t disk_use_of(const std::string& directory) {
 
 std::string room_warning(const std::string& state, std::uint64_t needed) {
     std::error_code error;
-    const std::uint64_t room = std::filesystem::space(state, error).available;
-    if (error || room >= needed) return {};
+    const std::filesystem::space_info disk = std::filesystem::space(state, error);
+    const std::uint64_t room = disk.available;
+    if (error || disk.capacity == 0 || room >= needed) return {};
     return "the state in " + state + " needs room for a second copy of the files: " + size_text(needed) +
            " more, but its disk has " + size_text(room) + " free. Make room, or move the state to another disk";
 }

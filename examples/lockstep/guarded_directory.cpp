@@ -2,6 +2,7 @@
 
 #include <lockstep/folder/path.hpp>
 #include <lockstep/os/file_error.hpp>
+#include <lockstep/os/impl/attribute_access.hpp>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -26,10 +27,9 @@ std::string_view last_name(const std::string& path) { return lockstep::folder::s
 
 }  // namespace
 
-lockstep::result<> guarded_directory::open(const std::string& top) {
-    auto opened = files_.open_directory(top);
-    if (!opened) return opened.error();
-    top_ = std::move(*opened);
+lockstep::result<> guarded_directory::open(lockstep::result<directory> top) {
+    if (!top) return top.error();
+    top_ = std::move(*top);
     staged_name_ = std::string(staged_prefix) + std::to_string(::getpid()) + "-" + std::to_string(files_.clock_ns());
     return {};
 }
@@ -159,6 +159,13 @@ lockstep::result<std::string> guarded_directory::volume_of(const std::string& pa
     }
 }
 
+bool guarded_directory::may_stage_in(const directory& control) {
+    struct ::stat found {};
+    if (::faccessat(control.native_handle(), ".", W_OK, AT_EACCESS) != 0) return false;
+    if (owner_ && ::fstat(control.native_handle(), &found) == 0 && found.st_uid == owner_->first) return true;
+    return files_.keep_private(control, "", lockstep::others_write).has_value();
+}
+
 lockstep::result<> guarded_directory::enter_volume(const std::string& volume) {
     if (staging_ && staging_->volume == volume) return {};
     leave_volume();
@@ -167,7 +174,10 @@ lockstep::result<> guarded_directory::enter_volume(const std::string& volume) {
     const auto made = files_.make_directory(*opened, lockstep::folder::reserved_name, 0700);
     if (made) give_owner(*opened, lockstep::folder::reserved_name);
     auto control = files_.open_directory_at(*opened, lockstep::folder::reserved_name);
-    if (!control) return made || made.error() == errc::already_exists ? control.error() : made.error();
+    const lockstep::error_code why =
+        control || made || made.error() == errc::already_exists ? control.error() : made.error();
+    if (why && why != errc::permission_denied) return why;
+    if (!control || !may_stage_in(*control)) return {};
     staging_ = staging{volume, std::move(*control), made.has_value()};
     const auto items = files_.list(staging_->control);
     if (!items) return items.error();
@@ -196,17 +206,53 @@ lockstep::result<> guarded_directory::stage(const std::string& path, const tree_
         parent_->volume = std::move(*volume);
     }
     LOCKSTEP_TRY(enter_volume(*parent_->volume));
-    std::ignore = files_.remove_file(staging_->control, staged_name_);
+    if (staging_) std::ignore = files_.remove_file(staging_->control, staged_name_);
     staged_hash_.finish();
     staged_item_ = item;
     staged_bytes_ = 0;
     staged_target_.clear();
     staged_file_.reset();
     if (item.type == lockstep::folder::entry_type::symlink) return {};
+    if (!staging_) return stage_unnamed();
     auto file = files_.open_file(staging_->control, staged_name_, lockstep::open_mode::create_new, 0600);
     if (!file) return file.error();
     staged_file_ = std::move(*file);
     return {};
+}
+
+/// The file inherits the group and the ACL of its directory. The mode of its creation limits the mask of that ACL.
+lockstep::result<> guarded_directory::stage_unnamed() {
+    const ::mode_t mode = staged_item_.mode | ((staged_item_.mode & S_IRWXG) != 0 ? 0660u : 0600u);
+    lockstep::os::descriptor file(::openat(parent_->handle.native_handle(), ".", O_TMPFILE | O_RDWR | O_CLOEXEC, mode));
+    if (!file) return lockstep::os::file_error(errno);
+    staged_file_ = lockstep::os::posix_file_system::adopt_file(std::move(file));
+    return {};
+}
+
+lockstep::result<> guarded_directory::name_staged(const directory& parent, std::string_view name) {
+    if (!staged_file_) return files_.make_symlink(parent, name, staged_target_);
+    const std::string source = lockstep::os::detail::path_through_proc(staged_file_->native_handle());
+    if (::linkat(AT_FDCWD, source.c_str(), parent.native_handle(), std::string(name).c_str(), AT_SYMLINK_FOLLOW) != 0)
+        return lockstep::os::file_error(errno);
+    staged_file_.reset();
+    return {};
+}
+
+/// Saves as an editor does: under a temporary name beside the file, which keeps its group and goes to this user.
+lockstep::result<> guarded_directory::replace_with_unnamed(const directory& parent, const std::string& path,
+                                                           const seen_entry& seen) {
+    // Another user could put any file under the temporary name, and root would change that file's owner.
+    if (::geteuid() == 0) return make_error_code(errc::foreign_owner);
+    const std::string name(last_name(path)), beside = "." + staged_name_;
+    struct ::stat old {};
+    if (staged_file_ && ::fstatat(parent.native_handle(), name.c_str(), &old, AT_SYMLINK_NOFOLLOW) == 0)
+        if (::fchown(staged_file_->native_handle(), static_cast<::uid_t>(-1), old.st_gid) != 0)
+            return make_error_code(errc::owner_not_kept);
+    LOCKSTEP_TRY(name_staged(parent, beside));
+    const lockstep::error_code why = files_.copy_attributes(parent, name, parent, beside).error();
+    const auto placed = why && why != errc::owner_not_kept ? lockstep::result<>(why) : rename(beside, path, seen);
+    if (!placed) std::ignore = files_.remove_file(parent, beside);
+    return placed;
 }
 
 lockstep::result<> guarded_directory::append(std::string_view bytes) {
@@ -226,16 +272,17 @@ lockstep::result<> guarded_directory::append(std::string_view bytes) {
 
 lockstep::result<> guarded_directory::seal() {
     if (staged_hash_.finish().to_string() != staged_item_.sha256) return make_error_code(errc::corrupt);
-    if (!staged_file_) return files_.make_symlink(staging_->control, staged_name_, staged_target_);
+    if (!staged_file_) return staging_ ? name_staged(staging_->control, staged_name_) : lockstep::result<>();
     LOCKSTEP_TRY(files_.set_mode(*staged_file_, staged_item_.mode));
     LOCKSTEP_TRY(files_.set_mtime(*staged_file_, staged_item_.mtime_ns));
-    staged_file_.reset();
+    if (staging_) staged_file_.reset();
     return {};
 }
 
 lockstep::result<> guarded_directory::install(const std::string& path, const seen_entry& seen) {
     const auto parent = parent_of(path, use::write);
     if (!parent) return parent.error();
+    if (!staging_) return seen ? replace_with_unnamed(**parent, path, seen) : name_staged(**parent, last_name(path));
     const directory& control = staging_->control;
     if (seen) {
         LOCKSTEP_TRY(files_.copy_attributes(**parent, last_name(path), control, staged_name_));

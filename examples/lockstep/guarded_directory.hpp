@@ -21,7 +21,7 @@ public:
     using seen_entry = std::optional<lockstep::file_status>;  ///< nothing if the path is free
 
     /// Until this has succeeded, look() finds nothing, and nothing else may be called.
-    lockstep::result<> open(const std::string& top);
+    lockstep::result<> open(lockstep::result<lockstep::os::posix_file_system::directory> top);
     /// If root runs the program, new entries go to the owner of `path`.
     void give_entries_to_owner_of(const std::string& path);
 
@@ -39,7 +39,7 @@ public:
     lockstep::result<> set_directory_mode(const std::string& path, std::uint32_t mode);
 
     /// A file or link is built in the `.lockstep` of its file system, one at a time: stage(), append(), seal(), and
-    /// install(). It may be abandoned at any step.
+    /// install(). It may be abandoned at any step. If `.lockstep` is another user's, the file is built without a name.
     lockstep::result<> stage(const std::string& path, const tree_item& item);
     lockstep::result<> append(std::string_view bytes);
     /// Fails with errc::corrupt if the bytes are not those of the item.
@@ -59,6 +59,10 @@ private:
     lockstep::result<std::string> volume_of(const std::string& path);
     lockstep::result<> enter_volume(const std::string& volume);
     void leave_volume();
+    bool may_stage_in(const directory& control);
+    lockstep::result<> stage_unnamed();
+    lockstep::result<> name_staged(const directory& parent, std::string_view name);
+    lockstep::result<> replace_with_unnamed(const directory& parent, const std::string& path, const seen_entry& seen);
     void give_owner(const directory& parent, std::string_view name) const;
 
     lockstep::os::posix_file_system files_;
@@ -79,7 +83,7 @@ private:
         directory control;
         bool was_made = false;
     };
-    std::optional<staging> staging_;
+    std::optional<staging> staging_;  ///< nothing while files are built without a name
     std::string staged_name_;
     tree_item staged_item_;
     std::optional<lockstep::os::posix_file_system::file> staged_file_;

@@ -8,23 +8,21 @@
 #include "state_place.hpp"
 
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/node/private_files.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
+
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <ctime>
 #include <optional>
+#include <tuple>
 #include <vector>
 
 namespace program {
 namespace {
-
-/// The files of a node, in the order in which they move. A state directory may also hold files of its user.
-constexpr std::string_view node_files[] = {"rescued",  "identity", "key",        "members",    "synced",
-                                           "proposed", "snapshot", "boot",       "ignore",     "root",
-                                           "wal",      "chunks",   "reserve",    "admin.sock", directory_record_name,
-                                           "staging",  "marks",    "place",      "former",     "unmarked",
-                                           "token",    "history",  "state-path", "marker"};
 
 std::string aside_name() {
     const std::time_t now = std::time(nullptr);
@@ -45,7 +43,7 @@ public:
 
     /// Keeps a node from starting. Fails with `busy` if one runs. A missing directory is no error.
     lockstep::result<> lock() {
-        auto opened = files_.open_directory(path_);
+        auto opened = files_.open_trusted_directory(path_);
         if (!opened) return opened.error() == lockstep::errc::not_found ? lockstep::result<>() : opened.error();
         directory_ = std::move(*opened);
         if (!files_.status_at(*directory_, lockstep::sync::lock_name)) return {};
@@ -57,12 +55,23 @@ public:
 
     lockstep::result<> move_aside() {
         if (!directory_) return {};
-        for (const std::string_view name : node_files)
+        for (const std::string_view name : lockstep::node_file_names)
             if (files_.status_at(*directory_, name)) LOCKSTEP_TRY(move(name));
         return {};
     }
 
 private:
+    /// Root leaves nothing in a user's directory that the user cannot remove.
+    void give_aside_to_owner() const {
+        const int place = directory_->native_handle();
+        const auto made = files_.open_directory_at(*directory_, aside_);
+        struct ::stat owner {};
+        if (!made || ::geteuid() != 0 || ::fstat(place, &owner) != 0) return;
+        // The user could have given that name to another directory meanwhile.
+        if (const auto items = files_.list(*made); items && items->empty())
+            std::ignore = ::fchown(made->native_handle(), owner.st_uid, owner.st_gid);
+    }
+
     lockstep::result<> move(std::string_view name) {
         if (aside_.empty()) {
             const std::string stem = aside_name();
@@ -70,6 +79,7 @@ private:
             for (int number = 2; files_.status_at(*directory_, aside_); ++number)
                 aside_ = stem + "-" + std::to_string(number);
             LOCKSTEP_TRY(files_.make_directory(*directory_, aside_, 0700));
+            give_aside_to_owner();
         }
         auto into = files_.open_directory_at(*directory_, aside_);
         if (!into) return into.error();
@@ -103,7 +113,9 @@ int leave(const std::string& directory) {
     lockstep::os::posix_file_system files;
     std::vector<node_place> places;
     if (owns_state(found)) places.emplace_back(files, found.state);
-    places.emplace_back(files, *real + "/" + std::string(lockstep::sync::control_directory));
+    const std::string control = *real + "/" + std::string(lockstep::sync::control_directory);
+    if (std::error_code ignored; is_directory(std::filesystem::symlink_status(control, ignored)))
+        places.emplace_back(files, control);
     for (node_place& place : places) {
         const auto locked = place.lock();
         if (locked) continue;

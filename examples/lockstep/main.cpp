@@ -1,7 +1,9 @@
 // lockstep: keeps a directory identical on every node of a cluster. Checks the values of a command, and runs it.
+#include "algorithms.hpp"
 #include "command_line.hpp"
 #include "commands.hpp"
 #include "history_commands.hpp"
+#include "journal_stream.hpp"
 #include "option_names.hpp"
 #include "printable.hpp"
 #include "state_place.hpp"
@@ -127,9 +129,12 @@ int request_command(const command_line& line, const node_target& node) {
 int execute(const command_line& line) {
     if (line.directories.size() > 1)
         return misused("two directories are given, " + line.directories[0] + " and " + line.directories[1]);
+    const bool runs = line.command == "run";
+    if (const std::string lack = runs || !line.admin ? check_hash_algorithm() : ""; !lack.empty())
+        return complain(lack, runs ? needs_person : 1);
     node_target node;
     if (!line.directories.empty()) node.directory = line.directories.front();
-    if (line.command == "run") return run_command(line, node.directory);
+    if (runs) return run_command(line, node.directory);
     if (node.directory && node.directory->empty()) return misused("DIR is empty: name a directory");
     if (line.command == "leave")
         return node.directory ? leave(*node.directory) : misused("a directory is required: lockstep leave DIR");
@@ -143,7 +148,8 @@ int execute(const command_line& line) {
 }  // namespace
 
 int complain(const std::string& line, int code) {
-    std::fprintf(stderr, "lockstep: %s\n", printable(with_option_names(line)).c_str());
+    std::fprintf(stderr, "%slockstep: %s\n", code == 0 ? "" : error_priority(),
+                 printable(with_option_names(line)).c_str());
     return code;
 }
 

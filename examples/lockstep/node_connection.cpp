@@ -1,9 +1,9 @@
 #include "node_connection.hpp"
 
 #include "json_fields.hpp"
+#include "node_user.hpp"
 
 #include <lockstep/http/query.hpp>
-#include <lockstep/os/admin_socket.hpp>
 
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/basic_dynamic_body.hpp>
@@ -23,17 +23,11 @@ struct node_connection::wire {
     static constexpr std::size_t step_bytes = 256 * 1024;
     using body = boost::beast::http::basic_dynamic_body<boost::beast::flat_buffer>;
 
-    lockstep::error_code connect(const std::string& state) {
+    lockstep::error_code connect(const local_node& node) {
         received.clear();
-        const auto place = lockstep::admin_socket::in(state);
-        if (!place) return place.error();
-        const auto endpoint = place->endpoint();
-        socket.reset(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-        if (socket && ::connect(socket.get(), endpoint.data(), static_cast<::socklen_t>(endpoint.size())) == 0)
-            return {};
-        const lockstep::error_code error(errno, boost::system::system_category());
-        socket.reset();
-        return error;
+        auto connected = connect_to_node(node);
+        socket = connected ? std::move(*connected) : lockstep::os::descriptor();
+        return connected.error();
     }
 
     bool send(const std::string& request) const {
@@ -122,10 +116,8 @@ answer node_connection::begin(const char* method, const std::string& target, std
     // The node closes idle connections. Every request may be repeated.
     reading state = wire_->is_reusable() ? wire_->exchange(request, patience) : reading::broken;
     if (state == reading::broken) {
-        const lockstep::error_code error = wire_->connect(node_.state);
-        if (error == boost::system::errc::no_such_file_or_directory || error == boost::system::errc::connection_refused)
-            got.problem = "no node is running on " + node_.directory;
-        else if (error) got.problem = "the node of " + node_.directory + " does not answer: " + error.message();
+        const lockstep::error_code error = wire_->connect(node_);
+        if (error) got.problem = unreachable_text(node_, error);
         else state = wire_->exchange(request, patience);
     }
     if (state == reading::more) got.status = wire_->parser->get().result_int();

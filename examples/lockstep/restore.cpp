@@ -1,6 +1,7 @@
 // The commands restore and resolve. They make ordinary edits, between two barriers.
 #include "figures.hpp"
 #include "history_commands.hpp"
+#include "node_user.hpp"
 #include "printable.hpp"
 #include "restorer.hpp"
 
@@ -14,17 +15,16 @@ namespace program {
 namespace {
 
 int open_replicated(const local_node& place, guarded_directory& disk) {
-    if (const auto opened = disk.open(place.directory); !opened)
+    if (const auto taken = take_rights_of(place); !taken)
+        return complain("cannot work with the rights of the node's user: " + taken.error().message());
+    if (const auto opened = disk.open(open_for_output(place, place.directory, /*creates=*/false)); !opened)
         return complain(place.directory + ": " + opened.error().message());
     disk.give_entries_to_owner_of(place.state);
     return 0;
 }
 
-int open_copy(const history_request& asked, guarded_directory& disk) {
-    std::error_code error;
-    if (!asked.is_dry) std::filesystem::create_directories(asked.to, error);
-    if (error) return complain("--to " + asked.to + ": " + error.message());
-    const auto opened = disk.open(asked.to);
+int open_copy(const local_node& place, const history_request& asked, guarded_directory& disk) {
+    const auto opened = disk.open(open_for_output(place, asked.to, /*creates=*/!asked.is_dry));
     if (opened || (asked.is_dry && opened.error() == lockstep::errc::not_found)) return 0;
     return complain("--to " + asked.to + ": " + opened.error().message());
 }
@@ -100,7 +100,8 @@ int restore_paths(node_connection& node, const history_request& asked) {
     past_listing now = asked.to.empty() ? list_tree(node, asked.path, "") : past_listing();
     if (asked.to.empty() && (!now.is_known() || (!plan.existed && now.items.empty()))) return complain_of(now.got);
     guarded_directory disk;
-    if (const int code = asked.to.empty() ? open_replicated(node.node(), disk) : open_copy(asked, disk)) return code;
+    if (const int code = asked.to.empty() ? open_replicated(node.node(), disk) : open_copy(node.node(), asked, disk))
+        return code;
 
     leave_ignore_rules(asked, plan, now.items);
     restorer work(node, asked, disk, std::move(now.items));

@@ -1,4 +1,5 @@
 // The command `run`: one node with its log and its admin server, until a signal or a fatal error.
+#include "algorithms.hpp"
 #include "commands.hpp"
 #include "first_copy.hpp"
 #include "option_names.hpp"
@@ -88,6 +89,11 @@ public:
 
     /// Returns the exit status.
     int run() {
+        if (const std::string lack = check_key_algorithms(); !lack.empty()) {
+            if (settings_.node.id == lockstep::no_node || holds_key(state_)) return complain(lack, needs_person);
+            write(level::warning, lack + ". Do that before `lockstep secure`");
+        }
+        was_token_private_ = has_private_token(state_);
         if (const std::string problem = open_ports(); !problem.empty()) return log_.complain(problem);
         if (settings_.log_level == "debug") node_.report_entries();
         const bool is_first_start =
@@ -136,6 +142,7 @@ private:
             result.option == lockstep::start_option::directory && result.code == lockstep::errc::not_found;
         if (lacks_marker && settings_.node.id == lockstep::no_node)
             text += " To start afresh there, run " + leave_command(directory_);
+        if (result.code == lockstep::errc::foreign_owner) text += foreign_owner_advice;
         fail(text, is_lasting(result));
     }
 
@@ -144,7 +151,7 @@ private:
         if (auto recorded = is_apart_ ? record_directory(state_, directory_) : lockstep::result<>(); !recorded)
             write(level::warning, "cannot write " + state_ + "/" + std::string(directory_record_name) + ": " +
                                       recorded.error().message());
-        if (auto token = provide_token(state_)) admin_.set_token(std::move(*token));
+        if (auto token = provide_token(state_, was_token_private_)) admin_.set_token(std::move(*token));
         else
             write(level::warning, "cannot write " + state_ + "/token: " + token.error().message() +
                                       ". Only the Unix socket answers requests for history");
@@ -167,6 +174,17 @@ private:
         admin_.allow_users([group](int connection) { return is_from_group(connection, group); });
         if (auto shared = share_socket(state_, group); !shared)
             write(level::warning, "--admin-group: cannot give the socket to that group: " + shared.error().message());
+        if (is_apart_) (void)share_state_path(directory_, group);  // without it, members name the state with -C
+    }
+
+    /// The group loses its way to the socket whenever the node narrows `.lockstep`, or makes it again.
+    void share_again(::gid_t group) {
+        if (std::exchange(is_sharing_, true)) return;
+        auto share = [group, is_apart = is_apart_, state = state_, directory = directory_] {
+            return is_apart ? share_state_path(directory, group) : share_socket(state, group);
+        };
+        lockstep::offload(rt_, lockstep::lane::files, std::move(share),
+                          [this](const lockstep::result<>&) { is_sharing_ = false; });
     }
 
     void tell_state_place() {
@@ -193,6 +211,7 @@ private:
         const lockstep::node_status status = node_.status();
         for (const lockstep::report& change : changes_.update(status, rt_.now())) observe(change);
         for (const lockstep::report& progress : first_copy_.update(status, rt_.now())) observe(progress);
+        if (settings_.admin_group) share_again(*settings_.admin_group);
         timer_.expires_after(std::chrono::seconds(1));
         timer_.async_wait([this](lockstep::error_code cancelled) {
             if (!cancelled && code_ == 0) watch();
@@ -250,6 +269,8 @@ private:
     lockstep::status_changes changes_;
     first_copy first_copy_;
     std::optional<std::uint64_t> first_size_;  ///< at the first start: the disk use of the directory
+    bool was_token_private_ = false;
+    bool is_sharing_ = false;  ///< a job of share_again() runs
     int code_ = 0;
 };
 

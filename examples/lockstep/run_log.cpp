@@ -1,8 +1,10 @@
 #include "run_log.hpp"
 
+#include "journal_stream.hpp"
 #include "option_names.hpp"
 #include "printable.hpp"
 
+#include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <cstdlib>
@@ -34,12 +36,24 @@ private:
     std::size_t told_ = 0;
 };
 
+/// Writes the syslog priority of a line.
+class priority_flag final : public spdlog::custom_flag_formatter {
+public:
+    void format(const spdlog::details::log_msg& line, const std::tm&, spdlog::memory_buf_t& out) override {
+        constexpr std::string_view priorities = "776432";  // trace, debug, info, warning, error, critical
+        out.push_back(priorities.at(static_cast<std::size_t>(line.level)));
+    }
+    std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<priority_flag>(); }
+};
+
 std::shared_ptr<spdlog::async_logger> logger_of(const std::shared_ptr<spdlog::details::thread_pool>& writer,
                                                 spdlog::sink_ptr sink, const std::string& name,
                                                 const std::string& pattern) {
     auto made = std::make_shared<spdlog::async_logger>(name, std::move(sink), writer,
                                                        spdlog::async_overflow_policy::overrun_oldest);
-    made->set_pattern(pattern);
+    auto formatter = std::make_unique<spdlog::pattern_formatter>();
+    formatter->add_flag<priority_flag>('*').set_pattern(pattern);
+    made->set_formatter(std::move(formatter));
     return made;
 }
 
@@ -47,8 +61,10 @@ std::shared_ptr<spdlog::async_logger> logger_of(const std::shared_ptr<spdlog::de
 
 run_log::run_log(const std::string& prefix, const std::string& level)
     : writer_(std::make_shared<spdlog::details::thread_pool>(lines_max, 1)),
-      out_(logger_of(writer_, std::make_shared<counting_sink>(*writer_), prefix, "%Y-%m-%d %H:%M:%S.%e %n %l: %v")),
-      errors_(logger_of(writer_, std::make_shared<spdlog::sinks::stderr_sink_st>(), "lockstep", "%n: %v")) {
+      out_(logger_of(writer_, std::make_shared<counting_sink>(*writer_), prefix,
+                     is_journal(STDOUT_FILENO) ? "<%*>%n %l: %v" : "%Y-%m-%d %H:%M:%S.%e %n %l: %v")),
+      errors_(logger_of(writer_, std::make_shared<spdlog::sinks::stderr_sink_st>(), "lockstep",
+                        error_priority() + std::string("%n: %v"))) {
     out_->set_level(spdlog::level::from_str(level));
 }
 

@@ -42,7 +42,7 @@ bool is_lasting(const lockstep::start_result& refusal) {
     using lockstep::errc;
     for (const errc code : {errc::wrong_cluster, errc::wrong_node, errc::removed, errc::newer_format, errc::corrupt,
                             errc::invalid_argument, errc::unsupported, errc::permission_denied, errc::not_a_directory,
-                            errc::address_invalid})
+                            errc::address_invalid, errc::foreign_owner, errc::foreign_link})
         if (refusal.code == code) return true;
     return false;
 }

@@ -4,9 +4,11 @@
 
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/node/known_root.hpp>
 #include <lockstep/node/member_files.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
+#include <lockstep/os/trusted_path.hpp>
 
 #include <fcntl.h>
 #include <pwd.h>
@@ -23,6 +25,22 @@ namespace program {
 namespace {
 
 namespace fs = std::filesystem;
+using lockstep::os::is_self_or_root;
+
+/// Where the system's unit keeps its states.
+constexpr const char* service_states_home = "/var/lib/lockstep";
+
+/// Opens a directory of any user. Needs no permission to list it.
+lockstep::result<lockstep::os::posix_file_system::directory> enter(const fs::path& place) {
+    auto opened = lockstep::os::open_trusted_path(place.string());
+    if (!opened) return opened.error();
+    return lockstep::os::posix_file_system::adopt(std::move(*opened));
+}
+
+std::string user_text(::uid_t user) {
+    const auto* const account = ::getpwuid(user);
+    return "user " + (account ? std::string(account->pw_name) : std::to_string(user));
+}
 
 fs::path control_of(const fs::path& directory) { return directory / lockstep::sync::control_directory; }
 
@@ -37,7 +55,7 @@ bool holds_file(const fs::path& place, const char* name) {
 bool uses_key(const fs::path& place) {
     if (!is_there(place / "key")) return false;
     lockstep::os::posix_file_system files;
-    auto opened = files.open_directory(place.string());
+    auto opened = enter(place);
     lockstep::member_files held;
     return !opened || lockstep::read_member_files(files, *opened, place.string(), held).code || held.is_keyed();
 }
@@ -50,7 +68,7 @@ bool is_same(const fs::path& a, const fs::path& b) {
 /// Reads a file that holds an absolute path and a newline. Empty for any other file.
 std::string read_path(const fs::path& place, std::string_view name) {
     lockstep::os::posix_file_system files;
-    auto opened = files.open_directory(place.string());
+    auto opened = enter(place);
     if (!opened) return {};
     const auto bytes = lockstep::sync::read_small_file(files, *opened, name, PATH_MAX);
     const std::string_view text = bytes ? lockstep::as_text(lockstep::byte_view(*bytes)) : "";
@@ -77,14 +95,20 @@ std::string state_name(const std::string& directory) {
     return name + "-" + lockstep::sha256(lockstep::as_bytes(directory)).to_string().substr(0, 12);
 }
 
-/// The state below states_home() that this directory used last, or else a free place there. A moved directory keeps its
-/// state, so the name of its former path may be taken.
-fs::path default_place(const std::string& directory) {
-    const fs::path home = states_home();
-    if (home.empty()) return {};
+/// The state below `home` that this directory used last. Empty if there is none.
+fs::path recorded_place(const fs::path& home, const std::string& directory) {
     std::error_code error;
     for (fs::directory_iterator at(home, error), end; !error && at != end; at.increment(error))
         if (recorded_directory(at->path()) == directory) return at->path();
+    return {};
+}
+
+/// The directory's state below states_home(), or else a free place there. A moved directory keeps its state, so the name
+/// of its former path may be taken.
+fs::path default_place(const std::string& directory) {
+    const fs::path home = states_home();
+    if (home.empty()) return {};
+    if (fs::path recorded = recorded_place(home, directory); !recorded.empty()) return recorded;
     const std::string name = state_name(directory);
     fs::path place = home / name;
     for (int number = 2; !recorded_directory(place).empty(); ++number)
@@ -92,15 +116,73 @@ fs::path default_place(const std::string& directory) {
     return place;
 }
 
-/// Like `mkdir -p`, with mode 0700 for each new directory.
-lockstep::result<> make_private_directories(const fs::path& path) {
-    if (is_there(path)) return {};
-    if (path.has_relative_path()) LOCKSTEP_TRY(make_private_directories(path.parent_path()));
-    if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) return lockstep::os::file_error(errno);
-    // The state must not vanish with its parent in a power failure.
+bool knows_root(const fs::path& state, const std::string& directory) {
     lockstep::os::posix_file_system files;
-    auto parent = files.open_directory(path.parent_path().string());
-    return parent ? files.sync_directory(*parent) : parent.error();
+    auto home = enter(state);
+    auto root = files.open_directory(directory);
+    return home && root && lockstep::is_known_root(files, *home, *root);
+}
+
+bool is_mount_point(const std::string& directory) {
+    const auto entered = enter(directory);
+    if (!entered) return false;
+    const auto status = lockstep::os::posix_file_system().status(*entered);
+    return status && status->mount == lockstep::mount_point::yes;
+}
+
+bool is_placed_by_root(const fs::path& state) {
+    struct ::stat parent {};
+    return ::stat((state / "..").c_str(), &parent) == 0 && parent.st_uid == 0 &&
+           (parent.st_mode & lockstep::others_write) == 0;
+}
+
+/// Decides whether the state that a `.lockstep` of `found.user` names belongs to it, and whose node it is.
+found_state with_state_owner(found_state found) {
+    const auto owner = owner_of(found.state);
+    const bool is_own_control = is_self_or_root(found.user);
+    if (owner && (*owner == found.user || (is_own_control && is_self_or_root(*owner)))) return found;
+    // The two owners differ after `chown -R`, and on a file system without owners.
+    const bool is_vouched_for = owner && (is_self_or_root(*owner) || is_placed_by_root(found.state)) &&
+                                (is_own_control || recorded_directory(found.state) == found.directory);
+    if (!is_vouched_for) found.kind = found_state::what::foreign;
+    else if (*owner != 0) found.user = *owner;
+    return found;
+}
+
+/// What the directory's `.lockstep` says. A file or a link of that name says nothing.
+found_state follow_control(const std::string& directory) {
+    using what = found_state::what;
+    const fs::path control = control_of(directory);
+    const auto user = owner_of(control);
+    if (user.error() == lockstep::errc::permission_denied) return {what::unreadable, directory, control};
+    if (std::error_code ignored; !user || fs::is_symlink(control, ignored)) return {what::none, directory};
+    const auto found = [&](what kind, const std::string& state, const std::string& original = {}) {
+        return found_state{kind, directory, state, original, *user};
+    };
+    if (is_forbidden(control)) return found(what::unreadable, control);
+    if (holds_state(control)) return found(what::inside, control);
+    const std::string named = named_state(directory);
+    if (named.empty()) return found(is_there(control / lockstep::sync::marker_name) ? what::gone : what::none, named);
+    if (is_forbidden(named)) return found(what::unreadable, named);
+    if (!holds_state(named)) return found(what::gone, named);
+    const std::string last = recorded_directory(named);
+    const bool is_copy = !last.empty() && !is_same(last, directory) && is_same(named_state(last), named);
+    return is_copy ? found(what::copied, named, last) : with_state_owner(found(what::apart, named));
+}
+
+/// Like `mkdir -p`, with mode 0700 for each new directory. Makes none in another user's directory, as under `sudo -E`.
+lockstep::result<> make_private_directories(const fs::path& path) {
+    lockstep::os::posix_file_system files;
+    if (is_there(path)) {
+        LOCKSTEP_TRY(lockstep::own_directory(files, enter(path)));
+        return {};
+    }
+    if (path.has_relative_path()) LOCKSTEP_TRY(make_private_directories(path.parent_path()));
+    auto parent = lockstep::open_own_directory(files, path.parent_path().string());
+    if (!parent) return parent.error();
+    if (::mkdirat(parent->native_handle(), path.filename().c_str(), 0700) != 0 && errno != EEXIST)
+        return lockstep::os::file_error(errno);
+    return files.sync_directory(*parent);  // the state must not vanish with its parent in a power failure
 }
 
 std::string place_new_state(const std::string& directory, lockstep::node_options& node) {
@@ -151,8 +233,15 @@ std::string found_state::problem() const {
             return directory + " is a copy of " + original + ", which uses the state in " + state +
                    ". To use the copy by itself, run " + leave_command(directory);
         case what::unreadable:
-            return state + ": permission denied. Run the command as the node's user or as root. Members of its "
-                           "--admin-group name its state directory with -C";
+            return state + ": permission denied. Run the command as the node's user, as root, or as a member of its "
+                           "--admin-group";
+        case what::foreign:
+            return control_of(directory).string() + " belongs to " + user_text(user) + ", but another user controls " +
+                   state + ", which it names as the state. Check both with `namei -l`";
+        case what::nested:
+            return control_of(directory).string() + " belongs to " + user_text(user) +
+                   ", and is inside the directory of another user's node. Run the command in " + original +
+                   ", or as that user";
         case what::none:
         case what::inside:
         case what::apart: break;
@@ -170,29 +259,48 @@ lockstep::result<std::string> real_directory(const std::string& path) {
 
 bool holds_state(const fs::path& place) { return holds_file(place, "identity"); }
 
+bool holds_key(const fs::path& place) { return holds_file(place, "key"); }
+
+lockstep::result<::uid_t> owner_of(const fs::path& place) {
+    const auto entered = enter(place);
+    if (!entered) return entered.error();
+    struct ::stat found {};
+    if (::fstat(entered->native_handle(), &found) != 0) return lockstep::os::file_error(errno);
+    if (is_self_or_root(found.st_uid)) return found.st_uid;
+    return lockstep::os::posix_file_system().keep_private(*entered, "", 0) ? ::geteuid() : found.st_uid;
+}
+
 found_state find_state(const std::string& directory) {
     using what = found_state::what;
-    const fs::path control = control_of(directory);
-    if (is_forbidden(control)) return {what::unreadable, directory, control};
-    if (holds_state(control)) return {what::inside, directory, control};
-    const std::string named = named_state(directory);
-    if (!named.empty() && is_forbidden(named)) return {what::unreadable, directory, named};
-    const std::string last = holds_state(named) ? recorded_directory(named) : "";
-    const bool is_copy = !last.empty() && !is_same(last, directory) && is_same(named_state(last), named);
-    if (holds_state(named) && !is_copy) return {what::apart, directory, named};
-    // The directory's own state counts even if `rsync` has brought the `.lockstep` of another directory.
-    if (const fs::path place = default_place(directory); holds_state(place)) return {what::apart, directory, place};
-    if (is_copy) return {what::copied, directory, named, last};
-    const bool was_used = !named.empty() || is_there(control / lockstep::sync::marker_name);
-    return {was_used ? what::gone : what::none, directory, named};
+    found_state found = follow_control(directory);
+    const bool is_own = found.is_usable() && is_self_or_root(found.user);
+    if (found.kind == what::unreadable || (is_own && found.kind == what::apart)) return found;
+    // The directory's own state counts even if `rsync` or a user has brought the `.lockstep` of another directory.
+    for (const fs::path& home : {states_home(), fs::path(service_states_home)}) {
+        const fs::path place = recorded_place(home, directory);
+        const auto user = owner_of(place);
+        if (!user || !holds_state(place)) continue;
+        // The state may have served an earlier directory of this name, or may have been moved.
+        const bool is_moved = found.kind == what::apart && found.user == *user;
+        if (found.is_usable() && (is_moved || !knows_root(place, directory))) continue;
+        return {what::apart, directory, place, {}, *user};
+    }
+    return found;
 }
 
 found_state find_state_upwards(const std::string& directory) {
+    using what = found_state::what;
     found_state nearest = find_state(directory);
-    // The `.lockstep` of a mounted disk has no state of its own, so the search goes on above one without a state.
-    for (fs::path at = directory; nearest.state.empty() && at.has_relative_path();) {
+    for (fs::path at = directory; at.has_relative_path();) {
+        // The `.lockstep` of a mounted disk has no state of its own, so the search goes on above one without a state.
+        const bool may_be_disk = nearest.kind == what::unreadable && is_mount_point(nearest.directory);
+        const bool is_doubtful = nearest.is_usable() && !is_self_or_root(nearest.user);
+        if (!nearest.state.empty() && !may_be_disk && !is_doubtful) break;
         at = at.parent_path();
-        if (found_state above = find_state(at); above.kind != found_state::what::none) nearest = std::move(above);
+        found_state above = find_state(at);
+        if (above.kind == what::none || (may_be_disk && above.user != nearest.user)) continue;
+        if (!is_doubtful) nearest = std::move(above);
+        else if (above.user != nearest.user) return {what::nested, nearest.directory, nearest.state, at, nearest.user};
     }
     return nearest;
 }
@@ -207,6 +315,8 @@ std::string place_state(const std::string& directory, lockstep::node_options& no
     if (!node.peers.empty() && !holds_file(state, "members"))
         return "--id is required with --peer, unless the node is a member of a cluster with keys";
     if (!is_given && found.kind == found_state::what::none) return place_new_state(directory, node);
+    if (const auto owner = owner_of(state); owner && !is_self_or_root(*owner))
+        return "the state in " + state.string() + " belongs to " + user_text(*owner) + foreign_owner_advice;
     if (auto wrong = is_given ? check_given_state(found, node.state_directory) : found.problem(); !wrong.empty())
         return wrong;
     if (!is_given && found.kind == found_state::what::apart) node.state_directory = found.state;
@@ -231,7 +341,7 @@ std::string recorded_directory(const std::string& state) { return read_path(stat
 lockstep::result<> record_directory(const std::string& state, const std::string& directory) {
     if (recorded_directory(state) == directory) return {};
     lockstep::os::posix_file_system files;
-    auto opened = files.open_directory(state);
+    auto opened = lockstep::open_own_directory(files, state);
     if (!opened) return opened.error();
     return lockstep::sync::write_small_file(files, *opened, directory_record_name, directory + "\n");
 }

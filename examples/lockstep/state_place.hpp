@@ -3,10 +3,15 @@
 // The two name each other: `DIR/.lockstep/state-path` names the state, and `<state>/directory` names DIR. The first
 // leads a moved directory to its state. The second finds the state of a directory that has lost its `.lockstep`, and
 // tells a copy of a directory from the original.
+//
+// Any user who may write in DIR can replace `.lockstep`. So another user's `.lockstep` may name only a state of that user,
+// and gives way to a state that this user or root has for DIR.
 #pragma once
 
 #include <lockstep/base/result.hpp>
 #include <lockstep/node/options.hpp>
+
+#include <sys/types.h>
 
 #include <cstdint>
 #include <filesystem>
@@ -16,6 +21,8 @@
 namespace program {
 
 inline constexpr std::string_view directory_record_name = "directory";
+inline constexpr const char* foreign_owner_advice =
+    ". Start the node as that user. If you trust those files, you can also take them over with `chown -R`";
 
 struct found_state {
     enum class what : std::uint8_t {
@@ -25,11 +32,14 @@ struct found_state {
         gone,        ///< a node has used the directory, and its state is missing
         copied,      ///< the directory is a copy of `original`, which owns the state
         unreadable,  ///< the user may not look
+        foreign,     ///< the `.lockstep` or the state is another user's, and they do not belong together
+        nested,      ///< another user's node is inside `original`, the directory of a different user's node
     };
     what kind = what::none;
     std::string directory;
     std::string state{};  ///< empty if unknown
     std::string original{};
+    ::uid_t user = 0;  ///< the node's user, by the owners of its directories
 
     bool is_usable() const { return kind == what::inside || kind == what::apart; }
     /// Why the state cannot be used, and what to do. Empty if it is usable, or if there is none.
@@ -40,6 +50,9 @@ struct found_state {
 lockstep::result<std::string> real_directory(const std::string& path);
 
 bool holds_state(const std::filesystem::path& place);
+bool holds_key(const std::filesystem::path& place);
+/// The owner of a directory. On a file system that keeps no owners, it is this user.
+lockstep::result<::uid_t> owner_of(const std::filesystem::path& place);
 
 found_state find_state(const std::string& directory);
 /// Looks at `directory`, and then at each one above it.

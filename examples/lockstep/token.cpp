@@ -1,12 +1,10 @@
 #include "token.hpp"
 
-#include <lockstep/base/sha256.hpp>
 #include <lockstep/mirror/local/root.hpp>
-#include <lockstep/os/file_error.hpp>
+#include <lockstep/os/new_secret.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 namespace program {
 namespace {
@@ -14,32 +12,28 @@ namespace {
 constexpr const char* token_name = "token";
 constexpr std::size_t token_digits = 64;
 
-bool is_token_private(const std::string& state) {
-    struct ::stat found {};
-    return ::lstat((state + "/" + token_name).c_str(), &found) == 0 && (found.st_mode & 077) == 0;
+bool is_token(std::string_view text) {
+    return text.size() == token_digits && text.find_first_not_of("0123456789abcdef") == text.npos;
 }
 
 }  // namespace
 
-std::string read_token(const std::string& state) {
-    lockstep::os::posix_file_system files;
-    auto opened = files.open_directory(state);
-    if (!opened) return {};
-    const auto bytes = lockstep::sync::read_small_file(files, *opened, token_name, token_digits + 1);
-    std::string text(bytes ? lockstep::as_text(lockstep::byte_view(*bytes)) : "");
-    if (text.ends_with('\n')) text.pop_back();
-    return text.size() == token_digits && text.find_first_not_of("0123456789abcdef") == text.npos ? text : "";
+bool has_private_token(const std::string& state) {
+    struct ::stat found {};
+    return ::lstat((state + "/" + token_name).c_str(), &found) == 0 && (found.st_mode & lockstep::others_access) == 0;
 }
 
-lockstep::result<std::string> provide_token(const std::string& state) {
-    if (std::string kept = read_token(state); !kept.empty() && is_token_private(state)) return kept;
-    lockstep::content_hash random;
-    if (::getentropy(random.bytes.data(), random.bytes.size()) != 0) return lockstep::os::file_error(errno);
+lockstep::result<std::string> provide_token(const std::string& state, bool was_private) {
     lockstep::os::posix_file_system files;
-    auto opened = files.open_directory(state);
+    auto opened = lockstep::open_own_directory(files, state);
     if (!opened) return opened.error();
-    LOCKSTEP_TRY(lockstep::sync::write_small_file(files, *opened, token_name, random.to_string() + "\n"));
-    return random.to_string();
+    const auto bytes = lockstep::sync::read_small_file(files, *opened, token_name, token_digits + 1);
+    std::string kept(bytes ? lockstep::as_text(lockstep::byte_view(*bytes)) : "");
+    if (kept.ends_with('\n')) kept.pop_back();
+    if (was_private && is_token(kept)) return kept;
+    auto fresh = lockstep::os::new_secret();
+    if (fresh) LOCKSTEP_TRY(lockstep::sync::write_small_file(files, *opened, token_name, *fresh + "\n"));
+    return fresh;
 }
 
 }  // namespace program

@@ -7,11 +7,11 @@
 
 namespace program {
 
-/// Empty if the file is missing, unreadable or damaged.
-std::string read_token(const std::string& state);
+/// Whether there is a token that only its owner can read. Ask before the node starts, since it narrows permissions.
+bool has_private_token(const std::string& state);
 
-/// Returns the token, and makes a new one unless there is one that only its owner can read. Call it while the node holds
-/// the state's lock.
-lockstep::result<std::string> provide_token(const std::string& state);
+/// Returns the token. Makes a new one if it is missing or damaged, or unless it `was_private`. Call it while the node
+/// holds the state's lock.
+lockstep::result<std::string> provide_token(const std::string& state, bool was_private);
 
 }  // namespace program

@@ -16,7 +16,7 @@ public:
         : place_(place), asked_(asked), feed_(place, asked.path) {}
 
     int begin() {
-        const auto resumed = asked_.cursor.empty() ? std::string() : read_cursor(asked_.cursor);
+        const auto resumed = asked_.cursor.empty() ? std::string() : read_cursor(place_, asked_.cursor);
         if (!resumed) return 1;
         if (const int code = feed_.begin(resumed->empty() ? asked_.after : *resumed)) return code;
         saved_ = feed_.position();
@@ -97,7 +97,7 @@ private:
         return write();
     }
     bool write() const {
-        const auto written = write_cursor(asked_.cursor, saved_);
+        const auto written = write_cursor(place_, asked_.cursor, saved_);
         if (!written) complain("--cursor " + asked_.cursor + ": " + written.error().message());
         return written.has_value();
     }

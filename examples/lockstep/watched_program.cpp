@@ -80,14 +80,14 @@ std::string run_program(const std::string& file, std::vector<std::string> words,
     return WEXITSTATUS(status) == 0 ? "" : "ended with status " + std::to_string(WEXITSTATUS(status));
 }
 
-std::optional<std::string> read_cursor(const std::string& path) {
+std::optional<std::string> read_cursor(const local_node& node, const std::string& path) {
     constexpr std::size_t bytes_max = 64;
     const auto refuse = [&](const std::string& why) {
         complain("--cursor " + path + ": " + why);
         return std::nullopt;
     };
     lockstep::os::posix_file_system files;
-    auto opened = files.open_directory(directory_of_cursor(path));
+    auto opened = open_for_output(node, directory_of_cursor(path), /*creates=*/false);
     if (!opened) return refuse(opened.error().message());
     if (::access(directory_of_cursor(path).c_str(), W_OK) != 0) return refuse("its directory is not writable");
     const auto bytes =
@@ -100,9 +100,9 @@ std::optional<std::string> read_cursor(const std::string& path) {
     return text;
 }
 
-lockstep::result<> write_cursor(const std::string& path, std::uint64_t index) {
+lockstep::result<> write_cursor(const local_node& node, const std::string& path, std::uint64_t index) {
     lockstep::os::posix_file_system files;
-    auto opened = files.open_directory(directory_of_cursor(path));
+    auto opened = open_for_output(node, directory_of_cursor(path), /*creates=*/false);
     if (!opened) return opened.error();
     return lockstep::sync::write_small_file(files, *opened, std::filesystem::path(path).filename().string(),
                                             std::to_string(index) + "\n");

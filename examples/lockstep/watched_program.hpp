@@ -23,8 +23,8 @@ std::string run_program(const std::string& file, std::vector<std::string> words,
 
 /// The index in a cursor file. Empty if the file is missing or empty. Complains if it has other text, or if it could not
 /// be written.
-std::optional<std::string> read_cursor(const std::string& path);
+std::optional<std::string> read_cursor(const local_node& node, const std::string& path);
 /// After a crash, the file has the old index or the new one.
-lockstep::result<> write_cursor(const std::string& path, std::uint64_t index);
+lockstep::result<> write_cursor(const local_node& node, const std::string& path, std::uint64_t index);
 
 }  // namespace program
