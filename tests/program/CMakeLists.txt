@@ -25,7 +25,15 @@ set_tests_properties(web_page web_metrics PROPERTIES TIMEOUT 600 LABELS program
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(long web_page web_metrics NEEDS lockstep_main)
 
-# The same on other file systems; skipped where they cannot be mounted.
+# Several users on one machine, the rights of the system's unit, and unusual settings of a machine.
+foreach(name users system)
+    add_test(NAME rights_${name} COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rights/${name}_test.py)
+    set_tests_properties(rights_${name} PROPERTIES TIMEOUT 600 LABELS program
+        ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+    add_to_suites(long rights_${name} NEEDS lockstep_main)
+endforeach()
+
+# The live checks on other file systems; skipped where they cannot be mounted.
 set(port 8060)
 foreach(kind tmpfs btrfs xfs overlay)
     math(EXPR admin_port "${port} + 1000")

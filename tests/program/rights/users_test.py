@@ -1,0 +1,170 @@
+"""Tests the promises of docs/security.md and docs/service.md about the users of one machine."""
+import os
+import re
+from pathlib import Path
+
+from host import SOURCE, TEAM_ID, Host, admin, ann, main, root, until
+
+FOREIGN_LINK = "link that another user could have placed"
+
+
+def is_repaired() -> bool:
+    return root.tries("test -O shared/.lockstep -a -O shared/.lockstep/marker").returncode == 0
+
+
+class OwnFiles(Host):
+    def test_root_does_not_run_a_users_state(self) -> None:
+        for options in ("", f"--id 1 {self.listen()}"):
+            self.start(ann, f"anns {options}").stop()
+            root.is_refused(f"lockstep run anns {options}", "belongs to" if options else f"user {ann.id}", 3)
+            root.does("lockstep leave anns")
+            self.assertEqual(root.does(f"find anns home{ann.id} -user 0"), "")
+        root.is_refused(f"env XDG_STATE_HOME=$PWD/home{ann.id} lockstep run shared", "another user", 3)
+        self.start_unit("anns")
+
+    def test_a_state_with_a_users_file_or_behind_her_link_is_refused(self) -> None:
+        self.start(root, "shared --state state").stop()
+        ann.does("ln -s .. anns/up")
+        root.is_refused("lockstep run shared --state anns/up/state", FOREIGN_LINK, 3)
+        root.does(f"chown {ann.id} state/wal/*")
+        root.is_refused("lockstep run shared", "state/wal/", 3)
+
+    def test_wide_permissions_are_narrowed(self) -> None:
+        self.start(root, "shared --state state").stop()
+        token = root.does("touch state/notes; chmod -R a+rwX state shared; cat state/token")
+        self.assertIn("narrowed the permissions", self.start(root, "shared").said())
+        self.assertEqual(root.does("find state -perm /077"), "state/notes\n")
+        self.assertNotEqual(root.does("cat state/token"), token)
+        root.does("chmod 777 shared/.lockstep")
+        until("it is private again", lambda: os.stat("shared/.lockstep").st_mode & 0o77 == 0)
+
+    def test_a_file_system_without_owners_gets_a_warning(self) -> None:
+        self.mount(f"bindfs --force-user={ann.id} --perms=a+rwX --chmod-ignore anns", "shared")
+        for options in (f"--id 1 {self.listen()}", ""):
+            node = self.start(root, f"shared {options}")
+            self.assertIn("cannot set its owner or permissions", node.said())
+            root.does("cd shared; echo x >file; lockstep barrier; rm file; lockstep restore file")
+            node.stop()
+            root.does("lockstep leave shared")
+
+    def test_a_running_node_takes_back_its_control_directory(self) -> None:
+        self.start(root, "shared")
+        root.does("echo x >shared/file; lockstep barrier shared")
+        for number, make in enumerate(("touch", "ln -s ../anns", "mkdir -p .lockstep/staging")):
+            ann.does(f"cd shared; mv .lockstep old{number}; {make} .lockstep || test -d .lockstep")
+            until("it is repaired", is_repaired)
+        root.does(f"chown -R {ann.id} shared")
+        until("it is repaired", is_repaired)
+        self.assertIn("holds 1 file\n", root.does("cd shared; lockstep barrier; lockstep status"))
+        self.assertEqual(os.listdir("anns"), [])
+
+    def test_a_node_waits_while_its_state_is_a_users(self) -> None:
+        node = self.start(root, f"shared --id 1 {self.listen()}")
+        root.does(f"lockstep barrier shared; chown -R {ann.id} shared; touch shared/file")
+        until("it names the cause", lambda: ".lockstep belongs to another user" in node.said())
+        self.assertIn("file", root.does("cd shared; chown -R 0 .lockstep; lockstep barrier; lockstep log"))
+
+    def test_a_stopped_node_is_not_mistaken_for_a_users(self) -> None:
+        self.start(ann, "anns")
+        for start in (lambda: self.start(root, "shared"), lambda: self.start_unit("shared")):
+            start().stop()
+            ann.does("mv shared/.lockstep shared/old$$; cp -a anns/.lockstep shared")
+            ann.does("cd home$(id -u)/lockstep/*; echo $OLDPWD/shared >directory")
+            root.is_refused("lockstep invite shared", "no node is running")
+            start().stop()
+            self.assertNotEqual(os.stat("shared/.lockstep").st_uid, ann.id)
+            root.does("lockstep leave shared")
+
+
+class Commands(Host):
+    def test_leave_touches_nothing_that_a_user_points_to(self) -> None:
+        self.start(root, "shared --state state").stop()
+        ann.does("ln -s ../state anns/.lockstep")
+        root.is_refused("lockstep leave anns", "not the directory of a node")
+        ann.does("mv shared/.lockstep shared/old; cd anns; rm .lockstep; mkdir .lockstep")
+        ann.does("echo $PWD/state >anns/.lockstep/state-path")
+        root.does("lockstep leave anns; test -e state/identity")
+
+    def test_output_follows_no_link_of_a_user_or_of_the_cluster(self) -> None:
+        self.start(root, "shared")
+        root.does(
+            "mkdir private; cd shared; mkdir sub; ln -s ../../private sub/out; touch file; lockstep barrier; rm file"
+        )
+        ann.does("ln -s ../private anns/out")
+        for link in ("anns/out", "shared/sub/out"):
+            root.is_refused(f"lockstep -C shared restore file --to {link}/new", FOREIGN_LINK)
+            root.is_refused(f"lockstep -C shared watch --cursor {link}/cursor", FOREIGN_LINK)
+        self.assertEqual(os.listdir("private"), [])
+
+    def test_a_users_node_does_not_answer_inside_roots_directory(self) -> None:
+        ann.does("mkdir shared/site")
+        self.start(ann, "shared/site")
+        root.does("lockstep barrier shared/site")
+        self.start(root, "shared")
+        root.is_refused("lockstep barrier shared/site", "inside the directory of another user's node")
+        ann.does("lockstep barrier shared/site")
+
+    def test_the_listener_must_own_the_state(self) -> None:
+        self.start(root, "shared --state state")
+        self.start(ann, "anns")
+        ann.does("ln -sf $PWD/state/admin.sock $(cat anns/.lockstep/state-path)")
+        for command in ("status", "log"):
+            root.is_refused(f"lockstep -C anns {command}", "the user who listens")
+
+    def test_root_restores_with_the_rights_of_the_node(self) -> None:
+        self.start(ann, "anns")
+        root.does(
+            "cd anns; mkdir roots; touch file roots/file; lockstep barrier; rm file roots/file; lockstep restore file"
+        )
+        self.assertEqual(os.stat("anns/file").st_uid, ann.id)
+        root.is_refused("lockstep -C anns restore roots/file", "permission denied")
+
+
+class Team(Host):
+    def setUp(self) -> None:
+        super().setUp()
+        root.does("mkdir -p other/plans")
+        self.start_unit("shared")
+        self.start_unit("other", self.join("shared"))
+        self.settle()
+        recipe = re.search(r"## A team's directory.*?```sh\n(.*?)```", (SOURCE / "docs/service.md").read_text(), re.S)[
+            1
+        ]
+        for name in ("shared", "other"):
+            root.does(f"dir={name}\n{recipe}")
+        self.settle()
+
+    def settle(self) -> None:
+        root.does("lockstep barrier --all other; lockstep barrier --all shared")
+
+    def test_members_edit_each_others_files_on_every_node(self) -> None:
+        ann.does("cd shared/plans; mkdir new; echo ann >new/file; chmod 770 new")
+        self.settle()
+        admin.does("cd other/plans/new; echo admin >>file; echo admin >second")
+        self.settle()
+        ann.does("cd shared/plans/new; echo ann >>second; chmod 775 .; rm file")
+        root.does("lockstep -C shared restore plans/new/file")
+        ann.does("echo again >>shared/plans/new/file")
+        self.settle()
+        self.assertEqual(Path("other/plans/new/file").read_text(), "ann\nadmin\nagain\n")
+        self.assertEqual(root.does(f"find */plans ! -gid {TEAM_ID} -o -type d ! -perm -2000"), "")
+
+    def test_the_admin_group_gives_commands_and_reads_no_private_file(self) -> None:
+        ann.does("cd other/plans; echo first >file; ln -s file link")
+        self.settle()
+        index = re.search(r'"newest":(\d+)', admin.does("lockstep -C shared history --json"))[1]
+        for place in ("shared", "/var/lib/lockstep/shared"):
+            for command in "status,barrier,members,invite,page,log,show,conflicts,why plans,cat plans/file".split(","):
+                admin.does(f"lockstep -C {place} {command}")
+            ann.is_refused(f"lockstep -C {place} log", "permission denied")
+        admin.does(f"cd shared/plans; echo second >file; lockstep restore file --at {index}; grep first file")
+        admin.does("cd shared; rm -r plans; lockstep restore plans")
+        ann.does("grep first other/plans/link; echo more >>shared/plans/file")
+        for path in ("shared/.lockstep/staging/.", "/var/lib/lockstep/shared/key", "/var/lib/lockstep/shared/token"):
+            admin.is_refused(f"cat {path}", "denied")
+        root.does("cp -a shared copy; rm -r shared/.lockstep")
+        admin.is_refused("lockstep barrier copy", "leads to a node that replicates")
+        until("the group finds the node again", lambda: admin.tries("lockstep status shared").returncode == 0)
+
+
+main()
