@@ -1,7 +1,9 @@
 #include "commands.hpp"
 
+#include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <cmath>
 #include <limits>
 #include <string_view>
 
@@ -23,9 +25,18 @@ bool is_ipv4(const std::string& host) {
     return at == end;
 }
 
-/// The milliseconds in a unit of time. 0 if there is no such unit.
+std::string_view without_spaces(std::string_view text) {
+    text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+    return text.substr(0, text.find_last_not_of(' ') + 1);
+}
+
+/// The milliseconds in a unit of time, such as "d", "day" or "days". 0 if there is no such unit.
 double milliseconds_in(std::string_view unit) {
-    return unit == "ms" ? 1 : unit == "s" ? 1e3 : unit == "m" ? 60e3 : unit == "h" ? 3600e3 : unit == "d" ? 86400e3 : 0;
+    static constexpr std::pair<std::string_view, double> units[] = {
+        {"seconds", 1e3}, {"minutes", 60e3}, {"hours", 3600e3}, {"days", 86400e3}, {"weeks", 7 * 86400e3}};
+    for (const auto& [name, ms] : units)
+        if (unit == name || unit == name.substr(0, 1) || unit == name.substr(0, name.size() - 1)) return ms;
+    return unit == "ms" ? 1 : 0;
 }
 
 }  // namespace
@@ -83,7 +94,7 @@ bool parse_duration(const std::string& text, std::chrono::milliseconds& out, std
         if (parsed.ec != std::errc{} || !(number >= 0) || number > 1e6) return false;
         rest.remove_prefix(static_cast<std::size_t>(parsed.ptr - rest.data()));
         const std::string_view unit = rest.substr(0, rest.find_first_of("0123456789"));
-        const double scale = milliseconds_in(is_first && rest.empty() ? "s" : unit);
+        const double scale = milliseconds_in(is_first && rest.empty() ? "s" : without_spaces(unit));
         if (scale == 0) return false;
         total_ms += number * scale;
         rest.remove_prefix(unit.size());
@@ -96,13 +107,19 @@ bool parse_size(const std::string& text, std::uint64_t& out) {
     std::uint64_t number = 0;
     const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
     if (parsed.ec != std::errc{}) return false;
-    std::string unit(parsed.ptr, text.data() + text.size());
+    const char* const end = text.data() + text.size();
+    double fraction = 0;
+    const bool has_fraction = parsed.ptr != end && *parsed.ptr == '.';
+    const char* const rest =
+        has_fraction ? std::from_chars(parsed.ptr, end, fraction, std::chars_format::fixed).ptr : parsed.ptr;
+    std::string unit(without_spaces({rest, end}));
     for (char& c : unit) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
     if (unit.size() == 3 && unit.ends_with("IB")) unit.resize(1);
     else if (unit.ends_with('B')) unit.pop_back();
-    const int shift = unit.empty() ? 0 : unit == "K" ? 10 : unit == "M" ? 20 : unit == "G" ? 30 : -1;
+    const int shift = unit.empty() ? 0 : unit == "K" ? 10 : unit == "M" ? 20 : unit == "G" ? 30 : unit == "T" ? 40 : -1;
+    if (has_fraction && (shift == 0 || fraction >= 1)) return false;
     if (shift < 0 || number > (std::numeric_limits<std::uint64_t>::max() >> shift)) return false;
-    out = number << shift;
+    out = (number << shift) + static_cast<std::uint64_t>(std::ldexp(fraction, shift));
     return true;
 }
 

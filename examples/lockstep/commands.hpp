@@ -32,11 +32,11 @@ bool parse_peer(const std::string& text, lockstep::node_id& id, address& where);
 /// The only host name that counts as loopback is localhost, because other names may resolve to any address.
 bool is_loopback(const std::string& host);
 
-/// Parses "30s", "500ms", "1m30s", "1h" or a number of seconds. Returns false for anything else.
+/// Parses "30s", "500ms", "1m30s", "2w", "30 days" or a number of seconds. Returns false for anything else.
 bool parse_duration(const std::string& text, std::chrono::milliseconds& out,
                     std::chrono::milliseconds most = std::chrono::hours(24));
 
-/// Parses "64K", "16MiB", "1g", "1GB" (all in units of 1024) or a number of bytes. Returns false for anything else.
+/// Parses "64K", "16MiB", "1.5g", "1 TB" (all in units of 1024) or a number of bytes. Returns false for anything else.
 bool parse_size(const std::string& text, std::uint64_t& out);
 
 struct run_settings {

@@ -17,8 +17,11 @@ namespace {
 
 constexpr std::string_view blanks = " \t";
 
+/// Also removes no-break spaces at the beginning, which text from a web page may have.
 std::string_view without_blanks(std::string_view text) {
-    text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
+    constexpr std::string_view no_break_space = "\xC2\xA0";
+    while (text.starts_with(no_break_space) || text.find_first_of(blanks) == 0)
+        text.remove_prefix(text.starts_with(no_break_space) ? no_break_space.size() : 1);
     return text.substr(0, text.find_last_not_of(blanks) + 1);
 }
 

@@ -137,13 +137,26 @@ std::string check_election_timeout(const run_arguments& given, run_settings& out
     return {};
 }
 
+/// A number without a unit is valid, but a small one was hardly meant as seconds or bytes. Returns a warning, if so.
+std::string doubt_of(const std::string& option, const std::string& text, const char* unit, const char* likely_unit) {
+    const bool is_bare = text.find_first_not_of("0123456789.") == std::string::npos;
+    if (!is_bare || text.find_first_of("123456789") == std::string::npos) return {};
+    return option + " " + text + " means " + text + " " + unit + ", so next to no history is kept. Add a unit, as in " +
+           text + likely_unit + ". The history from before this start stays for a day";
+}
+
 std::string check_history(const run_arguments& given, run_settings& out) {
     std::chrono::milliseconds age{};
     if (!parse_duration(given.history_age, age, std::chrono::days(36500)))
         return "--history-age " + given.history_age + ": expected a time such as 12h or 30d, or 0";
-    out.node.history.age = age;
+    lockstep::history::options& limits = out.node.history;
+    limits.age = age;
+    if (age < std::chrono::hours(1)) limits.age_doubt = doubt_of("--history-age", given.history_age, "seconds", "d");
     if (!given.history_max) return {};
-    return read_size("--history-max", *given.history_max, 0, 1ull << 60, out.node.history.bytes_max.emplace());
+    std::uint64_t& bytes = limits.bytes_max.emplace();
+    if (auto wrong = read_size("--history-max", *given.history_max, 0, 1ull << 60, bytes); !wrong.empty()) return wrong;
+    if (bytes < 1 << 20) limits.bytes_doubt = doubt_of("--history-max", *given.history_max, "bytes", "G");
+    return {};
 }
 
 std::string check_tuning(const run_arguments& given, run_settings& out) {

@@ -156,6 +156,12 @@ void add_paths(std::string& text, const object& status, std::string_view list, s
     if (list != "held" && count > named) add_line(text, list, "and " + std::to_string(count - named) + " more");
 }
 
+void add_warnings(std::string& text, const object& status) {
+    if (!has(status, "warnings", boost::json::kind::array)) return;
+    for (const boost::json::value& one : status.at("warnings").get_array())
+        if (one.is_string()) add_line(text, "warning", printable(std::string(one.get_string())));
+}
+
 void add_ignore_notes(std::string& text, const object& status) {
     if (const std::string error = ignore_error_of(status); !error.empty())
         add_line(text, "ignore", ".lockstepignore: " + error);
@@ -286,6 +292,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     std::string problems;
     add_conflicts(problems, status, now);
     add_ignore_notes(problems, status);
+    add_warnings(problems, status);
     if (with_details)
         return text + (problems.empty() ? "" : "\n" + problems) + "\n" + node_lines(all, now) + "\n" +
                details_of(status);

@@ -92,6 +92,18 @@ TEST_CASE("old contents thin out with age, and the briefest give way first") {
     CHECK(f.survey_at(31 * 24h).last_to_drop(1 << 20) == f.last());
 }
 
+TEST_CASE("the last content of a removed file is thinned out by the life of the file") {
+    saved_files f;
+    f.save(10min, "old", "first");
+    f.save(70min + 1s, "young", "");
+    f.save(80min + 1s, "old", "second");
+    f.save(80min + 2s, "old", "last");
+    f.save(80min + 2s, "young", "young");
+    for (const char* path : {"old", "young"}) f.remove(80min + 3s, path);
+    CHECK(f.kept(f.survey_at(4h)) == "young first last ");
+    CHECK(f.kept(f.survey_at(48h)) == "first last ");
+}
+
 TEST_CASE("with an age of 0 only records stay, for an hour") {
     saved_files f;
     f.save(1s, "a", "old");

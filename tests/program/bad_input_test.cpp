@@ -77,7 +77,7 @@ TEST_CASE("invalid values are refused, and the error names the option and the va
         check_refused(run(s, run_with(dir, "--admin-host", bad)), {"--admin-host", bad});
     check_refused(run(s, run_with(dir, "--watcher", "eyes")), {"--watcher", "eyes", "inotify"});
     for (const char* option : {"--inline-max", "--log-size"})
-        for (const char* bad : {"many", "-1", "1.5M", "1T", "1iB", "99999999999999999999", "18446744073709551615K", ""})
+        for (const char* bad : {"many", "-1", "1,5M", "1T", "1iB", "99999999999999999999", "18446744073709551615K", ""})
             check_refused(run(s, run_with(dir, option, bad)), {option, bad});
     check_refused(run(s, run_with(dir, "--inline-max", "257K")), {"--inline-max", "at most 262144"});
     check_refused(run(s, run_with(dir, "--log-size", "1023K")), {"--log-size", "at least 1048576"});

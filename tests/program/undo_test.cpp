@@ -238,3 +238,32 @@ TEST_CASE("resolve keeps one version, and leaves the other in the history") {
     CHECK(u.said({"conflicts"}).empty());
     CHECK(u.said({"cat", "c/inner", "--at", before}) == "original");
 }
+
+TEST_CASE("a small limit without a unit gets a warning, and spares the history from before the start") {
+    const arguments limit = GENERATE(arguments{"--history-age", "0.001"}, arguments{"--history-max", "10"});
+    undoing u;
+    u.save("early", "before the start");
+    u.index();
+    fs::remove(u.dir / "early");
+    u.index();
+    REQUIRE(u.node.node.end(SIGTERM).code == 0);
+    const process again(u.host, u.node.command(limit));
+    u.save("late", "after the start");
+    u.index();
+    fs::remove(u.dir / "late");
+    u.index();
+    CHECK(has(u.said({"status"}), "warning      " + limit[0]));
+    CHECK(has(again.said() + again.complained(), limit[0]));
+    u.said({"history", "trim"});
+    CHECK(u.ask({"restore", "early"}).code == 0);
+    CHECK(u.ask({"restore", "late"}).code == 3);
+}
+
+TEST_CASE("limits of the history may be written as people write them") {
+    const scratch host;
+    std::ofstream(host.path / "options") << GENERATE("history-age = 30 days\nhistory-max =\u00A01.5G\n",
+                                                     "history-age = 2w\nhistory-max = 1 TB\n");
+    const single one(host, host.make("node"), {"--config", host.path / "options"});
+    REQUIRE(one.barrier().code == 0);
+    CHECK(!has(run(host, {"-C", one.dir, "status"}).out, "warning"));
+}

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 namespace lockstep::history {
 
@@ -18,6 +19,10 @@ struct options {
     /// 1 GiB, and at most half of the space that the disk would have without them.
     std::optional<std::uint64_t> bytes_max{};
     std::uint64_t segment_bytes = 4 << 20;  ///< size of a file of records
+    /// Warnings for log and status, if `age` or `bytes_max` may be a mistake. For a day after each start, such a
+    /// limit spares the history from before that start.
+    std::string age_doubt{};
+    std::string bytes_doubt{};
 };
 
 }  // namespace lockstep::history

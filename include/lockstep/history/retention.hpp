@@ -18,6 +18,8 @@ public:
     using chosen_handler = unique_function<void(std::optional<std::vector<content_hash>>)>;
 
     retention(host& node, recorder& records, const options& limits) : host_(node), records_(records), limits_(limits) {}
+    /// Call once the recorder is open.
+    LOCKSTEP_DECL void begin();
     void close() { alive_.end(); }
 
     /// `needed` are the sorted chunks that stay anyway. `done` gets the sorted others to keep, or nothing if the
@@ -28,6 +30,8 @@ public:
     /// Call with the index up to which this node has carried out the purges.
     void set_purged(log_index index) noexcept { purged_ = index; }
 
+    /// The warnings about limits that may be mistakes.
+    LOCKSTEP_DECL std::vector<std::string> doubts() const;
     bool keeps_contents() const { return limits_.age != duration::zero() && limits_.bytes_max != 0u && !gives_way(); }
     /// The size of the chunks of the last choice.
     std::uint64_t chunk_bytes() const noexcept { return chunk_bytes_.value_or(0); }
@@ -39,6 +43,7 @@ private:
     /// A full disk takes all old contents below this size, and leaves records of this size.
     static constexpr std::uint64_t little_bytes = 1 << 20;
     static constexpr std::int64_t give_way_every_ms = 5000;
+    static constexpr std::int64_t spare_for_ms = 86'400'000;
 
     struct choice;
 
@@ -54,6 +59,8 @@ private:
     options limits_;
     bool is_directory_full_ = false;
     log_index purged_;
+    log_index spared_;  ///< doubted limits spare the records up to here
+    std::int64_t spared_until_ms_ = survey::no_expiry;
     std::optional<std::uint64_t> chunk_bytes_;  ///< unknown before the first choice
     bool gave_way_ = false;
     // As of the last choice, or of the last request for one:

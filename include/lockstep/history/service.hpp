@@ -34,6 +34,7 @@ public:
 
     recorder& recording() noexcept { return records_; }
     retention& retaining() noexcept { return retention_; }
+    std::vector<std::string> warnings() const { return retention_.doubts(); }
     /// The size of the old chunks that are kept.
     std::uint64_t chunk_bytes() const noexcept { return retention_.chunk_bytes(); }
 

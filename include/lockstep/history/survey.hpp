@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <limits>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -31,7 +32,8 @@ public:
     static constexpr std::uint64_t chunks_more_max = 250'000;
     static constexpr std::int64_t no_expiry = std::numeric_limits<std::int64_t>::max();
 
-    LOCKSTEP_DECL survey(const options& limits, std::int64_t age_clock_ms);
+    /// For the records up to `spared`, a doubted age gives way to the default.
+    LOCKSTEP_DECL survey(const options& limits, std::int64_t age_clock_ms, log_index spared = {});
 
     /// Call with each record, oldest first.
     LOCKSTEP_DECL void add(const stored_record& r);
@@ -48,16 +50,20 @@ public:
     std::uint64_t chunks_max() const noexcept { return chunks_more_max + largest_chunks_; }
 
 private:
+    LOCKSTEP_DECL std::int64_t age_ms_of(const stored_record& r) const;
     LOCKSTEP_DECL void add_times(const stored_record& r);
     LOCKSTEP_DECL void add_ended(const folder::entry& old, bool removed, const stored_record& r);
     LOCKSTEP_DECL void tidy();
 
-    std::int64_t age_ms_;
+    duration age_;
+    log_index spared_;
     std::int64_t now_ms_;
     std::vector<old_content> contents_;
 
     /// The first records after the last full minute and the last full hour.
     log_index minute_began_, hour_began_;
+    /// For each file that was edited since `hour_began_`, the version that its first such edit replaced.
+    std::map<entry_id, log_index> first_versions_;
     std::optional<std::int64_t> last_time_ms_;
     log_index too_old_;
     std::int64_t next_expiry_ms_ = no_expiry;

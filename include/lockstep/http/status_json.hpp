@@ -119,6 +119,8 @@ inline std::string to_json(const node_status& s) {
     for (const auto& t : s.transfers)
         transfers.push_back(boost::json::object{
             {"path", detail::json_text(t.path)}, {"what", t.what}, {"bytes", t.bytes}, {"done", t.done}});
+    boost::json::array warnings;
+    for (const std::string& text : s.warnings) warnings.emplace_back(detail::json_text(text));
     boost::json::object out{
         {"id", s.id.value},
         {"role", s.role},
@@ -172,6 +174,7 @@ inline std::string to_json(const node_status& s) {
         {"unwritable", detail::to_json_array(s.unwritable)},
         {"left_over", detail::to_json_array(s.left_over)},
         {"ignore_error", detail::json_text(s.ignore_error)},
+        {"warnings", std::move(warnings)},
         {"conflict_copies", detail::to_json_array(s.conflict_copies)},
         {"barrier", detail::to_json_value(s.barrier)},
         {"members", detail::to_json_array(s.members.list)},

@@ -79,6 +79,7 @@ void fill_status(node_status& s, const Tree& tree) {
     s.collections = counts.collections;
     s.chunk_bytes = tree.chunks().status().bytes;
     const auto past = tree.history().range();
+    s.warnings = tree.history().warnings();
     s.history_bytes = past.bytes;
     s.history_oldest_ms = past.oldest_time_ms;
     s.fetching = tree.exchange().bytes_missing();

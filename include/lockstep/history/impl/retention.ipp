@@ -23,6 +23,19 @@ struct retention::choice {
     std::set<content_hash> kept{};
 };
 
+LOCKSTEP_DECL std::vector<std::string> retention::doubts() const {
+    std::vector<std::string> all{limits_.age_doubt, limits_.bytes_doubt};
+    std::erase(all, std::string());
+    return all;
+}
+
+LOCKSTEP_DECL void retention::begin() {
+    if (doubts().empty()) return;
+    for (std::string& doubt : doubts()) host_.observe({report::level::warning, std::move(doubt)});
+    spared_ = records_.end().index;
+    spared_until_ms_ = records_.age_clock_ms() + spare_for_ms;
+}
+
 LOCKSTEP_DECL void retention::choose(std::vector<content_hash> needed, chosen_handler done) {
     looked_at_ms_ = records_.age_clock_ms();
     recorded_ = records_.bytes_recorded();
@@ -33,7 +46,7 @@ LOCKSTEP_DECL void retention::choose(std::vector<content_hash> needed, chosen_ha
     const log_index forgotten = due.size() == folder::purges_max ? due.front().index : log_index{};
     const auto c =
         std::make_shared<choice>(choice{std::move(needed), std::move(done), std::make_shared<purged_contents>(due),
-                                        forgotten, survey(limits_, *looked_at_ms_)});
+                                        forgotten, survey(limits_, *looked_at_ms_, spared_)});
     records_.fill(c->purged, [this, c](bool knows_purged) {
         if (!knows_purged) return c->done(std::nullopt);
         records_.for_each([c](const stored_record& r) { c->found.add(r); },
@@ -53,8 +66,10 @@ LOCKSTEP_DECL void retention::weigh_needed(const std::shared_ptr<choice>& c) {
 /// the disk is full, each collection halves the old contents.
 LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
     const std::uint64_t spare = c->spare;
-    auto job = [c, spare, given = limits_.bytes_max, snapshot = host_.snapshot(), is_full = gives_way(),
-                half = chunk_bytes_.value_or(spare) / 2](archive& a) {
+    const bool spares = !limits_.bytes_doubt.empty() && spared_ != log_index{};
+    const log_index last_kept = spares ? spared_ : log_index(UINT64_MAX);
+    auto job = [c, spare, last_kept, given = spares ? std::nullopt : limits_.bytes_max, snapshot = host_.snapshot(),
+                is_full = gives_way(), half = chunk_bytes_.value_or(spare) / 2](archive& a) {
         std::uint64_t limit = given.value_or(std::max(default_bytes_min, c->found.largest_tree_bytes()));
         const auto free = a.place().free_bytes();
         if (free && (!given || is_full)) limit = std::min(limit, std::max((*free + spare) / 2, 2 * little_bytes));
@@ -64,7 +79,7 @@ LOCKSTEP_DECL void retention::drop_records(const std::shared_ptr<choice>& c) {
         if (is_full) c->bytes_max = std::min(c->bytes_max, half < little_bytes ? 0 : half);
         c->contents = c->found.take_contents(*c->purged);
         std::erase_if(c->contents, [&](const old_content& old) {
-            return old.record <= a.start().index || old.ended <= c->forgotten;
+            return old.record <= a.start().index || old.record > last_kept || old.ended <= c->forgotten;
         });
         return last;
     };
@@ -121,6 +136,11 @@ LOCKSTEP_DECL void retention::turn(bool is_directory_full) {
     is_directory_full_ = is_directory_full;
     const std::int64_t now = records_.age_clock_ms();
     if (!looked_at_ms_) looked_at_ms_ = now;
+    if (now >= spared_until_ms_) {
+        spared_ = {};
+        spared_until_ms_ = survey::no_expiry;
+        next_expiry_ms_ = now;
+    }
     const std::uint64_t recorded = records_.bytes_recorded() - recorded_;
     const bool may_expire = now - *looked_at_ms_ >= pause_ms() && (recorded != 0 || now >= next_expiry_ms_);
     const bool is_full = gives_way(), was_full = std::exchange(gave_way_, is_full);

@@ -14,6 +14,7 @@ LOCKSTEP_DECL void service::start(log_index log_end, unique_function<void()> don
     if (!is_enabled_) return done();
     records_.open(log_end, [this, then = std::move(done)](log_index purged_before) {
         eraser_.begin(purged_before);
+        retention_.begin();
         retention_.set_purged(purged_before);
         purges_.purged(host_.self(), purged_before);
         records_.run([directory = directory_](archive& a) { return a.place().is_on_disk_of(directory); },

@@ -24,8 +24,13 @@ inline auto rank_of(const old_content& c) noexcept {
 
 }  // namespace detail
 
-LOCKSTEP_DECL survey::survey(const options& limits, std::int64_t age_clock_ms)
-    : age_ms_(std::chrono::floor<std::chrono::milliseconds>(limits.age).count()), now_ms_(age_clock_ms) {}
+LOCKSTEP_DECL survey::survey(const options& limits, std::int64_t age_clock_ms, log_index spared)
+    : age_(limits.age), spared_(limits.age_doubt.empty() ? log_index{} : spared), now_ms_(age_clock_ms) {}
+
+LOCKSTEP_DECL std::int64_t survey::age_ms_of(const stored_record& r) const {
+    const duration age = r.at.index <= spared_ ? std::max(age_, options{}.age) : age_;
+    return std::chrono::floor<std::chrono::milliseconds>(age).count();
+}
 
 LOCKSTEP_DECL void survey::add(const stored_record& r) {
     constexpr std::uint64_t entry_bytes = 1024, sample_bytes = 4096;
@@ -43,7 +48,9 @@ LOCKSTEP_DECL void survey::add(const stored_record& r) {
         const folder::entry& old = e.before->entry;
         tree_bytes += old.size - std::min(old.size, e.after ? e.after->entry.size : 0);
         tree_entries += e.after ? 0u : 1u;
+        first_versions_.try_emplace(old.id, old.content_version);
         if (old.size != 0) add_ended(old, !e.after, r);
+        if (!e.after) first_versions_.erase(old.id);
     }
     largest_bytes_ = std::max(largest_bytes_, tree_bytes + tree_bytes / 256 + tree_entries * entry_bytes);
     largest_chunks_ = std::max(largest_chunks_, 2 * tree_entries + tree_bytes / (content::chunking{}.average / 2));
@@ -54,22 +61,28 @@ LOCKSTEP_DECL void survey::add_times(const stored_record& r) {
     // What was there before the first record may have been there for long.
     if (!last_time_ms_ || detail::passes_full(detail::minute_ms, *last_time_ms_, r.at.time_ms))
         minute_began_ = r.at.index;
-    if (!last_time_ms_ || detail::passes_full(detail::hour_ms, *last_time_ms_, r.at.time_ms)) hour_began_ = r.at.index;
+    if (!last_time_ms_ || detail::passes_full(detail::hour_ms, *last_time_ms_, r.at.time_ms)) {
+        hour_began_ = r.at.index;
+        first_versions_.clear();
+    }
     last_time_ms_ = r.at.time_ms;
-    const std::int64_t expiry = r.at.age_clock_ms + std::max(age_ms_, detail::hour_ms);
+    const std::int64_t expiry = r.at.age_clock_ms + std::max(age_ms_of(r), detail::hour_ms);
     if (expiry <= now_ms_) too_old_ = r.at.index;
     else next_expiry_ms_ = std::min(next_expiry_ms_, expiry);
 }
 
 LOCKSTEP_DECL void survey::add_ended(const folder::entry& old, bool removed, const stored_record& r) {
     old_content c{old.hash, old.manifest, old_content::span::brief, removed, r.at.index, first_index_of(r)};
-    std::int64_t stays_ms = std::min(age_ms_, detail::hour_ms);
-    if (old.content_version < hour_began_) {
+    // Undoing a removal needs the last content, however briefly the file had it. So the life of the file counts.
+    const log_index since = removed ? first_versions_.at(old.id) : old.content_version;
+    const std::int64_t age_ms = age_ms_of(r);
+    std::int64_t stays_ms = std::min(age_ms, detail::hour_ms);
+    if (since < hour_began_) {
         c.current_at = old_content::span::full_hour;
-        stays_ms = age_ms_;
-    } else if (old.content_version < minute_began_) {
+        stays_ms = age_ms;
+    } else if (since < minute_began_) {
         c.current_at = old_content::span::full_minute;
-        stays_ms = std::min(age_ms_, detail::day_ms);
+        stays_ms = std::min(age_ms, detail::day_ms);
     }
     const std::int64_t expiry = r.at.age_clock_ms + stays_ms;
     if (expiry <= now_ms_) return;

@@ -81,6 +81,8 @@ struct mirror_status {
     std::optional<waiting_barrier> barrier;
     named_paths left_over;     ///< directories that the cluster removed, and that stay here for their ignored files
     std::string ignore_error;  ///< why `.lockstepignore` cannot be used; or empty
+    /// Options and ignore rules that may not do what a person meant.
+    std::vector<std::string> warnings{};
 };
 
 /// What to do with files and directories that are missing on a node without evidence of a removal.
