@@ -64,7 +64,7 @@ lockstep::history::record record_of(const boost::json::object& line) {
 std::string record_text(const lockstep::history::record& record) {
     std::string start = std::to_string(record.index.value);
     start.insert(0, 6 - std::min<std::size_t>(start.size(), 6), ' ');
-    start += "  " + local_time_text(record.time_ms) + "  ";
+    start += "  " + exact_time_text(record.time_ms) + "  ";
     start += record.gap_from ? "gap     " : "node " + std::to_string(record.node.value) + "  ";
     std::string text;
     if (record.gap_from)

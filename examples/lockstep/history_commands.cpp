@@ -60,18 +60,15 @@ std::optional<int> run_history_command(const command_line& line, const node_targ
     if (command->required && line.operands.empty())
         return complain(command->required + (" is required (see lockstep " + line.command + " --help)"), wrong_usage);
     if (const std::string wrong = check_history_options(line); !wrong.empty()) return complain(wrong, wrong_usage);
-    const auto at = given.at ? parse_when(*given.at, std::chrono::system_clock::now()) : std::string();
-    if (!at)
-        return complain("--at " + given.at.value_or("") +
-                            ": expected an index, a time such as 15:04 or 2030-01-02 15:04, or an age such as 10m",
-                        wrong_usage);
+    const parsed_when when = given.at ? parse_when(*given.at, std::chrono::system_clock::now()) : parsed_when();
+    if (!when.problem.empty()) return complain("--at " + given.at.value_or("") + ": " + when.problem, wrong_usage);
 
     const auto place = find_local_node(target);
     if (!place) return 1;
     const auto path = line.operands.empty() ? std::string() : tree_path(*place, line.operands.front());
     if (!path) return wrong_usage;
     const history_request asked{.path = *path,
-                                .at = *at,
+                                .at = when.at,
                                 .limit = given.limit.value_or(""),
                                 .after = given.after.value_or(""),
                                 .to = given.to.value_or(""),

@@ -79,7 +79,8 @@ int print_history(node_connection& node, const history_request& asked) {
         print_line(got.text);
         return 0;
     }
-    print_line("from  index " + text_of(got.body, "oldest") + ", " + local_time_text(text_of(got.body, "oldest_time")));
+    const auto oldest_ms = lockstep::detail::parse_rfc3339(text_of(got.body, "oldest_time"));
+    print_line("from  index " + text_of(got.body, "oldest") + ", " + exact_time_text(oldest_ms.value_or(0)));
     print_line("to    index " + text_of(got.body, "newest"));
     for (const boost::json::object* gap : list_of(got.body, "gaps"))
         print_line("gap   between the indexes " + text_of(*gap, "from") + " and " + text_of(*gap, "to"));

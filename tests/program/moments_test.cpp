@@ -2,6 +2,7 @@
 #include <examples/lockstep/removal_run.hpp>
 #include <examples/lockstep/when.hpp>
 
+#include <lockstep/http/time_text.hpp>
 #include <tests/catch.hpp>
 
 #include <cstdlib>
@@ -49,7 +50,7 @@ struct in_time_zone {
 TEST_CASE("WHEN is an index, a time, a local time or an age") {
     const in_time_zone zone("CET-1CEST,M3.5.0,M10.5.0/3");
     const program::wall_time now(std::chrono::milliseconds(1'893'596'645'678));  // 2030-01-02T15:04:05.678Z
-    const auto when = [&](const char* text) { return program::parse_when(text, now).value_or("wrong"); };
+    const auto when = [&](const char* text) { return program::parse_when(text, now).at; };
     CHECK(when("17") == "17");
     CHECK(when("2030-01-02T15:04:05+02:00") == "2030-01-02T15:04:05+02:00");
     CHECK(when("2029-07-02 15:04") == "2029-07-02T13:04:00.000Z");
@@ -60,7 +61,23 @@ TEST_CASE("WHEN is an index, a time, a local time or an age") {
     CHECK(when("1d1.5h") == "2030-01-01T13:34:05.678Z");
     CHECK(when("99999999d") == "1970-01-01T00:00:00.000Z");
     for (const char* text : {"", "-1", "-1m", "1.5", "10x", "m", "24:00", "2030-02-30 10:00", "99999999999999999999"})
-        CHECK(when(text) == "wrong");
+        CHECK(when(text).empty());
+}
+
+TEST_CASE("a printed time means its own moment, and a local time with two meanings is refused") {
+    using lockstep::detail::parse_rfc3339;
+    const in_time_zone zone(GENERATE("CET-1CEST,M3.5.0,M10.5.0/3", "WST5WDT,M3.5.0,M10.5.0/3"));
+    const auto when = [](const std::string& text, std::int64_t now_ms = 0) {
+        return program::parse_when(text, program::wall_time(std::chrono::milliseconds(now_ms)));
+    };
+    constexpr std::int64_t hour = 3'600'000;
+    const std::int64_t midnight = parse_rfc3339(when("2030-10-27").at).value();
+    for (std::int64_t time = midnight + 7; time < midnight + 5 * hour; time += hour / 2)
+        CHECK(parse_rfc3339(when(program::exact_time_text(time)).at) == time);
+    CHECK(when("2030-10-27 02:30").problem.starts_with("the clocks show that time twice: write '2030-10-27 02:30"));
+    CHECK(when("2030-03-31 02:30").problem.starts_with("the clocks skip"));
+    CHECK(parse_rfc3339(when("02:00", midnight + 2 * hour + 1).at) == midnight + 2 * hour);
+    CHECK(when("02:00", midnight + 4 * hour).at.empty());
 }
 
 TEST_CASE("a run of removals has one node, and no pause over ten seconds") {
