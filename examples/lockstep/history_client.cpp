@@ -3,6 +3,7 @@
 #include "json_fields.hpp"
 #include "when.hpp"
 
+#include <lockstep/history/path_names.hpp>
 #include <lockstep/http/history_json.hpp>
 #include <lockstep/http/query.hpp>
 
@@ -78,6 +79,52 @@ answer read_listing(node_connection& node, const std::string& target,
     answer got = node.open(target);
     if (got.status == 200 && !node.read_lines(take)) got.problem = cut_short;
     return got;
+}
+
+answer read_log(node_connection& node, const std::string& path, const std::string& limit,
+                const std::function<void(std::string_view, const boost::json::object&)>& take) {
+    const auto read = [&](const char* names) {
+        return read_listing(node, with_query("/log", {{"path", path}, {"limit", limit}, {"names", names}}), take);
+    };
+    const answer got = read("all");
+    return got.status == 400 ? read("") : got;  // a node of an earlier release refuses the parameter
+}
+
+/// Each request begins at the newest record, since the node finds the former names on its way back.
+answer read_log_while(node_connection& node, const std::string& path,
+                      const std::function<bool(const lockstep::history::record&)>& take) {
+    std::uint64_t before = UINT64_MAX;
+    bool wants_more = true;
+    for (std::uint64_t limit = 1000;; limit *= 4) {
+        std::uint64_t count = 0;
+        answer got =
+            read_log(node, path, std::to_string(limit), [&](std::string_view, const boost::json::object& line) {
+                ++count;
+                if (!wants_more || number_of(line, "index") >= before) return;
+                before = number_of(line, "index");
+                wants_more = take(record_of(line));
+            });
+        if (!got.problem.empty() || !wants_more || count < limit) return got;
+    }
+}
+
+std::string path_at(node_connection& node, const std::string& path, const std::string& at) {
+    if (at.empty() || path.empty()) return path;
+    const past_listing past = list_tree(node, path, at, reach::path);
+    if (!past.is_known() || !past.items.empty()) return path;
+    lockstep::history::path_names names(path);
+    read_log_while(node, path, [&](const lockstep::history::record& record) {
+        const bool is_later = record.index.value > past.index;
+        if (is_later) names.go_before(record);
+        return is_later;
+    });
+    const std::string index = std::to_string(past.index);
+    for (const std::string& former : names.former_paths()) {
+        if (list_tree(node, former, index, reach::path).items.empty()) continue;
+        complain(shown_path(path) + " was called " + shown_path(former) + " at index " + index, 0);
+        return former;
+    }
+    return path;
 }
 
 past_listing list_tree(node_connection& node, const std::string& path, const std::string& at, reach how_far) {

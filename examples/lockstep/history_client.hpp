@@ -51,6 +51,17 @@ void for_each_below(Map& paths, const std::string& top, Visit visit) {
 answer read_listing(node_connection& node, const std::string& target,
                     const std::function<void(std::string_view, const boost::json::object&)>& take);
 
+/// Like read_listing(), for the records of `path` under all its names, newest first. `limit` may be empty.
+answer read_log(node_connection& node, const std::string& path, const std::string& limit,
+                const std::function<void(std::string_view, const boost::json::object&)>& take);
+/// Like read_log(), until `take` returns false.
+answer read_log_while(node_connection& node, const std::string& path,
+                      const std::function<bool(const lockstep::history::record&)>& take);
+
+/// The name that `path` had at the moment `at`. That is `path` itself, unless it was free then, and a file or directory
+/// of that time has been moved there. Says so in that case.
+std::string path_at(node_connection& node, const std::string& path, const std::string& at);
+
 struct past_listing {
     answer got;
     std::uint64_t index = 0;  ///< 0 if the node has refused the moment

@@ -4,10 +4,12 @@
 #include "json_fields.hpp"
 #include "when.hpp"
 
+#include <lockstep/history/path_names.hpp>
 #include <lockstep/http/history_json.hpp>
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cstdio>
 
 namespace program {
@@ -30,16 +32,29 @@ bool exists_now(node_connection& node, const std::string& path) {
            node.head(with_query("/tree", {{"path", path}})).status != 404;
 }
 
+/// Whether the cluster has the path, or this node's history has an edit of it.
+bool was_replicated(node_connection& node, const std::string& path) {
+    if (node.head(with_query("/tree", {{"path", path}})).status == 200) return true;
+    lockstep::history::path_names names(path);
+    bool is_found = false;
+    read_log_while(node, path, [&](const lockstep::history::record& record) {
+        is_found = std::ranges::any_of(record.changes, [&](const auto& change) { return names.covers(change); });
+        names.go_before(record);
+        return !is_found;
+    });
+    return is_found;
+}
+
 }  // namespace
 
 int print_log(node_connection& node, const history_request& asked) {
     bool has_changes = false;
-    const answer got = read_listing(node, with_query("/log", {{"path", asked.path}, {"limit", asked.limit}}),
-                                    [&](std::string_view text, const boost::json::object& line) {
-                                        has_changes = has_changes || !list_of(line, "changes").empty();
-                                        if (asked.json) print_line(text);
-                                        else std::fputs(record_text(record_of(line)).c_str(), stdout);
-                                    });
+    const answer got =
+        read_log(node, asked.path, asked.limit, [&](std::string_view text, const boost::json::object& line) {
+            has_changes = has_changes || !list_of(line, "changes").empty();
+            if (asked.json) print_line(text);
+            else std::fputs(record_text(record_of(line)).c_str(), stdout);
+        });
     if (const int code = status_of_answer(got)) return code;
     if (has_changes || asked.limit == "0" || exists_now(node, asked.path)) return 0;
     return complain(asked.path + " is not in the history of this node");
@@ -54,12 +69,13 @@ int print_tree(node_connection& node, const history_request& asked) {
                     item.mtime_ns == 0 ? "" : local_time_text(item.mtime_ns / 1'000'000).c_str(),
                     printable(lockstep::detail::get_path(line, "path")).c_str(), is_directory ? "/" : "");
     };
-    return status_of_answer(read_listing(node, with_query("/tree", {{"path", asked.path}, {"at", asked.at}}), print));
+    const std::string path = path_at(node, asked.path, asked.at);
+    return status_of_answer(read_listing(node, with_query("/tree", {{"path", path}, {"at", asked.at}}), print));
 }
 
 int print_file(node_connection& node, const history_request& asked) {
     const auto print = [](std::string_view piece) { std::fwrite(piece.data(), 1, piece.size(), stdout); };
-    return status_of_answer(read_content(node, asked.path, asked.at, print));
+    return status_of_answer(read_content(node, path_at(node, asked.path, asked.at), asked.at, print));
 }
 
 int print_conflicts(node_connection& node, const history_request& asked) {
@@ -98,17 +114,23 @@ int purge_history(node_connection& node, const history_request& asked) {
     // The secret may have been removed a moment ago. It must be a former content before the purge.
     if (const std::string missing = pass_barrier(node); !missing.empty())
         return complain(missing + ". Nothing was purged");
+    // An unknown path is purged all the same, since the history of another node may reach further back.
+    const bool is_known = was_replicated(node, asked.path);
     const answer got = node.post(with_query("/history/purge", {{"path", asked.path}}), std::chrono::hours(1));
     if (!got.problem.empty() || !got.body.contains("ok")) return complain_of(got);
     if (asked.json) print_line(got.text);
-    else if (got.status == 200) print_line("purged the former contents of " + printable(asked.path));
+    else if (got.status == 200 && is_known) print_line("purged the former contents of " + printable(asked.path));
     if (has(got.body, "not_waited_for", boost::json::kind::array))
         for (const boost::json::value& id : got.body.at("not_waited_for").get_array())
             complain("node " + boost::json::serialize(id) + " is unreachable; it purges when it is back");
     if (has(got.body, "holders", boost::json::kind::array))
         for (const boost::json::value& path : got.body.at("holders").get_array())
             if (path.is_string()) complain(std::string(path.get_string()) + " still has such a content");
-    return got.status == 200 ? 0 : complain("the purge goes on, and waits for " + text_of(got.body, "waiting_for"));
+    if (got.status != 200) return complain("the purge goes on, and waits for " + text_of(got.body, "waiting_for"));
+    if (is_known) return 0;
+    return complain(asked.path +
+                    " is not in the history of this node, so the purge may have taken nothing. PATH starts "
+                    "at the current directory, and is no pattern: see `lockstep log`");
 }
 
 }  // namespace program

@@ -4,21 +4,21 @@
 
 #include <algorithm>
 #include <set>
-#include <vector>
 
 namespace program {
 namespace {
 
-/// A path whose entry was only replaced by another is not removed.
-std::vector<std::string> removals_in(const lockstep::history::record& record, const std::string& top) {
+/// Each removed path, with its present path. A path whose entry was only replaced by another is not removed.
+std::map<std::string, std::string> removals_in(const lockstep::history::record& record,
+                                               const lockstep::history::path_names& names) {
     constexpr auto removal = lockstep::history::change::kind::removed;
     std::set<std::string_view> taken;
     for (const lockstep::history::change& change : record.changes)
         if (change.what != removal) taken.insert(change.path);
-    std::vector<std::string> paths;
+    std::map<std::string, std::string> paths;
     for (const lockstep::history::change& change : record.changes)
-        if (change.what == removal && is_within(change.path, top) && !taken.contains(change.path))
-            paths.push_back(change.path);
+        if (change.what == removal && !taken.contains(change.path))
+            if (auto present = names.present_path(change.path)) paths.emplace(change.path, std::move(*present));
     return paths;
 }
 
@@ -27,7 +27,8 @@ std::vector<std::string> removals_in(const lockstep::history::record& record, co
 void removal_run::add(const lockstep::history::record& record) {
     if (first_ && first_->time_ms - record.time_ms > pause_max_ms) is_complete_ = true;
     if (is_complete_) return;
-    const std::vector<std::string> paths = removals_in(record, path_);
+    names_.go_before(record);
+    auto paths = removals_in(record, names_);
     if (record.gap_from) {
         is_before_gap_ = is_before_gap_ || !first_;
         // A node's own edits are in no gap.
@@ -38,7 +39,8 @@ void removal_run::add(const lockstep::history::record& record) {
     for (const lockstep::history::change& change : record.changes) note_edit(change, record.index.value);
     if (paths.empty() || (first_ && first_->node != record.node)) return;
     first_ = lockstep::history::record{record.index, record.time_ms, record.node};
-    for (const std::string& path : paths) edited_at_.emplace(path, 0);
+    for (const auto& [path, present] : paths) edited_at_.emplace(path, 0);
+    present_.merge(paths);
 }
 
 void removal_run::note_edit(const lockstep::history::change& change, std::uint64_t index) {

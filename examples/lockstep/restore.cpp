@@ -108,6 +108,7 @@ int restore_paths(node_connection& node, const history_request& asked) {
     work.restore(plan);
     const restorer::tally made = work.finish();
     print_tally(node.node(), asked, made, now.index);
+    if (!plan.earlier_removals.empty()) complain(plan.earlier_removals, 0);
     if (plan.lacks_beginning)
         complain("these removals may have begun in a gap of this node's history: ask another node");
     if (plan.may_be_outdated)

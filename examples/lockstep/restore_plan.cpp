@@ -4,42 +4,58 @@
 
 #include <lockstep/folder/path.hpp>
 
+#include <set>
 #include <vector>
 
 namespace program {
 namespace {
 
 int plan_moment(node_connection& node, const history_request& asked, restore_plan& plan) {
-    past_listing past = list_tree(node, asked.path, asked.at);
+    const std::string top = path_at(node, asked.path, asked.at);
+    past_listing past = list_tree(node, top, asked.at);
     plan.existed = past.got.status == 200;
     if (!past.is_known() || (!plan.existed && !asked.deletes)) return complain_of(past.got);
-    for (auto& [path, item] : past.items) plan.wanted.emplace(path, wanted_item{std::move(item), past.index});
+    for (auto& [path, item] : past.items)
+        plan.wanted.emplace(asked.path + path.substr(top.size()), wanted_item{std::move(item), path, past.index});
     return 0;
 }
 
-int read_run(node_connection& node, const std::string& path, removal_run& run) {
-    constexpr std::size_t records_a_page = 1000;
-    std::string before;
-    for (std::size_t count = records_a_page; count == records_a_page && !run.is_complete();) {
-        count = 0;
-        const std::string target =
-            with_query("/log", {{"path", path}, {"before", before}, {"limit", std::to_string(records_a_page)}});
-        const answer got = read_listing(node, target, [&](std::string_view, const boost::json::object& line) {
-            const lockstep::history::record record = record_of(line);
-            run.add(record);
-            before = std::to_string(record.index.value);
-            ++count;
+/// The latest run may be only that of a lock file. So this also finds an `earlier` one, of paths that did not return.
+int read_runs(node_connection& node, const std::string& path, removal_run& latest, removal_run& earlier) {
+    constexpr std::size_t records_between_max = 1000;
+    using lockstep::history::change;
+    std::set<std::string> returned;
+    std::size_t between = 0;
+    const answer got = read_log_while(node, path, [&](lockstep::history::record record) {
+        latest.add(record);
+        std::erase_if(record.changes, [&](const change& c) {
+            return c.what == change::kind::removed && (latest.contains(c.path) || returned.contains(c.path));
         });
-        if (!got.problem.empty() || got.status != 200) return complain_of(got);
-    }
-    return 0;
+        for (const change& c : record.changes)
+            if (c.what != change::kind::removed) returned.insert(c.path);
+        earlier.add(record);
+        if (!latest.is_complete()) return true;
+        if (earlier.empty()) ++between;
+        return !earlier.is_complete() && between < records_between_max;
+    });
+    return got.problem.empty() && got.status == 200 ? 0 : complain_of(got);
+}
+
+std::string earlier_removals_text(const removal_run& run) {
+    const auto removed = run.removed();
+    if (removed.empty()) return {};
+    const auto& [path, index] = *removed.begin();
+    return "earlier removals are not undone: " + shown_path(run.present_path(path)) +
+           (removed.size() == 1 ? "" : " and " + std::to_string(removed.size() - 1) + " more") +
+           ". Name such a path, or use --at " + std::to_string(index);
 }
 
 int plan_removals(node_connection& node, const std::string& top, restore_plan& plan) {
     const auto self = own_id(node);
     if (!self) return 1;
-    removal_run run(top, *self);
-    if (const int code = read_run(node, top, run)) return code;
+    removal_run run(top, *self), earlier(top, *self);
+    if (const int code = read_runs(node, top, run, earlier)) return code;
+    plan.earlier_removals = earlier_removals_text(earlier);
     std::map<std::uint64_t, std::vector<std::string>> by_index;
     for (const auto& [path, index] : run.removed()) by_index[index].push_back(path);
     plan.lacks_beginning = run.is_in_gap();
@@ -61,7 +77,7 @@ int plan_removals(node_connection& node, const std::string& top, restore_plan& p
         for (const std::string& path : paths) {
             const auto found = past.items.find(path);
             if (found == past.items.end()) return complain("cannot find " + path + " at index " + at + ": use --at");
-            plan.wanted.emplace(path, wanted_item{found->second, index});
+            plan.wanted.insert_or_assign(run.present_path(path), wanted_item{found->second, path, index});
         }
     }
     return 0;
@@ -73,9 +89,16 @@ int add_parents(node_connection& node, restore_plan& plan) {
         const auto& [path, wanted] = *--at;
         const std::string parent(lockstep::folder::split_last(path).first);
         if (parent.empty() || plan.wanted.contains(parent)) continue;
-        const past_listing past = list_tree(node, parent, std::to_string(wanted.index), reach::path);
+        // A path that was moved may lie deeper now than its source did.
+        const std::string source(lockstep::folder::split_last(wanted.source).first);
+        if (source.empty()) {
+            const tree_item plain{lockstep::folder::entry_type::directory, 0755, 0, 0, {}};
+            plan.wanted.emplace(parent, wanted_item{plain, source, wanted.index, /*is_parent=*/true});
+            continue;
+        }
+        const past_listing past = list_tree(node, source, std::to_string(wanted.index), reach::path);
         if (past.items.empty()) return complain_of(past.got);
-        plan.wanted.emplace(parent, wanted_item{past.items.begin()->second, wanted.index, /*is_parent=*/true});
+        plan.wanted.emplace(parent, wanted_item{past.items.begin()->second, source, wanted.index, /*is_parent=*/true});
     }
     return 0;
 }

@@ -112,8 +112,8 @@ bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
     if (!asked_.is_dry && !check(path, disk_.stage(path, wanted.item))) return false;
     if (const std::string* const bytes = ahead_.find(wanted.item))
         return check(path, disk_.append(*bytes)) && check(path, disk_.seal());
-    const answer got = asked_.is_dry ? node_.head(with_query("/file", {{"path", path}, {"at", at}}))
-                                     : read_content(node_, path, at, [&](std::string_view piece) {
+    const answer got = asked_.is_dry ? node_.head(with_query("/file", {{"path", wanted.source}, {"at", at}}))
+                                     : read_content(node_, wanted.source, at, [&](std::string_view piece) {
                                            if (written) written = disk_.append(piece);
                                        });
     if (got.status == 410) {

@@ -27,8 +27,8 @@ small_contents::position small_contents::read(position first, position last, con
     // The node remembers one past tree at a time.
     std::ranges::sort(files, {}, [](position at) { return std::tie(at->second.index, at->first); });
     const auto target_of = [&](std::size_t number) {
-        return with_query("/file",
-                          {{"path", files[number]->first}, {"at", std::to_string(files[number]->second.index)}});
+        return with_query(
+            "/file", {{"path", files[number]->second.source}, {"at", std::to_string(files[number]->second.index)}});
     };
     // The first request of each connection waits for its answer, so the node builds the tree only once.
     for (std::size_t number = 0; number < files.size(); ++number) {

@@ -18,6 +18,7 @@ public:
     void save(time at, const std::string& path, const std::string& content) {
         folder::entry e;
         e.id = files_[path] ? files_[path]->entry.id : entry_id{{node_id(1), 1}, last().value + 1};
+        e.where.name = path;
         e.size = content.size();
         e.hash = sha256(as_bytes(content));
         e.content_version = last() + 1;
@@ -43,6 +44,7 @@ public:
         files_.merge(moved);
         records_.push_back({.at = {last() + 1, at.count(), at.count()}, .edits = {{before, after}}});
     }
+    void make_last_a_copy_of(const std::string& path) { records_.back().edits.front().conflict_of = path; }
     void make_last_a_gap() { records_.back().gap_from = last() - 1; }
 
     survey survey_at(time now, const options& limits = {}) const {
@@ -141,6 +143,19 @@ TEST_CASE("a purge follows the moves of files and directories in both directions
     for (const char* path : {"old/id", "old/sub/pem"}) f.remove(5s, path);
     CHECK(f.kept(f.survey_at(6s), {{f.last(), {}, "keys"}}) == "reused earlier ");
     CHECK(f.kept(f.survey_at(6s), {{f.last(), {}, "keys/id"}}) == "before reused earlier between ");
+}
+
+TEST_CASE("a purge takes the conflict copies of a file, also those from before its rename") {
+    saved_files f;
+    f.save(1s, "draft", "winner");
+    f.save(1s, "draft.conflict-n2-2", "loser");
+    f.make_last_a_copy_of("draft");
+    f.move(2s, "draft", "db.conf");
+    f.save(3s, "db.conflict-n2-4.conf", "unrecorded");
+    f.save(3s, "db.conflict-notes.conf", "notes");
+    for (const char* path : {"db.conf", "draft.conflict-n2-2", "db.conflict-n2-4.conf", "db.conflict-notes.conf"})
+        f.remove(4s, path);
+    CHECK(f.kept(f.survey_at(5s), {{f.last(), {}, "db.conf"}}) == "notes ");
 }
 
 TEST_CASE("a purge takes what was removed in a gap, whose names are unknown") {

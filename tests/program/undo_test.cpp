@@ -267,3 +267,28 @@ TEST_CASE("limits of the history may be written as people write them") {
     REQUIRE(one.barrier().code == 0);
     CHECK(!has(run(host, {"-C", one.dir, "status"}).out, "warning"));
 }
+
+TEST_CASE("log, cat, restore and purge find a file under the former names of its directory") {
+    const undoing u;
+    for (const char* path : {"a/d/gone", "a/d/kept"}) u.save(path, path);
+    const std::string first = u.index();
+    fs::remove(u.dir / "a/d/gone");
+    u.save("a/d/kept", "edited");
+    u.index();
+    fs::rename(u.dir / "a/d", u.dir / "a/e");
+    fs::create_directory(u.dir / "top");
+    u.index();
+    fs::rename(u.dir / "a", u.dir / "top/b");
+    u.index();
+    CHECK(has(u.said({"log", "top/b/e/kept"}), "created     a/d/kept\n"));
+    CHECK(u.said({"cat", "top/b/e/kept", "--at", first}) == "a/d/kept");
+    u.said({"restore", GENERATE("top/b/e/gone", "top", ".")});
+    CHECK(text_of(u.dir / "top/b/e/gone") == "a/d/gone");
+    u.said({"restore", "top/b", "--at", first});
+    CHECK(text_of(u.dir / "top/b/d/kept") == "a/d/kept");
+    CHECK(!fs::exists(u.dir / "a"));
+
+    const outcome mistyped = u.ask({"history", "purge", "top/b/e/gnoe"});
+    check_refused(mistyped, {"top/b/e/gnoe", "not in the history"});
+    CHECK(mistyped.out.empty());
+}

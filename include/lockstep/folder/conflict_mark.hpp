@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace lockstep::folder {
@@ -30,6 +31,16 @@ inline std::optional<conflict_mark> conflict_mark_of(std::string_view name) noex
     const auto second = std::from_chars(first.ptr + 1, end, index);
     if (second.ec != std::errc{} || index == 0) return std::nullopt;
     return conflict_mark{node_id(node), log_index(index)};
+}
+
+/// `path` with the name of the original in the place of each conflict copy. A long name that was cut stays cut.
+inline std::string without_conflict_marks(std::string path) {
+    for (auto at = path.find(".conflict-n"); at != path.npos; at = path.find(".conflict-n", at)) {
+        const std::string_view mark = std::string_view(path).substr(at, path.find_first_of("./", at + 1) - at);
+        if (conflict_mark_of(mark)) path.erase(at, mark.size());
+        else ++at;
+    }
+    return path;
 }
 
 }  // namespace lockstep::folder

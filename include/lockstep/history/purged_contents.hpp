@@ -1,7 +1,8 @@
-// Finds the contents that purges name: all versions of each file that was ever at or below a purged path, up to the
-// purge. Pure.
+// Finds the contents that purges name: all versions of each file that was ever at or below a purged path, and of
+// its conflict copies, up to the purge. Pure.
 #pragma once
 
+#include <lockstep/folder/conflict_mark.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/history/stored_record.hpp>
 
@@ -32,6 +33,7 @@ public:
     }
     void end_pass() {
         if (pass_ == pass::moves) follow_moves();
+        if (pass_ == pass::files) follow_conflicts();
         pass_ = pass_ == pass::moves ? pass::files : pass_ == pass::files ? pass::contents : pass::done;
     }
 
@@ -91,11 +93,33 @@ private:
         }
     }
 
+    /// The record of a conflict may have expired, or lie in a gap. The name of the copy then tells its original.
     void add_file(const edit& e, log_index index) {
-        for (const name& n : names_)
-            for (const auto* side : {&e.before, &e.after})
-                if (*side && n.from <= index && index <= n.to && folder::is_within((*side)->path, n.path))
+        for (const auto* side : {&e.before, &e.after}) {
+            if (!*side) continue;
+            const std::string& path = (*side)->path;
+            const std::string original = e.conflict_of.empty() ? folder::without_conflict_marks(path) : e.conflict_of;
+            for (const name& n : names_)
+                if (n.from <= index && index <= n.to &&
+                    (folder::is_within(path, n.path) || folder::is_within(original, n.path)))
                     raise(files_[(*side)->entry.id], n.purge);
+        }
+        add_conflict(e);
+    }
+
+    /// A record names the winner of a conflict only by its path. The next edit at that place reveals its id.
+    void add_conflict(const edit& e) {
+        if (e.before)
+            if (const auto copies = copies_beside_.extract(e.before->entry.where))
+                for (const entry_id copy : copies.mapped()) winners_.emplace(copy, e.before->entry.id);
+        if (!e.after || e.conflict_of.empty()) return;
+        const folder::entry& copy = e.after->entry;
+        copies_beside_[{copy.where.parent, std::string(folder::split_last(e.conflict_of).second)}].push_back(copy.id);
+    }
+
+    void follow_conflicts() {
+        for (const auto& [copy, winner] : winners_)
+            if (const auto named = files_.find(winner); named != files_.end()) raise(files_[copy], named->second);
     }
 
     /// A file that was removed in a gap may have had any name before.
@@ -114,6 +138,8 @@ private:
     pass pass_ = pass::moves;
     std::vector<name> names_;
     std::vector<directory_move> moves_;
+    std::map<folder::placement, std::vector<entry_id>> copies_beside_;
+    std::map<entry_id, entry_id> winners_;        ///< by conflict copy
     std::map<entry_id, log_index> files_;         ///< with the index of the newest purge that names each
     std::map<content_hash, log_index> contents_;  ///< likewise
 };

@@ -5,6 +5,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/history/path_names.hpp>
 #include <lockstep/history/record.hpp>
 
 #include <cstddef>
@@ -56,6 +57,8 @@ struct record_query {
     log_index before{UINT64_MAX};
     bool newest_first = true;
     std::size_t limit = limit_max;
+    /// Only for newest first. If set, it selects the changes instead of `path`. Take it from each page for the next.
+    std::optional<path_names> names{};
 };
 
 /// A page may be short, or empty, without being the last: each reads a bounded part of the history.
@@ -64,6 +67,7 @@ struct record_page {
     std::vector<record> records{};
     log_index next{};  ///< where to go on: the next `before` if newest first, else the next `after`
     bool is_last = true;
+    std::optional<path_names> names{};  ///< those of the query, as they were before `next`
 };
 
 struct past_tree {

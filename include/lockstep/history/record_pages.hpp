@@ -74,13 +74,17 @@ private:
         if (!read && read.error() != errc::not_found) return {refusal::busy};
         if (!read) return {q.newest_first ? refusal::none : refusal::too_old};
         if (q.newest_first) std::ranges::reverse(*read);
-        record_page page{.next = q.newest_first ? q.after + 1 : std::max(q.after, q.before - 1)};
+        record_page page{.next = q.newest_first ? q.after + 1 : std::max(q.after, q.before - 1), .names = q.names};
         const log_index end = page.next;
         for (const stored_record& stored : *read) {
             page.is_last = stored.at.index <= q.after || stored.at.index >= q.before;
             if (page.is_last) break;
             page.next = stored.at.index;
-            record r = describe(stored, q.path, unwritten);
+            record r = describe(stored, page.names ? std::string_view() : q.path, unwritten);
+            if (page.names) {
+                std::erase_if(r.changes, [&](const change& c) { return !page.names->concerns(c); });
+                page.names->go_before(r);
+            }
             if (r.gap_from || !r.changes.empty()) page.records.push_back(std::move(r));
             page.is_last = q.newest_first ? stored.previous <= std::max(q.after, records.start().index)
                                           : stored.at.index >= std::min(end, records.end());

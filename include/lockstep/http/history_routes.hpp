@@ -51,6 +51,7 @@ struct log_listing : std::enable_shared_from_this<log_listing> {
             piece.bytes.append(boost::json::serialize(to_json_object(record))).push_back('\n');
         left -= std::min<std::uint64_t>(left, page.records.size());
         wanted.before = page.next;
+        wanted.names = page.names;
         if (page.is_last || left == 0) piece.next = body_piece::then::end;
         return piece;
     }
@@ -60,9 +61,12 @@ inline admin_reaction get_log(const shared_history& source, const query& given, 
     const auto before = given.number("before", UINT64_MAX), limit = given.number("limit", UINT64_MAX);
     if (!before || !limit)
         return admin_answer::failure(http_status::bad_request, "before must be an index, and limit a number");
+    const std::string names = given.text("names");
+    if (!names.empty() && names != "all") return admin_answer::failure(http_status::bad_request, "names must be all");
     const auto listing = std::make_shared<log_listing>();
     listing->source = source;
     listing->wanted = {.path = given.path(), .before = log_index(*before)};
+    if (!names.empty() && !given.path().empty()) listing->wanted.names.emplace(given.path());
     listing->left = *limit;
     return plain_wait([listing](answer_taker answer) {
         listing->read([listing, send = std::move(answer)](history::refusal refused, body_piece first) {
@@ -113,7 +117,7 @@ inline admin_reaction post_purge(const shared_history& source, const query& give
 inline std::vector<admin_route> history_routes(const shared_history& source) {
     std::vector<admin_route> routes;
     routes.push_back(history_route(source, "/history", http_verb::get, {}, get_history));
-    routes.push_back(history_route(source, "/log", http_verb::get, {"path", "before", "limit"}, get_log));
+    routes.push_back(history_route(source, "/log", http_verb::get, {"path", "before", "limit", "names"}, get_log));
     routes.push_back(history_route(source, "/history/trim", http_verb::post, {}, post_trim));
     routes.push_back(history_route(source, "/history/purge", http_verb::post, {"path", "timeout_ms"}, post_purge));
     return routes;
