@@ -56,7 +56,7 @@ void event_feed::take_line(std::string_view line, std::vector<event>& events) {
     lockstep::error_code error;
     const boost::json::value parsed = boost::json::parse(line, error);
     if (!parsed.is_object()) return;
-    events.push_back({std::string(line), record_of(parsed.get_object())});
+    events.push_back({std::string(line), record_of(parsed.get_object()), parsed.get_object().contains("on_disk")});
     position_ = events.back().record.index.value;
 }
 

@@ -15,6 +15,7 @@ public:
     struct event {
         std::string text;  ///< the record as JSON
         lockstep::history::record record;
+        bool is_gap_unwritten = false;  ///< this node cannot write some change of a gap
     };
 
     /// Uses a connection of its own.
@@ -22,6 +23,9 @@ public:
 
     /// Begins after an index, or now if `after` is empty. Complains, and returns the exit status, if that fails.
     int begin(const std::string& after);
+
+    /// Like begin(), but leaves it to next() to connect, and to wait for a node that is down.
+    void resume(std::uint64_t after) { position_ = after; }
 
     /// Waits for events, at most for `patience`. May return earlier with none.
     std::vector<event> next(std::chrono::milliseconds patience);

@@ -214,6 +214,18 @@ TEST_CASE("events resume after an index, and a gap is a reset") {
     CHECK(h.past.followers.empty());
 }
 
+TEST_CASE("only a client that accepts events gets its position as one, and proxies are told not to buffer") {
+    with_history h;
+    const bool accepts = GENERATE(false, true);
+    h.begin(h.c, "/events?after=4", accepts ? "Accept: text/event-stream\r\n" : "Accept: */*\r\n");
+    CHECK(h.receives(h.c, "X-Accel-Buffering: no\r\n"));
+    h.give({.next = log_index(7)});
+    h.give({.records = {record_at(8)}, .next = log_index(8)});
+    REQUIRE(h.receives(h.c, "id: 8\n"));
+    for (const char* event : {"event: position\nid: 4\ndata: {\"index\":4}\n\n", "event: position\nid: 7\n"})
+        CHECK((h.c.received.find(event) != std::string::npos) == accepts);
+}
+
 TEST_CASE("streams of events are limited, and a client that leaves frees its place") {
     with_history h;
     std::list<client> readers;

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <optional>
 
 using namespace program_test;
 namespace fs = std::filesystem;
@@ -291,4 +292,37 @@ TEST_CASE("log, cat, restore and purge find a file under the former names of its
     const outcome mistyped = u.ask({"history", "purge", "top/b/e/gnoe"});
     check_refused(mistyped, {"top/b/e/gnoe", "not in the history"});
     CHECK(mistyped.out.empty());
+}
+
+TEST_CASE("watch names a path behind a link, and refuses an index of another cluster") {
+    const undoing u;
+    fs::create_symlink("releases/1", u.dir / "current");
+    const process behind(u.host, u.in_directory({"watch", "current/conf"}));
+    CHECK(within(seconds(30), [&] { return has(behind.complained(), "current is a link"); }));
+    const outcome foreign = u.ask({"watch", "--after", "5000"});
+    check_refused(foreign, {"5000", "not from this cluster"});
+    CHECK(foreign.code == 3);
+}
+
+TEST_CASE("watch runs its program for an unwritable path once it has arrived, and keeps the cursor before it") {
+    cluster nodes;
+    nodes.start();
+    REQUIRE(::mkfifo((nodes.dir[2] / "late").c_str(), 0600) == 0);
+    nodes.pass_barriers();
+    const std::string input = nodes.host.path / "input", cursor = nodes.host.path / "cursor";
+    const arguments words{"-C", nodes.dir[2], "watch", "--cursor",          cursor,
+                          "--", "sh",         "-c",    "xargs -0 >>\"$0\"", input};
+    std::optional<process> watch(std::in_place, nodes.host, words);
+    REQUIRE(within(seconds(30), [&] { return fs::exists(cursor); }));
+    nodes.write(1, "late", "text");
+    REQUIRE(within(seconds(30), [&] { return has(watch->complained(), "waiting for late"); }));
+    for (const char* path : {"first", "second"}) {
+        nodes.write(1, path, "text");
+        REQUIRE(within(seconds(30), [&] { return has(text_of(input), path); }));
+    }
+    watch.emplace(nodes.host, words);
+    REQUIRE(within(seconds(30), [&] { return has(watch->complained(), "waiting for late"); }));
+    CHECK(!has(text_of(input), "late"));
+    fs::remove(nodes.dir[2] / "late");
+    CHECK(within(seconds(30), [&] { return has(text_of(input), "late"); }));
 }

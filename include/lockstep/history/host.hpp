@@ -73,6 +73,8 @@ public:
     virtual node_id self() const = 0;
     virtual std::set<node_id> peers() const = 0;
     virtual std::set<node_id> reachable() const = 0;
+    /// See reader::catch_up().
+    virtual void catch_up(unique_function<void(bool)> done) = 0;
     /// Why the cluster cannot take a purge; empty if it can.
     virtual std::string why_no_purge() const = 0;
     virtual void propose(shared_bytes command) = 0;

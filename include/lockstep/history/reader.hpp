@@ -117,6 +117,10 @@ public:
     /// Destroys, on every node, all former contents of the files at or below `path`.
     virtual void purge(std::string path, duration timeout, unique_function<void(purge_result)> done) = 0;
 
+    /// Gives true once range() has all that the cluster had committed before the call. Gives false if no leader has
+    /// confirmed that. Unlike the other callbacks, `done` may run inside the call.
+    virtual void catch_up(unique_function<void(bool)> done) { done(false); }
+
 protected:
     ~reader() = default;
 };

@@ -50,6 +50,7 @@ public:
     LOCKSTEP_DECL void open(const folder::entry& file, unique_function<void(past_content)> done) override;
     LOCKSTEP_DECL void trim(unique_function<void()> done) override;
     LOCKSTEP_DECL void purge(std::string path, duration timeout, unique_function<void(purge_result)> done) override;
+    void catch_up(unique_function<void(bool)> done) override { host_.catch_up(alive_.guard(std::move(done))); }
 
 private:
     template <class Answer>

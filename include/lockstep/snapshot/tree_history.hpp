@@ -147,6 +147,13 @@ private:
         if (member_.options().log_format < newest_command_version) older.insert(member_.id());
         return older.empty() ? std::string() : "a purge needs " + nodes_text(older) + " to be upgraded and connected";
     }
+    void catch_up(unique_function<void(bool)> done) override {
+        auto answer = [this, then = std::move(done)](bool ok, log_index) mutable {
+            rt_.post([ok, give = std::move(then)] { give(ok); });
+        };
+        if (member_.leader() == no_node) answer(false, {});
+        else member_.read_barrier(std::move(answer));
+    }
     void propose(shared_bytes command) override { member_.propose({std::move(command)}); }
     void ask_purged(node_id peer) override { member_.send(peer, synced_query{purged_query, {}}, channel::urgent); }
 
