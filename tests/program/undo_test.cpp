@@ -326,3 +326,13 @@ TEST_CASE("watch runs its program for an unwritable path once it has arrived, an
     fs::remove(nodes.dir[2] / "late");
     CHECK(within(seconds(30), [&] { return has(text_of(input), "late"); }));
 }
+
+TEST_CASE("a start does not count the commands of its log again") {
+    undoing u;
+    for (const char* path : {"a", "b", "c"}) u.save(path, "text");
+    u.index();
+    REQUIRE(u.node.node.end(SIGTERM).code == 0);
+    const process again(u.host, u.node.command({}));
+    u.index();
+    CHECK(has(u.said({"status", "--json"}), "\"commands\":1,"));  // it opens the session
+}

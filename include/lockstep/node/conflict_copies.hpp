@@ -24,6 +24,7 @@ public:
     /// Call at startup with the last index of the Raft log. The node applies the log entries up to that index again,
     /// and must not warn about their conflicts a second time.
     void start(log_index log_end) { log_end_ = log_end; }
+    bool is_replayed(log_index index) const noexcept { return index <= log_end_; }
 
     /// Call after applying the log entry at `index`. `touched` lists the files and directories that it changed in
     /// `tree`. Returns a warning for each new conflict copy.
@@ -34,7 +35,7 @@ public:
             const auto* entry = tree.find(id);
             const auto mark = entry ? folder::conflict_mark_of(entry->where.name) : std::nullopt;
             if (!mark || mark->index != index) continue;
-            const bool is_news = index > log_end_;
+            const bool is_news = !is_replayed(index);
             add(*entry, *mark, is_news ? now_ns : std::min(entry->mtime_ns, now_ns));
             if (is_news) lines.push_back(line(*tree.path_of(id), mark->node));
         }

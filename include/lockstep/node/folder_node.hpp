@@ -471,9 +471,10 @@ private:
         recovery_.before(command, committed());
         const folder::outcome outcome = tree_.apply(index, command);
         recovery_.after(index, command, outcome);
-        ++commands_;
+        const bool is_new = !conflict_copies_.is_replayed(index);
+        if (is_new) ++commands_;
         if (feed_ && !outcome.touched.empty()) feed_->applied(index, command.session.node, outcome.touched);
-        if (outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
+        if (is_new && outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
         for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
             observe(report::level::warning, std::move(line));
         if (mirror_running_ && !outcome.touched.empty()) {
