@@ -30,6 +30,7 @@ struct rule_file {
     std::string error{};   ///< why the file cannot be used; or empty
     /// The stat result of the file, if any further write is certain to change it.
     std::optional<file_status> disk{};
+    std::vector<std::string> doubts{};  ///< see folder::doubtful_rules()
 };
 
 inline constexpr std::string_view left_over_mark = ".left-over-";

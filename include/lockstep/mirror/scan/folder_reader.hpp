@@ -316,6 +316,7 @@ public:
         status.rescans = rescans_;
         status.files_read = files_read_;
         status.ignore_error = ignore_.error();
+        for (const std::string& doubt : ignore_.rules().doubts()) status.warnings.push_back(doubt);
         for (const auto& [entry, held] : tracker_.held()) {
             status.held.add(held.path, sync::explain(held));
             status.skipped.add(held.path, sync::explain(held));

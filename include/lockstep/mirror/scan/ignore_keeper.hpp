@@ -42,6 +42,8 @@ public:
     /// Call with the file as a scan has found it.
     void read(sync::rule_file file, time_point now, std::uint64_t generation) {
         const std::string error_before = rules_.error();
+        if (file.doubts != rules_.doubts())
+            for (const std::string& doubt : file.doubts) callbacks_.observe({report::level::warning, doubt});
         if (rules_.awaits() && !unwritten_file()) rules_.arrived();
         rules_.read(std::move(file), now, generation);
         store();

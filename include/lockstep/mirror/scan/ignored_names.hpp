@@ -2,6 +2,7 @@
 // the local nor the committed tree has, so no rule can remove a file. Blocking: a part of the scanner.
 #pragma once
 
+#include <lockstep/folder/doubtful_rules.hpp>
 #include <lockstep/mirror/local/ignore_view.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/time_grain.hpp>
@@ -27,7 +28,7 @@ rule_file read_rule_file(FileSystem& fs, typename FileSystem::directory& root, c
         return {.error = "it is larger than " + std::to_string(folder::ignore_file_bytes_max >> 10) + " KiB"};
     if (!bytes) return unreadable(bytes.error());
     auto [text, error] = folder::decode_ignore_file(as_text(byte_view(*bytes)));
-    rule_file now{.error = std::move(error)};
+    rule_file now{.error = std::move(error), .doubts = folder::doubtful_rules(text)};
     now.rules = before.rules && before.rules->text() == text ? before.rules : rules_of(std::move(text));
     if (is_trusted) now.disk = *disk;
     return now;

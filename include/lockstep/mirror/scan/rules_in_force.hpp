@@ -84,6 +84,7 @@ public:
     bool has_rules() const noexcept { return file_.rules || !former_.empty(); }
     /// Why the file cannot be used, or empty.
     const std::string& error() const noexcept { return file_.error; }
+    const std::vector<std::string>& doubts() const noexcept { return file_.doubts; }
 
     /// The texts of all rules that count, each followed by NUL, if they differ from the stored ones.
     std::optional<std::string> take_to_store() {
