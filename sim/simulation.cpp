@@ -439,6 +439,9 @@ private:
     /// Returns an empty string once every edit has been detected, decided and written on all nodes.
     std::string stuck() override {
         if (leader() == no_node) return "no leader";
+        for (auto& m : machines())
+            if (const auto& user = users_[m->id().value - 1]->privately; user && takes_part(m->id()) && node_of(*m))
+                user->release_withheld(node_of(*m)->status());
         if (std::string why = admin_.stuck(); !why.empty() && !are_some_left_out()) return why;
         std::vector<node_status> all;
         std::string state;

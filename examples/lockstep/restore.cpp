@@ -5,6 +5,7 @@
 #include "printable.hpp"
 #include "restorer.hpp"
 
+#include <lockstep/folder/conflict_mark.hpp>
 #include <lockstep/folder/ignore_rules.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/http/history_json.hpp>
@@ -65,6 +66,10 @@ int replicate_edits(node_connection& node) {
 
 /// Older rules would send ignored files to all nodes, and undoing the restore would then remove them.
 void leave_ignore_rules(const history_request& asked, restore_plan& plan, tree_items& current) {
+    // Removing a conflict copy of the rules would take them back.
+    std::erase_if(current, [&](const auto& item) {
+        return asked.path.empty() && lockstep::folder::is_copy_of(item.first, lockstep::folder::ignore_file_name);
+    });
     const auto rules = current.find(std::string(lockstep::folder::ignore_file_name));
     if (!asked.path.empty() || rules == current.end() || rules->second.is_directory()) return;
     const auto old = plan.wanted.extract(rules->first);

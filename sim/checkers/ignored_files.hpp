@@ -1,7 +1,8 @@
 // Checks that an ignored file stays on its machine: no committed command has its name or its content, and `why` does not
 // call it replicated. This holds for a file that was made while `.lockstepignore` on the same disk had the rule, until
 // that disk loses the rule. If the node has stored the rule, it also holds while `.lockstepignore` cannot be used, and
-// while an editor empties it for a moment. nothing_lost checks that the file survives.
+// while an editor empties it for a moment, and after it has lost a conflict.
+// nothing_lost checks that the file survives.
 // Source: docs/ignore.md.
 #pragma once
 
@@ -40,7 +41,7 @@ private:
     /// Well within the 2 s for which former rules count, on any node's clock.
     static constexpr duration moment = std::chrono::seconds(1);
 
-    LOCKSTEP_DECL bool is_stored() const;
+    LOCKSTEP_DECL bool is_stored(std::string_view mark) const;
 
     world& world_;
     const sim_disk& disk_;

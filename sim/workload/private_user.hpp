@@ -7,6 +7,8 @@
 #include <sim/workload/sim_user.hpp>
 
 #include <cstdint>
+#include <lockstep/mirror/local/status.hpp>
+
 #include <functional>
 #include <string>
 
@@ -28,6 +30,8 @@ public:
     void power_lost() { user_.power_lost(); }
     /// Begins to remove `.lockstepignore`. Returns true once the file is gone and the user is done.
     LOCKSTEP_DECL bool remove_rules();
+    /// Call after the workload. Takes back the rules for which the node withholds files, as its status advises.
+    LOCKSTEP_DECL void release_withheld(const mirror_status& status);
 
 private:
     LOCKSTEP_DECL void act();

@@ -120,7 +120,9 @@ TEST_CASE("a node that starts applies the committed rules before its disk has th
     w.write(1, rules, "*.o\n");
     w.look(1);
     w.write(2, "main.o", "object");
+    w.contents_to_be_had = GENERATE(true, false);
     w.restart(2);
+    w.contents_to_be_had = true;
     w.settle();
     CHECK(w.read(2, rules) == "*.o\n");
     CHECK(w.read(1, "main.o") == missing);
@@ -135,7 +137,14 @@ TEST_CASE("a rename to an ignored name is a removal, and the other way a new fil
     CHECK(w.read(2, "app/sub/hidden.o") == "source");
 }
 
-TEST_CASE("in a renamed directory, replicated files stay replicated and the others are judged again") {
+TEST_CASE("a directory that is renamed here has its ignored files judged again") {
+    project w;
+    native::rename(w.path(2, "app"), w.path(2, "other"));
+    w.settle();
+    CHECK(w.read(1, "other/sub/main.o") == "object");
+}
+
+TEST_CASE("renames on another node reveal no ignored file, until a person acts") {
     project w;
     w.write(1, "lib/old.o", "replicated");
     w.settle();
@@ -143,8 +152,88 @@ TEST_CASE("in a renamed directory, replicated files stay replicated and the othe
     native::rename(w.path(1, "lib"), w.path(1, "app"));
     w.settle();
     CHECK(w.read(2, "app/old.o") == "replicated");
-    CHECK(w.read(1, "other/sub/main.o") == "object");
+    native::rename(w.path(1, "other/sub"), w.path(1, "top"));
+    w.look(1);
+    for (int start = 0; start < 2; ++start) {
+        w.restart(2);
+        w.settle();
+    }
+    w.write(2, "top/new.o", "never ignored");
+    w.settle();
+    CHECK(contents(w, 1) == std::multiset<std::string>{"source", "replicated", "never ignored"});
+    CHECK(status_of(w, 2).skipped.text().starts_with("top/main.o: it was ignored"));
+    if (GENERATE(true, false)) w.write(1, rules, "");
+    else native::rename(w.path(2, "top/main.o"), w.path(2, "top/sent.o"));
+    w.settle();
     CHECK(w.same());
+}
+
+TEST_CASE("rules that lose a conflict count on their node, until a person takes them back") {
+    world w(2);
+    if (GENERATE(true, false)) w.write(1, rules, "common\n");
+    w.settle();
+    w.write(1, rules, "*.o\n");
+    w.write(2, rules, "*.key\n");
+    w.write(2, "a.key", "secret");
+    w.settle();
+    w.restart(2);
+    w.write(2, "b.key", "secret");
+    w.settle();
+    REQUIRE(w.read(2, rules) == "*.o\n");
+    CHECK(contents(w, 1).empty());
+    CHECK(status_of(w, 2).warnings.size() == 1);
+    std::string copy;
+    for (const auto& item : native::directory_iterator(w[2].root))
+        if (lockstep::folder::is_copy_of(item.path().filename(), rules)) copy = item.path().filename();
+
+    SECTION("by removing the copy on that node") { native::remove(w.path(2, copy)); }
+    SECTION("in the cluster's file") {
+        native::remove(w.path(1, copy));
+        for (const char* text : {"*.key\n!a.*\n", "*.key\n"}) {
+            w.write(1, rules, text);
+            w.settle();
+        }
+        CHECK(contents(w, 1).empty());
+        w.write(1, rules, "");
+    }
+    w.settle();
+    CHECK(w.same());
+    CHECK(status_of(w, 2).warnings.empty());
+}
+
+TEST_CASE("with an unusable file and no earlier rules, a node sends no new path and no removal") {
+    world w(2);
+    for (const char* path : {"edited", "moved"}) w.write(1, path, path);
+    w.settle();
+    native::create_symlink(".gitignore", w.path(1, rules));
+    w.write(1, "new/.env", "secret");
+    w.write(1, "edited", "again");
+    native::rename(w.path(1, "moved"), w.path(1, "new/moved"));
+    w.restart(1);
+    w.settle();
+    CHECK(contents(w, 2) == std::multiset<std::string>{"again", "moved"});
+    CHECK_FALSE(w[1].sync->edits_left_out().empty());
+    native::remove(w.path(1, rules));
+    w.look(1);
+    w.write(1, rules, ".env\n");
+    w.settle();
+    CHECK(contents(w, 2) == std::multiset<std::string>{"again", "moved"});
+    CHECK(w.read(2, "new/moved") == "moved");
+}
+
+TEST_CASE("a newcomer whose own rules are unusable does not trade them for the cluster's") {
+    world w(2);
+    w.write(1, rules, "*.o\n");
+    w.look(1);
+    native::create_symlink(".gitignore", w.path(2, rules));
+    w.write(2, ".env", "secret");
+    for (int start = 0; start < 2; ++start) {
+        w.restart(2);
+        w.pass_seconds(3);
+        w.deliver(2);
+    }
+    CHECK_FALSE(w[2].committed.resolve(".env"));
+    CHECK(native::is_symlink(w.path(2, rules)));
 }
 
 TEST_CASE("a removed directory stays where it holds ignored files, until they are gone") {
@@ -209,7 +298,7 @@ TEST_CASE("a left-over directory makes way for a committed entry, and its files 
     CHECK(w.read(2, left_over(w, 2).front() + "/sub/main.o") == "object");
 }
 
-TEST_CASE("an ignored file at a path that the cluster gets is merged, or becomes a conflict copy") {
+TEST_CASE("an ignored file at a path that the cluster gets is merged if equal, and otherwise stays in the way") {
     world w(2);
     w.write(1, rules, "/app/*.o\n");
     w.write(1, "app/source", "source");
@@ -225,8 +314,16 @@ TEST_CASE("an ignored file at a path that the cluster gets is merged, or becomes
     w.look(1);
     w.deliver(1);
     w.write(1, rules, "/app/*.o\n");
+    w.look(1);
+    for (int round = 0; round < 4; ++round) {
+        w.deliver(2);
+        w.pass_seconds(1);
+    }
+    CHECK(contents(w, 2) == std::multiset<std::string>{"source", "equal", "of node 2"});
+    CHECK(w[2].sync->unwritable_at(lockstep::log_index(w.log().size())).starts_with("app/other.o: "));
+    native::remove(w.path(2, "app/other.o"));
     w.settle();
-    CHECK(contents(w, 2) == std::multiset<std::string>{"source", "equal", "of node 1", "of node 2"});
+    CHECK(contents(w, 1) == std::multiset<std::string>{"source", "equal", "of node 1"});
     CHECK(w.same());
 }
 
@@ -254,7 +351,14 @@ TEST_CASE("the state of a path follows an edit from one disk to another") {
 TEST_CASE("under random edits and restarts, no ignored file is lost or replicated") {
     std::mt19937 random(GENERATE(range(1u, 9u)));
     world w(2);
-    w.write(1, rules, "*.o\n");
+    // Each anchored rule matches a file only in the directory where it is made.
+    const bool is_anchored = GENERATE(false, true);
+    const auto suffix_in = [](const std::string& path) { return path.substr(0, 1) + path.back() + ".o"; };
+    std::string anchored;
+    for (const std::string top : {"a", "b", "c"})
+        for (const char* below : {"", "/a", "/b", "/c"})
+            anchored += "/" + top + below + "/*" + suffix_in(top + below) + "\n";
+    w.write(1, rules, is_anchored ? anchored : "*.o\n");
     w.settle();
     const auto draw_path = [&] {
         std::string path(1, "abc"[random() % 3]);
@@ -273,7 +377,8 @@ TEST_CASE("under random edits and restarts, no ignored file is lost or replicate
             case 4:
             case 5:
                 native::create_directories(w.path(2, path), may_fail);
-                if (std::ofstream(w.path(2, path + "/" + std::to_string(step) + ".o")) << text) objects.insert(text);
+                if (std::ofstream(w.path(2, path + "/" + std::to_string(step) + suffix_in(path))) << text)
+                    objects.insert(text);
                 break;
             case 6:
                 w.look(node);

@@ -5,6 +5,8 @@
 
 #include <sys/stat.h>
 
+#include <thread>
+
 using namespace program_test;
 namespace fs = std::filesystem;
 
@@ -107,4 +109,18 @@ TEST_CASE("why tells ignored, replicated, skipped, removed and unknown paths apa
         const auto about = why("app/main.c");
         return about.at("state") == "in_sync" && about.at("behind") == boost::json::parse("[3]");
     }));
+}
+
+TEST_CASE("a node that wakes reads the committed rules before it proposes a path") {
+    with_rules nodes;
+    nodes.node[3]->signal(SIGSTOP);
+    std::this_thread::sleep_for(seconds(2));
+    nodes.write(1, ".lockstepignore", ".env\n./mistaken\n");
+    REQUIRE(within(seconds(30), [&] { return text_of(nodes.dir[2] / ".lockstepignore").starts_with(".env"); }));
+    for (const char* path : {".env", "notes"}) nodes.write(3, path, "text");
+    nodes.node[3]->signal(SIGCONT);
+    nodes.pass_barriers();
+    CHECK(fs::exists(nodes.dir[1] / "notes"));
+    CHECK_FALSE(fs::exists(nodes.dir[1] / ".env"));
+    CHECK(nodes.summary(3).find("warning      .lockstepignore: line 2") != std::string::npos);
 }

@@ -43,4 +43,8 @@ inline std::string without_conflict_marks(std::string path) {
     return path;
 }
 
+inline bool is_copy_of(const std::string& path, std::string_view original) {
+    return conflict_mark_of(path) && without_conflict_marks(path) == original;
+}
+
 }  // namespace lockstep::folder

@@ -38,6 +38,13 @@ public:
 
     const std::string& text() const noexcept { return text_; }
     bool empty() const noexcept { return rules_.empty(); }
+    /// The valid rules as they were written, in their order.
+    std::vector<std::string> patterns() const {
+        std::vector<std::string> all;
+        all.reserve(rules_.size());
+        for (const rule& r : rules_) all.push_back(r.source.pattern);
+        return all;
+    }
 
     /// The rule that ignores `path`, or the topmost ignored directory above it. Null if the path is not ignored.
     LOCKSTEP_DECL const ignore_rule* find(std::string_view path, bool is_directory) const;

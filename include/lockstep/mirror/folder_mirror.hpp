@@ -69,6 +69,7 @@ public:
         // The journal gets the root's inode after the first complete scan. Without it, the journal may lack files too.
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         tracker_.start(session, std::move(recovered.state.synced));
+        ignore_.start(std::move(ignore_rules), [this] { turns_.turn_soon(); });
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), /*generation=*/0, /*asked=*/true);
         committed_.for_each([&](const folder::entry& e) {
             if (needs_only_scan(e)) {
@@ -84,7 +85,6 @@ public:
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         proposals_.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
-        ignore_.start(std::move(ignore_rules), [this] { turns_.turn(); });
         large_.begin_drafts();
         turns_.start();
         reader_.scan_everything();
@@ -96,6 +96,10 @@ public:
         reader_.hinted(hints);
         turns_.turn();
     }
+
+    /// Call when folder_mirror_callbacks::is_in_touch has become true.
+    void in_touch() { turns_.turn_soon(); }
+    bool has_ignore_rules() const noexcept { return ignore_.has_rules(); }
 
     /// Call with entries that vanished together with the root's marker, before the marker is made again.
     void hold_removals(const std::vector<entry_id>& entries) { reader_.hold_removals(entries); }
@@ -217,7 +221,7 @@ public:
     void standing_of(const std::string& path, unique_function<void(path_standing)> done) {
         offload(
             rt_, lane::scan,
-            [&fs = fs_, root = root_, path, ignore = ignore_.rules().view()] {
+            [&fs = fs_, root = root_, path, ignore = ignore_.view()] {
                 return sync::look_at_path(fs, root, path, ignore);
             },
             alive_.guard([this, path, done = std::move(done)](const sync::path_on_disk& disk) {
@@ -318,8 +322,9 @@ private:
         };
         callbacks.begin = [this](disk_work kind) {
             switch (kind) {
-                case disk_work::scan: return !ignore_.is_starting() && reader_.scan();
+                case disk_work::scan: return ignore_.may_scan() && reader_.scan();
                 case disk_work::write:
+                    ignore_.store();
                     step_scans_.batch_begins(generation_);
                     return reader_.scanned_once() ? writer_.write() : writer_.confirm_some();
                 case disk_work::displaced: return room_for_proposals() != 0 && displaced_.check();
@@ -331,6 +336,7 @@ private:
                 if (std::exchange(awaits_first_scan_, false)) callbacks_.progress();
                 return true;
             }
+            if (reader_.idle() && !turns_.paused_for()) ignore_.scans_ended();
             finish_flushes();
             return false;
         };
@@ -368,6 +374,7 @@ private:
         auto commands = tracker_.take_commands();
         const bool proposed = !commands.empty();
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
+        for (const folder::command& command : commands) ignore_.proposed(command);
         if (proposed)
             proposals_.propose(std::move(commands), tracker_.local(),
                                [this](const folder::command& command) { callbacks_.submit(command); });
@@ -403,6 +410,7 @@ private:
 
     void changed(entry_id id, log_index index) {
         tracker_.set_holds_ignored(id, false);
+        if (const folder::entry* const e = committed_.find(id)) ignore_.changed(*e);
         writer_.add(id, index);
         names_.changed(id, committed_.find(id), tracker_.session().node, rt_.now());
     }
@@ -551,7 +559,7 @@ private:
 
     sync::link_targets link_targets_{root_.native_path};
     sync::edit_tracker tracker_;
-    ignore_keeper ignore_{committed_, tracker_.local(), callbacks_};
+    ignore_keeper ignore_{committed_, tracker_, callbacks_};
     disk_turns<Runtime> turns_;
     proposal_log<Runtime, Journal> proposals_;
     displaced_edits<Runtime, FileSystem, Journal> displaced_;

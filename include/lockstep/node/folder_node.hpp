@@ -7,6 +7,7 @@
 #include <lockstep/member/member.hpp>
 #include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
+#include <lockstep/node/cluster_contact.hpp>
 #include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/control_keeper.hpp>
 #include <lockstep/node/enrolment.hpp>
@@ -282,8 +283,9 @@ private:
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.fatal = [this](std::string why) { member_.fail(std::move(why)); };
         callbacks.progress = [this] { member_.turn_soon(); };
+        callbacks.is_in_touch = [this] { return contact_.is_in_touch(); };
         callbacks.store_ignore_rules = [this](std::string rules) {
-            // Errors are ignored: only a start with an unusable `.lockstepignore` needs these rules.
+            // The lane is that of the writes. Errors are ignored, since only the next start needs this file.
             auto write = [state = directory_, text = std::move(rules)] { return state->write_ignore_rules(text); };
             offload(rt_, lane::files, std::move(write), [](const result<>&) {});
         };
@@ -549,6 +551,7 @@ private:
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
         if (!member_.core()) return barriers_.expire(condition().waiting_for());
         renewal_.turn(now);
+        if (mirror_running_ && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
         tree_.history().turn(mirror_running_ && mirror_->disk_trouble() == errc::no_space);
         // Do not resend commands while fetching a snapshot: the node cannot see whether they are already committed. The
         // duplicates would fill the leader's log and trigger a compaction. This node would then have to start over with
@@ -581,6 +584,7 @@ private:
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     enrolment<P> enrolment_;
     folder_readiness readiness_;
+    cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
     state_guard<runtime_type, file_system_type> guard_{rt_, fs_, options_.state_check_interval, callbacks_for_guard()};
     std::string harm_;  ///< after stop(): the message if another program has harmed the state directory

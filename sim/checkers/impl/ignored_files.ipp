@@ -54,16 +54,17 @@ LOCKSTEP_DECL void ignored_files::after_event(world&) {
     }
     ruled_since_ = never;
     if (is_usable) ends_at_ = std::min(ends_at_, world_.now() + moment);
-    if (!kept_.empty() && (world_.now() >= ends_at_ || !is_stored())) kept_.clear();
+    constexpr std::string_view lost("\0lost\0", 6);
+    if (!kept_.empty() && !is_stored(world_.now() >= ends_at_ ? lost : "")) kept_.clear();
 }
 
 /// Whether the node is sure to know `version_`, also after a restart. A text that has appeared twice does not count: the
-/// node may hold it as a former rule that is about to end.
-LOCKSTEP_DECL bool ignored_files::is_stored() const {
+/// node may hold it as a former rule that is about to end. `mark` must precede it in the stored file.
+LOCKSTEP_DECL bool ignored_files::is_stored(std::string_view mark) const {
     const inode_ptr stored = disk_.find(state_ + "/" + std::string(ignore_rules_file_name));
     return stored && !damaged_() && arrivals_.count(version_) == 1 &&
            disk_.is_durable_name(*disk_.find(state_), ignore_rules_file_name) &&
-           as_text(stored->synced_bytes()).find(version_ + '\0') != std::string_view::npos;
+           as_text(stored->synced_bytes()).find(std::string(mark) + version_ + '\0') != std::string_view::npos;
 }
 
 }  // namespace lockstep::sim

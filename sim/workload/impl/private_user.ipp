@@ -4,6 +4,7 @@
 #include <sim/workload/private_user.hpp>
 
 #include <lockstep/folder/path.hpp>
+#include <lockstep/mirror/local/skip_reason.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -28,6 +29,24 @@ LOCKSTEP_DECL bool private_user::remove_rules() {
     if (!has_rules_file()) return user_.idle();
     user_.edit([this] { user_.remove(std::string(folder::ignore_file_name)); });
     return false;
+}
+
+LOCKSTEP_DECL void private_user::release_withheld(const mirror_status& status) {
+    if (!user_.idle()) return;
+    const inode_ptr file = disk_.find(folder::join(run_.tuned.user.root, folder::ignore_file_name));
+    const std::string lost_rule = "such as `" + std::string(private_prefix) + "*`";
+    const auto is_lost = [&](const std::string& warning) { return warning.find(lost_rule) != warning.npos; };
+    const auto is_in_the_way = [](const skipped_path& p) {
+        return p.why == explain(sync::skip_reason::ignored_in_the_way);
+    };
+    if (!status.ignore_error.empty()) {
+        remove_rules();
+    } else if (std::ranges::any_of(status.warnings, is_lost)) {
+        // Once the file has the rule, it goes with the file.
+        if (!file || !as_text(file->content).starts_with(private_rule)) user_.edit([this] { write_rules(true); });
+    } else if (std::ranges::any_of(status.skipped.first, is_in_the_way)) {
+        remove_rules();
+    }
 }
 
 LOCKSTEP_DECL void private_user::act() {

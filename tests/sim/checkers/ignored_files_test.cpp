@@ -82,6 +82,14 @@ TEST_CASE("a stored rule counts for as long as the file of rules is unreadable")
     }
 }
 
+TEST_CASE("a rule that has lost a conflict goes on counting") {
+    ignore_bench b;
+    b.write(ignore_rules_file_name, std::string("\0lost\0", 6) + std::string(private_rule) + '\0');
+    b.set_rules("other\n");
+    b.wait(std::chrono::seconds(10));
+    CHECK(b.commit("private-late", "secret") == "ignored_files");
+}
+
 TEST_CASE("why must not say that an ignored file is being sent") {
     ignore_bench b;
     b.files.explained("d/private-early", b.w.now(), path_state::sending);

@@ -19,8 +19,12 @@ struct folder_mirror_callbacks {
     unique_function<void(report)> observe;
     unique_function<void(std::string)> fatal;
     unique_function<void()> progress;  ///< something happened that a barrier may wait for
-    /// Optional. Stores the ignore rules that count, for folder_mirror::start() in the next run.
+    /// Optional. Stores the ignore rules that count, for folder_mirror::start() in the next run. It must be durable
+    /// before a batch of writes that begins later.
     unique_function<void(std::string)> store_ignore_rules;
+    /// Optional. False while the cluster may have ignore rules that this node has missed. Scans then wait for
+    /// folder_mirror::in_touch().
+    unique_function<bool()> is_in_touch;
 };
 
 }  // namespace lockstep

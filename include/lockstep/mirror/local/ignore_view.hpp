@@ -7,6 +7,7 @@
 #include <lockstep/folder/path.hpp>
 #include <lockstep/mirror/local/staging.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -57,16 +58,25 @@ inline std::string with_users_names(std::string_view path) {
     return out.append(path);
 }
 
+struct renamed_paths;
+
 struct ignore_view {
     rule_file file{};
     std::vector<shared_rules> former{};
+    std::vector<shared_rules> awaited{};             ///< committed, and not on this disk yet
+    std::vector<shared_rules> lost{};                ///< see lost_rules.hpp
+    std::shared_ptr<const renamed_paths> renamed{};  ///< may be null
+    bool is_blind = false;                           ///< some rules cannot be read, so any path may be ignored
 
-    bool has_rules() const noexcept { return file.rules || !former.empty(); }
+    bool has_rules() const noexcept {
+        return file.rules || !former.empty() || !awaited.empty() || !lost.empty() || is_blind;
+    }
 
     /// Call with a newer state of the file. Its earlier rules go on counting.
     void update(rule_file now) {
         if (file.rules && file.rules != now.rules) former.push_back(file.rules);
         file = std::move(now);
+        if (!file.error.empty() && former.empty()) is_blind = true;
     }
 
     /// The rule that ignores the path, or null. It is valid until this view changes.
@@ -75,7 +85,15 @@ struct ignore_view {
         const std::string named = with_users_names(path);
         const folder::ignore_rule* rule = file.rules ? file.rules->find(named, is_directory) : nullptr;
         for (auto at = former.begin(); !rule && at != former.end(); ++at) rule = (*at)->find(named, is_directory);
+        for (auto at = awaited.begin(); !rule && at != awaited.end(); ++at) rule = (*at)->find(named, is_directory);
         return rule;
+    }
+    /// Like find(), but lost rules count too.
+    bool matches(std::string_view path, bool is_directory) const {
+        const auto has_match = [&](const shared_rules& rules) {
+            return rules->find(with_users_names(path), is_directory) != nullptr;
+        };
+        return find(path, is_directory) || std::ranges::any_of(lost, has_match);
     }
 };
 

@@ -6,6 +6,7 @@
 #include <lockstep/mirror/local/local_tree.hpp>
 #include <lockstep/mirror/local/own_watch.hpp>
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/local/skip_reason.hpp>
 
 #include <map>
 #include <optional>
@@ -90,6 +91,7 @@ struct finding {
         in_use_by_node,  ///< a directory that another running node replicates
         /// an empty directory at the committed path of an unmounted volume, which another node has renamed
         new_mount_point,
+        withheld,  ///< kept on this node for an ignore rule, in a way that a person should know of
     };
     kind what = kind::appeared;
     std::string path;
@@ -122,6 +124,7 @@ struct finding {
     /// No recent change: of the old parent directory for `vanished` and `moved`, of the file itself for `large`.
     bool still = false;
     std::uint64_t scanned_in = 0;  ///< the barrier generation when the scan began
+    skip_reason why_withheld{};
 };
 
 /// Makes `found` a `changed` or a `refreshed` finding, by comparing it with `known`, the local record of its path.
@@ -192,7 +195,9 @@ struct scan_result {
     std::vector<scan_target> unreachable;
     /// Volumes seen in this scan that seem to store timestamps in whole seconds only.
     std::set<std::string> coarse_volumes;
-    std::optional<rule_file> rules;  ///< set if the scan has looked at `.lockstepignore`
+    std::optional<rule_file> rules;              ///< set if the scan has looked at `.lockstepignore`
+    bool was_blind = false;                      ///< see ignore_view::is_blind
+    std::map<std::string, std::string> renamed;  ///< for renamed_paths::withheld
     /// Whether a directory holds ignored names, by path. Only for directories that the committed tree lacks.
     std::map<std::string, bool> holds_ignored;
     std::vector<std::string> moved_to_ignored;  ///< old paths of directories that were renamed to an ignored name

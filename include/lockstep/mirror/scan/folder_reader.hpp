@@ -169,7 +169,8 @@ public:
     /// Queues the scheduled scans whose time has come, and those that a barrier waits for.
     void prepare() {
         queue_.schedule_full_scan(rt_.now(), sync::full_scan_pause(options_.rescan_interval, committed_.size()));
-        if (const auto generation = ignore_.expire(rt_.now())) request_scan(sync::whole_directory(), *generation);
+        for (auto& scan : ignore_.turn(rt_.now(), flushes_.oldest().value_or(callbacks_.generation())))
+            request_scan(std::move(scan.first), scan.second);
         for (std::string& path : listings_.take_due(rt_.now())) {
             const auto id = tracker_.local().resolve(path);
             if (!id) continue;
@@ -213,7 +214,7 @@ public:
         request.root = root_;
         request.local = tracker_.local();
         request.committed = committed_;
-        request.ignore = ignore_.rules().view();
+        request.ignore = ignore_.view();
         request.targets = std::move(batch.targets);
         request.inline_max = options_.inline_max;
         request.names_max = names_max;
@@ -315,8 +316,7 @@ public:
         status.hints = queue_.size();
         status.rescans = rescans_;
         status.files_read = files_read_;
-        status.ignore_error = ignore_.error();
-        for (const std::string& doubt : ignore_.rules().doubts()) status.warnings.push_back(doubt);
+        ignore_.fill(status);
         for (const auto& [entry, held] : tracker_.held()) {
             status.held.add(held.path, sync::explain(held));
             status.skipped.add(held.path, sync::explain(held));
@@ -380,6 +380,7 @@ private:
         later_.scanned(result.findings);
         for (auto& found : result.findings) {
             doubt_removal(found);
+            if (ignore_.postpones(found)) continue;
             const std::uint64_t own_generation = later_.generation_of(found, generation);
             if (waits_for_its_turn(found, own_generation)) continue;
             if (found.what == sync::finding::kind::large) {
@@ -415,7 +416,8 @@ private:
         const bool had_rules = ignore_.rules().has_rules();
         // The file may have changed before any of the open barriers began.
         const std::uint64_t oldest = std::min(generation, flushes_.oldest().value_or(callbacks_.generation()));
-        if (result.rules) ignore_.read(std::move(*result.rules), rt_.now(), oldest);
+        ignore_.withheld(result.renamed);
+        if (result.rules) ignore_.read(std::move(*result.rules), result.was_blind, rt_.now(), oldest);
         // The first rules may ignore paths that were skipped so far.
         if (!had_rules && ignore_.rules().has_rules() && !tracker_.skipped().empty())
             request_scan(sync::whole_directory(), oldest);

@@ -1,12 +1,14 @@
-// Reads `.lockstepignore`, and tells the scanner which names it must not report. Rules apply only to paths that neither
-// the local nor the committed tree has, so no rule can remove a file. Blocking: a part of the scanner.
+// Reads `.lockstepignore`, and tells the scanner which names it must not report. Rules apply only to paths that the
+// local tree lacks, so no rule can remove a file. Blocking: a part of the scanner.
 #pragma once
 
 #include <lockstep/folder/doubtful_rules.hpp>
 #include <lockstep/mirror/local/ignore_view.hpp>
+#include <lockstep/mirror/local/renamed_paths.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/time_grain.hpp>
 
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -34,6 +36,11 @@ rule_file read_rule_file(FileSystem& fs, typename FileSystem::directory& root, c
     return now;
 }
 
+struct ignore_verdict {
+    bool stays = false;                ///< the name stays on this node
+    std::optional<skip_reason> why{};  ///< set unless a rule in force says all there is to say
+};
+
 template <file_system FileSystem>
 class ignored_names {
 public:
@@ -56,27 +63,81 @@ public:
     }
 
     /// Precondition: the local tree lacks the path.
-    bool contains(const std::string& path, file_type type) {
+    ignore_verdict judge(directory& parent, const std::string& path, const file_status& disk) {
         read_rules();
-        return view_.find(path, type == file_type::directory) && !is_committed(path);
+        if (!view_.has_rules()) return {};
+        // As a conflict copy, a file of unknown rules would no longer protect anything.
+        const bool is_rule_file = path == folder::ignore_file_name;
+        const bool is_unknown = is_rule_file && view_.is_blind && !view_.file.error.empty();
+        const ignore_verdict verdict = is_rule_file ? ignore_verdict{} : by_rules(path, disk);
+        if (!verdict.stays && !is_unknown) return {};
+        const folder::entry* const there = committed_at(path);
+        if (!there) return verdict;
+        if (is_replicated(path, disk) || is_equal(parent, disk, *there)) return {};
+        return {true, skip_reason::ignored_in_the_way};
     }
 
-    /// The state of the file, if this scan has looked at it.
-    std::optional<rule_file> file() const { return was_read_ ? std::optional(view_.file) : std::nullopt; }
+    /// Call last.
+    void fill(scan_result<directory>& out) {
+        if (was_read_) out.rules = view_.file;
+        out.was_blind = view_.is_blind;
+        out.renamed = std::move(renamed_);
+    }
 
 private:
+    /// A larger file counts as equal to a committed one if it has the same size and modification time.
+    static constexpr std::size_t compared_bytes_max = 1 << 20;
+
+    ignore_verdict by_rules(const std::string& path, const file_status& disk) {
+        const bool is_directory = disk.type == file_type::directory;
+        if (view_.find(path, is_directory)) return {true};
+        if (is_replicated(path, disk)) return {};
+        if (!view_.lost.empty() && view_.matches(path, is_directory)) return {true, skip_reason::ignored_by_lost_rule};
+        if (view_.renamed) {
+            for (const std::string& former : view_.renamed->names_of(path, request_.local)) {
+                if (!view_.matches(former, is_directory)) continue;
+                renamed_.emplace(with_users_names(path), former);
+                return {true, skip_reason::ignored_before_rename};
+            }
+        }
+        return view_.is_blind ? ignore_verdict{true, skip_reason::rules_unknown} : ignore_verdict{};
+    }
+
+    /// Whether this is a replicated file or directory under a new name.
+    bool is_replicated(const std::string& path, const file_status& disk) const {
+        const auto parent = request_.local.resolve(folder::split_last(path).first);
+        const known_record known = request_.local.find_inode(disk, parent.value_or(root_entry));
+        return known && same_thing_but_ctime(known->disk, disk);
+    }
+
+    /// Equal files merge, and reveal nothing. So do directories, whose names are judged one by one.
+    bool is_equal(directory& parent, const file_status& disk, const folder::entry& there) {
+        if (disk.type == file_type::other || entry_type_of(disk.type) != there.type) return false;
+        if (disk.type == file_type::directory) return true;
+        if (disk.size != there.size) return false;
+        if (disk.size > compared_bytes_max) return disk.mtime_ns == there.mtime_ns;
+        if (disk.type == file_type::symlink) {
+            const auto target = fs_.read_symlink(parent, there.where.name);
+            return target && sha256(as_bytes(*target)) == there.hash;
+        }
+        const auto bytes = read_small_file(fs_, parent, there.where.name, compared_bytes_max);
+        return bytes && sha256(byte_view(*bytes)) == there.hash;
+    }
+
     /// The directory may have another path in the committed tree, if a move is not written or not decided yet.
-    bool is_committed(const std::string& path) const {
+    const folder::entry* committed_at(const std::string& path) const {
         const auto [parent_path, name] = folder::split_last(path);
         const auto parent = request_.local.resolve(parent_path);
         const folder::tree& committed = request_.committed;
-        return (parent && committed.is_directory(*parent) ? committed.child(*parent, name) : committed.resolve(path))
-            .has_value();
+        const auto id =
+            parent && committed.is_directory(*parent) ? committed.child(*parent, name) : committed.resolve(path);
+        return id ? committed.find(*id) : nullptr;
     }
 
     FileSystem& fs_;
     const scan_request& request_;
     ignore_view view_;
+    std::map<std::string, std::string> renamed_;
     directory* root_ = nullptr;
     bool is_current_ = false;
     bool was_read_ = false;

@@ -68,7 +68,7 @@ public:
             forget_below(path);
             note_away(path, why);
         }
-        out_.rules = ignored_.file();
+        ignored_.fill(out_);
         return std::move(out_);
     }
 
@@ -200,8 +200,13 @@ private:
         return id && !request_.committed.is_directory(*id);
     }
 
-    /// An ignored name is no finding, so a file that was renamed to it counts as removed.
-    void note_ignored(const std::string& parent_path, const std::string& path, const file_status& disk) {
+    /// An ignored name is never reported as moved, so a file that was renamed to it counts as removed.
+    void note_ignored(const std::string& parent_path, const std::string& path, const file_status& disk,
+                      std::optional<skip_reason> why) {
+        if (why) {
+            note(finding::kind::withheld, path, root_entry);
+            out_.findings.back().why_withheld = *why;
+        }
         if (is_uncommitted(parent_path)) out_.holds_ignored[parent_path] = true;
         if (disk.type != file_type::directory) return;
         const known_record from = request_.local.find_inode(disk, parent_entry(request_.local, path));
@@ -232,7 +237,8 @@ private:
             return;
         }
         if (path == folder::ignore_file_name) ignored_.read_rules();
-        if (!known && ignored_.contains(path, status->type)) return note_ignored(parent_path, path, *status);
+        if (const auto verdict = known ? ignore_verdict{} : ignored_.judge(parent, path, *status); verdict.stays)
+            return note_ignored(parent_path, path, *status, verdict.why);
         if (status->type == file_type::other) {
             if (known && status->mount == mount_point::yes) {  // such as /dev/null mounted over the file
                 evidence_.close(path);

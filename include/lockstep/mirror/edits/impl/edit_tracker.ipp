@@ -59,6 +59,12 @@ LOCKSTEP_DECL void edit_tracker::find(const finding& found, std::uint64_t genera
                 {.path = found.path, .inside = found.path.empty(), .deep = found.disk.type == file_type::directory},
                 options_.unreadable, for_later_barriers(found, generation));
             break;
+        case kind::withheld:
+            skipped_[found.path] = found.why_withheld;
+            if (found.why_withheld ==
+                skip_reason::ignored_in_the_way)  // no event tells when the cluster's file is gone
+                scan_again({.path = found.path}, options_.unreadable, for_later_barriers(found, generation));
+            break;
         case kind::special: skipped_[found.path] = skip_reason::special; break;
         case kind::invalid_name:
             skipped_[found.path] =
