@@ -1,6 +1,7 @@
 // The commands restore and resolve. They make ordinary edits, between two barriers.
 #include "figures.hpp"
 #include "history_commands.hpp"
+#include "json_fields.hpp"
 #include "node_user.hpp"
 #include "printable.hpp"
 #include "restorer.hpp"
@@ -78,6 +79,21 @@ void leave_ignore_rules(const history_request& asked, restore_plan& plan, tree_i
     current.erase(rules);
 }
 
+/// A removed directory stays on a disk where it holds ignored files, so no edit can bring it back. This has the node
+/// propose the wanted ones, and returns their number.
+std::uint64_t restore_left_overs(node_connection& node, const restore_plan& plan, const tree_items& current,
+                                 guarded_directory& disk) {
+    std::uint64_t count = 0;
+    for (const auto& [path, wanted] : plan.wanted) {
+        if (!wanted.item.is_directory() || current.contains(path)) continue;
+        if (const auto seen = disk.look(path); !seen || !*seen) continue;
+        if (text_of(node.get(with_query("/why", {{"path", path}})).body, "state") != "removed") continue;
+        const node_target target{std::nullopt, node.node().directory};
+        count += number_of(post(target, "/restore-removals", std::chrono::minutes(1), path).body, "paths");
+    }
+    return count;
+}
+
 /// A path that the cluster has removed is new to it, so ignore rules apply. Names only the topmost.
 void name_unreplicated(node_connection& node, const history_request& asked, const restore_plan& plan) {
     const past_listing now = list_tree(node, asked.path, "");
@@ -108,10 +124,16 @@ int restore_paths(node_connection& node, const history_request& asked) {
     if (const int code = asked.to.empty() ? open_replicated(node.node(), disk) : open_copy(node.node(), asked, disk))
         return code;
 
+    const std::uint64_t left_overs = edits ? restore_left_overs(node, plan, now.items, disk) : 0;
+    if (left_overs != 0) {
+        if (const int code = replicate_edits(node)) return code;
+        now.items.merge(list_tree(node, asked.path, "").items);
+    }
     leave_ignore_rules(asked, plan, now.items);
     restorer work(node, asked, disk, std::move(now.items));
     work.restore(plan);
-    const restorer::tally made = work.finish();
+    restorer::tally made = work.finish();
+    made.restored += left_overs;
     print_tally(node.node(), asked, made, now.index);
     if (!plan.earlier_removals.empty()) complain(plan.earlier_removals, 0);
     if (plan.lacks_beginning)

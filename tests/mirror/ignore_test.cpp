@@ -128,6 +128,26 @@ TEST_CASE("a node that starts applies the committed rules before its disk has th
     CHECK(w.read(1, "main.o") == missing);
 }
 
+TEST_CASE("a replicated path that is made anew stays replicated, unless a barrier or a pause came between") {
+    world w(2);
+    w.write(1, "out/manual", "first");
+    w.settle();
+    w.write(1, rules, "out/\n");
+    w.settle();
+    native::remove_all(w.path(1, "out"));
+    w.look(1);
+    w.pass_seconds(1);
+    w.deliver(1);
+    REQUIRE_FALSE(w[1].committed.resolve("out"));
+    const std::string between = GENERATE("nothing", "barrier", "pause");
+    if (between == "barrier") w[1].sync->flush([] {});
+    w.pass_seconds(between == "pause" ? 6 : 1);
+    for (const char* path : {"out/manual", "out/other"}) w.write(1, path, "second");
+    w.settle();
+    CHECK(w.read(2, "out/manual") == (between == "nothing" ? "second" : missing));
+    CHECK(w.read(2, "out/other") == missing);
+}
+
 TEST_CASE("a rename to an ignored name is a removal, and the other way a new file") {
     project w;
     native::rename(w.path(2, "app/sub/main.o"), w.path(2, "app/sub/shown"));

@@ -124,3 +124,17 @@ TEST_CASE("a node that wakes reads the committed rules before it proposes a path
     CHECK_FALSE(fs::exists(nodes.dir[1] / ".env"));
     CHECK(nodes.summary(3).find("warning      .lockstepignore: line 2") != std::string::npos);
 }
+
+TEST_CASE("restore gives left-over directories back to all nodes, with their permissions") {
+    const with_rules nodes;
+    fs::permissions(nodes.dir[1] / "app", fs::perms::owner_all);
+    nodes.write(2, "app/sub/main.o", "object");
+    nodes.pass_barriers();
+    const auto before = tree_of(nodes.dir[3]);
+    fs::remove_all(nodes.dir[1] / "app");
+    nodes.pass_barriers();
+    CHECK(run(nodes.host, {"-C", nodes.dir[2].string(), "restore", "app"}).out.starts_with("restored 3 paths"));
+    nodes.pass_barriers();
+    CHECK(tree_of(nodes.dir[3]) == before);
+    CHECK(text_of(nodes.dir[2] / "app/sub/main.o") == "object");
+}

@@ -231,8 +231,15 @@ public:
 
     /// Applies the operator's choice to files at or below `path` that are missing without evidence of a removal:
     /// removes them from the cluster, or writes them to this disk again. Returns the number of paths affected.
+    /// Restoring a left-over directory gives it back to the cluster.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
         if (!turns_.is_running()) return 0;
+        const auto id = tracker_.local().resolve(path);
+        if (choice == removal_choice::restore && id && writer_.obstacles().is_left_over(*id) &&
+            !tracker_.is_busy(*id)) {
+            tracker_.propose_again(*id, generation_);
+            return collect() ? 1 : 0;
+        }
         const std::size_t decided = choice == removal_choice::accept ? tracker_.accept_removals(path, generation_)
                                                                      : tracker_.restore_removals(path);
         collect();
@@ -298,7 +305,11 @@ private:
     void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
         reader_.scan_for_barrier();
         displaced_.barrier_begins(generation_);
-        flushes_.add(generation_++, std::move(done), std::move(until));
+        auto flushed = [this, then = std::move(done)] {
+            ignore_.removals().end_decided();
+            then();
+        };
+        flushes_.add(generation_++, std::move(flushed), std::move(until));
         turns_.turn();
     }
 

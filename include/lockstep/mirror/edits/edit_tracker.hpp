@@ -217,6 +217,9 @@ public:
     LOCKSTEP_DECL std::size_t accept_removals(const std::string& path, std::uint64_t generation);
     /// Lets this node restore the missing entries (see held()) at or below `path`. Returns their number.
     LOCKSTEP_DECL std::size_t restore_removals(const std::string& path);
+    /// Proposes a directory in the place of one that the cluster has removed, but that is still on this disk.
+    /// adopt_directory() later takes it for the new one.
+    LOCKSTEP_DECL void propose_again(entry_id directory, std::uint64_t generation);
 
     /// Call before passing a scan's findings to find(), and call scan_ended() afterwards. Removes the scanned paths
     /// from skipped() and blocked(); find() adds a path again if its problem persists.

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -63,10 +64,11 @@ struct renamed_paths;
 struct ignore_view {
     rule_file file{};
     std::vector<shared_rules> former{};
-    std::vector<shared_rules> awaited{};             ///< committed, and not on this disk yet
-    std::vector<shared_rules> lost{};                ///< see lost_rules.hpp
-    std::shared_ptr<const renamed_paths> renamed{};  ///< may be null
-    bool is_blind = false;                           ///< some rules cannot be read, so any path may be ignored
+    std::vector<shared_rules> awaited{};                     ///< committed, and not on this disk yet
+    std::vector<shared_rules> lost{};                        ///< see lost_rules.hpp
+    std::shared_ptr<const renamed_paths> renamed{};          ///< may be null
+    std::shared_ptr<const std::set<std::string>> removed{};  ///< see recent_removals.hpp; may be null
+    bool is_blind = false;                                   ///< some rules cannot be read, so any path may be ignored
 
     bool has_rules() const noexcept {
         return file.rules || !former.empty() || !awaited.empty() || !lost.empty() || is_blind;

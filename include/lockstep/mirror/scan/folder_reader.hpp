@@ -381,6 +381,7 @@ private:
         for (auto& found : result.findings) {
             doubt_removal(found);
             if (ignore_.postpones(found)) continue;
+            ignore_.removals().renew(found.path);
             const std::uint64_t own_generation = later_.generation_of(found, generation);
             if (waits_for_its_turn(found, own_generation)) continue;
             if (found.what == sync::finding::kind::large) {

@@ -10,6 +10,7 @@
 #include <lockstep/mirror/local/callbacks.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/scan/lost_rules.hpp>
+#include <lockstep/mirror/scan/recent_removals.hpp>
 #include <lockstep/mirror/scan/rules_in_force.hpp>
 #include <lockstep/mirror/scan/stored_rules.hpp>
 
@@ -64,6 +65,7 @@ public:
     /// needed, each with its barrier generation.
     std::vector<std::pair<sync::scan_target, std::uint64_t>> turn(time_point now, std::uint64_t oldest) {
         follow_committed();
+        removals_.expire(now, tracker_.proposals().empty() ? UINT64_MAX : tracker_.proposals().begin()->first);
         std::vector<std::pair<sync::scan_target, std::uint64_t>> scans;
         if (is_unread_ && has_rules() && is_written())
             scans.emplace_back(sync::scan_target{}, oldest);  // reads the rules
@@ -74,11 +76,11 @@ public:
     bool may_scan() const { return !is_reading_ && (!callbacks_.is_in_touch || callbacks_.is_in_touch()); }
 
     sync::ignore_view view() {
-        sync::ignore_view all = rules_.view();
-        all.lost = lost_.all();
+        sync::ignore_view all = all_rules();
         if (!shared_renamed_ && !renamed_.empty() && has_rules())
             shared_renamed_ = std::make_shared<const sync::renamed_paths>(renamed_);
         all.renamed = shared_renamed_;
+        all.removed = removals_.paths();
         return all;
     }
 
@@ -122,13 +124,17 @@ public:
 
     /// Call for each edit that this node proposes.
     void proposed(const folder::command& command) {
-        if (command.what != folder::operation::remove) return;
+        if (command.what != folder::operation::remove || !has_rules()) return;
+        if (all_rules().matches(command.path, command.type == folder::entry_type::directory))
+            removals_.add(command.path, command.sequence);
         if (is_own_copy(command.where) && !lost_.all().empty() && !has_own_copy()) {
             lost_.clear();
             is_losing_ = false;
             have_lost_ended_ = true;
         }
     }
+
+    sync::recent_removals& removals() noexcept { return removals_; }
 
     /// Call before each batch of writes, which may replace the rules or move a directory.
     void store() {
@@ -157,6 +163,12 @@ public:
     }
 
 private:
+    sync::ignore_view all_rules() const {
+        sync::ignore_view all = rules_.view();
+        all.lost = lost_.all();
+        return all;
+    }
+
     const folder::entry* committed_file() const {
         const auto id = committed_.child(root_entry, folder::ignore_file_name);
         return id ? committed_.find(*id) : nullptr;
@@ -210,7 +222,7 @@ private:
         auto generation = rules_.expire(now);
         if (std::exchange(have_lost_ended_, false)) generation = std::min(generation.value_or(oldest), oldest);
         if (!generation) return std::nullopt;
-        std::erase_if(renamed_.withheld, [left = view()](const auto& path) {
+        std::erase_if(renamed_.withheld, [left = all_rules()](const auto& path) {
             return !left.matches(path.second, /*is_directory=*/false) &&
                    !left.matches(path.second, /*is_directory=*/true);
         });
@@ -284,6 +296,7 @@ private:
     bool is_losing_ = false;        ///< this disk may still hold the version that has lost a conflict
     bool have_lost_ended_ = false;  ///< since the last expire()
 
+    sync::recent_removals removals_;
     sync::renamed_paths renamed_;
     std::shared_ptr<const sync::renamed_paths> shared_renamed_;  ///< a copy for scans; null after a change
 

@@ -65,7 +65,7 @@ public:
     /// Precondition: the local tree lacks the path.
     ignore_verdict judge(directory& parent, const std::string& path, const file_status& disk) {
         read_rules();
-        if (!view_.has_rules()) return {};
+        if (!view_.has_rules() || (view_.removed && view_.removed->contains(path))) return {};
         // As a conflict copy, a file of unknown rules would no longer protect anything.
         const bool is_rule_file = path == folder::ignore_file_name;
         const bool is_unknown = is_rule_file && view_.is_blind && !view_.file.error.empty();

@@ -156,6 +156,17 @@ LOCKSTEP_DECL std::size_t edit_tracker::restore_removals(const std::string& path
     return ids.size();
 }
 
+LOCKSTEP_DECL void edit_tracker::propose_again(entry_id directory, std::uint64_t generation) {
+    const local_record old = *local_.find(directory);
+    folder::command command;
+    command.what = operation::create;
+    command.entry = next_id();
+    command.where = old.where;
+    command.type = old.type;
+    command.mode = old.mode;
+    propose(std::move(command), generation);
+}
+
 LOCKSTEP_DECL void edit_tracker::found_complete(const complete_listing& found) {
     const auto id = local_.resolve(found.path);
     if (!id) return;
