@@ -3,6 +3,8 @@
 
 #include "json_fields.hpp"
 
+#include <lockstep/base/ids.hpp>
+
 #include <range/v3/range/conversion.hpp>
 #include <range/v3/view/filter.hpp>
 
@@ -79,7 +81,11 @@ struct cluster {
     }
     bool has_leader() const { return number_of(status, "leader") != 0; }
     std::uint64_t lacks(const object& node) const {
-        const std::uint64_t commit = number_of(status, "commit"), synced = number_of(node, "synced");
+        // Behind a slow link, a peer's report may be ahead of the entries.
+        std::uint64_t commit = number_of(status, "commit");
+        for (const auto* peer : peers)
+            if (standing_of(*peer) != standing::unreachable) commit = std::max(commit, number_of(*peer, "synced"));
+        const std::uint64_t synced = number_of(node, "synced");
         return commit > synced ? commit - synced : 0;
     }
 
@@ -104,6 +110,23 @@ struct cluster {
         std::size_t found = voters();
         for (const auto* peer : unreachable()) found -= is_voter(*peer) ? 1 : 0;
         return found;
+    }
+    /// A leader that another member follows, although this node does not reach it. 0: none.
+    std::uint64_t distant_leader() const {
+        for (const auto* leader : unreachable())
+            for (const auto* peer : peers) {
+                const std::uint64_t followed = number_of(member(number_of(*peer, "id")), "follows");
+                if (standing_of(*peer) != standing::unreachable && followed == number_of(*leader, "id"))
+                    return followed;
+            }
+        return 0;
+    }
+    /// The voters that cannot vote now, in a set of voters without a majority.
+    std::vector<lockstep::node_id> needed() const {
+        std::vector<lockstep::node_id> ids;
+        for (const auto* one : members)
+            if (is_true(*one, "needed")) ids.emplace_back(number_of(*one, "id"));
+        return ids;
     }
 
     const object& status;

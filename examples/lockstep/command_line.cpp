@@ -249,6 +249,12 @@ void add_member_commands(CLI::App& app, command_line& line) {
 
     add_operand(*app.add_subcommand("leave", "take a stopped node's directory out of its cluster, and keep the files"),
                 "DIR", "the replicated directory");
+
+    CLI::App& recovering =
+        *app.add_subcommand("recover", "after a majority is lost for good, make a stopped node a cluster of its own");
+    add_operand(recovering, "DIR", "the replicated directory");
+    recovering.add_flag("--force", line.force, "do not ask whether a former member knows a leader or has a newer log");
+    recovering.footer("Committed edits that had not reached this node are missing afterwards.");
 }
 
 /// The command line, divided before CLI11 sees it. CLI11 gives a meaning to words that can be file names, such as

@@ -130,7 +130,9 @@ int leave(const std::string& directory) {
     for (const node_place& place : places)
         if (!place.aside().empty()) std::printf("Moved aside: %s\n", printable(place.aside()).c_str());
     if (found.kind != found_state::what::copied)
-        std::printf("If the cluster still lists this node, run `lockstep member remove ID` on another member.\n");
+        std::printf(
+            "If this was a copy of a node's directory, the cluster needs no change. Otherwise remove the member "
+            "that `lockstep members` shows as unreachable on another node.\n");
     return 0;
 }
 

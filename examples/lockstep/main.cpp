@@ -6,6 +6,7 @@
 #include "journal_stream.hpp"
 #include "option_names.hpp"
 #include "printable.hpp"
+#include "recover.hpp"
 #include "state_place.hpp"
 
 #include <cstdio>
@@ -138,6 +139,9 @@ int execute(const command_line& line) {
     if (node.directory && node.directory->empty()) return misused("DIR is empty: name a directory");
     if (line.command == "leave")
         return node.directory ? leave(*node.directory) : misused("a directory is required: lockstep leave DIR");
+    if (line.command == "recover")
+        return node.directory ? recover(*node.directory, line.force)
+                              : misused("a directory is required: lockstep recover DIR");
     if (line.admin && node.directory)
         return misused("--admin and the directory " + *node.directory + " both name a node: give only one");
     if (line.admin && !parse_address(*line.admin, node.admin.emplace()))

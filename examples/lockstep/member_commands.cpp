@@ -18,6 +18,7 @@ using change_kind = lockstep::member_change::what;
 
 /// A command waits this long for a node that is starting, since scripts start one just before.
 constexpr std::chrono::seconds node_start_max{3};
+constexpr std::chrono::seconds election_max{10};
 /// A change is asked for again after this time, and the command says what it waits for.
 constexpr std::chrono::milliseconds change_step{2000};
 /// A promotion of a voter that does not answer ends only after 3 s, in which the voter may start with a wiped disk.
@@ -74,6 +75,16 @@ std::string change_request(const lockstep::member_change& change, std::chrono::m
 /// The leader that the node knows. 0: none, or the node does not answer.
 std::uint64_t known_leader(const node_target& node) { return number_of(ask_status(node).body, "leader"); }
 
+/// Waits a moment, since the member that is to be replaced may have led until now.
+bool lacks_leader(const node_target& node) {
+    const auto give_up_at = steady_clock::now() + election_max;
+    for (;; wait_for(std::chrono::milliseconds(100))) {
+        const answer got = ask_status(node);
+        if (!got.problem.empty() || number_of(got.body, "leader") != 0) return false;
+        if (steady_clock::now() >= give_up_at) return true;
+    }
+}
+
 int report_keys(const node_target& node) {
     const answer got = ask_status(node);
     if (!got.problem.empty()) return complain("the cluster has keys, but they cannot be shown: " + got.problem);
@@ -109,6 +120,8 @@ int print_members(const node_target& node, bool json) {
 int invite(const node_target& node, lockstep::node_id replaces) {
     const std::string id = std::to_string(replaces.value);
     await_start(node);
+    if (replaces != lockstep::no_node && lacks_leader(node))
+        return complain("no member can be replaced while there is no leader: see `lockstep status`");
     const answer got = post(node, "/invite?replace=" + id, std::chrono::seconds(5));
     if (!got.problem.empty()) return complain(got.problem);
     if (got.status != 200) return complain(unexpected_answer_text(node, got));
@@ -134,6 +147,7 @@ int change_members(const node_target& node, lockstep::member_change change, std:
         const auto wait = std::clamp(left, std::chrono::milliseconds(0), step);
         const answer got = post(node, change_request(change, wait), wait + std::chrono::seconds(10));
         if (!got.problem.empty()) return complain(got.problem);
+        if (got.body.contains("warning")) complain(text_of(got.body, "warning"));
         if (got.status == 200) return report_change(node, change);
         if (got.status != 504) return complain(unexpected_answer_text(node, got));
         const std::uint64_t leader = old_leader == 0 ? 0 : known_leader(node);

@@ -4,6 +4,8 @@
 #include "figures.hpp"
 #include "status_text.hpp"
 
+#include <lockstep/member/node_names.hpp>
+
 #include <array>
 
 namespace program {
@@ -50,6 +52,23 @@ std::string failures_text(const cluster& all) {
     return all.size() < 3 ? "No voter may fail: that takes three members." : "No voter may fail.";
 }
 
+/// A line for each member that lacks a connection to another.
+std::string missing_links_text(const cluster& all) {
+    std::string text;
+    for (const auto* member : all.members) {
+        if (!has(*member, "unlinked", boost::json::kind::array)) continue;
+        std::vector<lockstep::node_id> others;
+        for (const auto& id : member->at("unlinked").get_array())
+            if (id.is_int64()) others.emplace_back(static_cast<std::uint64_t>(id.get_int64()));
+        if (others.empty()) continue;
+        text += "Node " + text_of(*member, "id") + " does not reach " + lockstep::nodes_text(others) +
+                (is_true(*member, "voter")
+                     ? ".\n"
+                     : ". A learner becomes a voter by itself only if it reaches all future voters.\n");
+    }
+    return text;
+}
+
 /// The entry of `peers` with this id, or the status itself.
 const object& node_with(const cluster& all, std::uint64_t id) {
     const auto peer = std::ranges::find_if(all.peers, [&](const object* one) { return number_of(*one, "id") == id; });
@@ -68,7 +87,7 @@ std::string members_text(const object& status, wall_time now) {
         rows.push_back({std::to_string(id), role_text(all, *member), at.empty() ? "none" : at,
                         progress[id] + (id == number_of(status, "id") ? " (this node)" : "")});
     }
-    return table_text(rows) + "\n" + failures_text(all) + " " + links_text(status) + "\n";
+    return table_text(rows) + "\n" + missing_links_text(all) + failures_text(all) + " " + links_text(status) + "\n";
 }
 
 std::string members_json(const object& status) {

@@ -7,6 +7,7 @@
 #include "printable.hpp"
 #include "process_limits.hpp"
 #include "real_node.hpp"
+#include "recover.hpp"
 #include "run_log.hpp"
 #include "run_refusals.hpp"
 #include "socket_group.hpp"
@@ -107,6 +108,8 @@ public:
         node_.stop();
         return code_;
     }
+    /// Whether the node has stopped only to take a new disk id.
+    bool starts_again() const { return node_.failure() == lockstep::errc::rolled_back && !is_stopping_; }
 
 private:
     using level = lockstep::report::level;
@@ -151,6 +154,8 @@ private:
         if (auto recorded = is_apart_ ? record_directory(state_, directory_) : lockstep::result<>(); !recorded)
             write(level::warning, "cannot write " + state_ + "/" + std::string(directory_record_name) + ": " +
                                       recorded.error().message());
+        if (auto recorded = record_peers(state_, settings_.node.peers); !recorded)
+            write(level::warning, "cannot write " + state_ + "/peer-addresses: " + recorded.error().message());
         if (auto token = provide_token(state_, was_token_private_)) admin_.set_token(std::move(*token));
         else
             write(level::warning, "cannot write " + state_ + "/token: " + token.error().message() +
@@ -223,6 +228,7 @@ private:
         signals_.async_wait([this](lockstep::error_code cancelled, int) {
             if (cancelled) return;
             write(level::info, "stopping");
+            is_stopping_ = true;
             node_.hand_over([this] { rt_.stop(); });
             await_second_signal();
         });
@@ -237,8 +243,10 @@ private:
     }
 
     void observe(const lockstep::report& r) {
-        if (r.severity == level::fatal) fail(r.text, is_lasting(node_.failure()));
-        else write(r.severity, with_member_advice(r.text));
+        if (r.severity != level::fatal) return write(r.severity, with_member_advice(r.text));
+        if (!starts_again()) return fail(r.text, is_lasting(node_.failure()));
+        write(level::warning, with_member_advice(r.text));
+        rt_.stop();
     }
 
     void write(level severity, const std::string& text) {
@@ -272,7 +280,18 @@ private:
     bool was_token_private_ = false;
     bool is_sharing_ = false;  ///< a job of share_again() runs
     int code_ = 0;
+    bool is_stopping_ = false;
 };
+
+int run_to_end(const run_settings& settings, lockstep::node_options options, const std::string& directory,
+               run_log& log) {
+    for (;;) {
+        running_node node(settings, options, directory, log);
+        const int code = node.run();
+        if (!node.starts_again()) return code;
+        options.state_moved = false;  // a peer has disproved it
+    }
+}
 
 }  // namespace
 
@@ -295,8 +314,7 @@ int run(run_settings settings) {
                         needs_person);
     run_log log(options.id == lockstep::no_node ? "node" : "node " + std::to_string(options.id.value),
                 settings.log_level);
-    const int code = running_node(settings, options, *directory, log).run();
-    return log.end(code);
+    return log.end(run_to_end(settings, std::move(options), *directory, log));
 }
 
 }  // namespace program

@@ -4,6 +4,8 @@
 #include "figures.hpp"
 #include "json_fields.hpp"
 
+#include <lockstep/member/node_names.hpp>
+
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -17,6 +19,7 @@ using namespace view;
 
 constexpr std::size_t paths_shown_max = 10;
 constexpr std::size_t title_columns = 12;
+constexpr milliseconds recovery_named_after = std::chrono::seconds(10);
 
 /// How long a node has lacked a change or has been blocked; 0 if the delay is normal for an edit in transit.
 milliseconds delay_of(const object& node) {
@@ -58,6 +61,8 @@ void add_own_problems(const cluster& all, wall_time now, std::vector<std::string
     if (!problems.empty()) return;
     if (all.is_joining(all.status)) problems.push_back(here + " receives its first copy");
     else if (all.lacks(all.status) != 0) problems.push_back(here + " " + lacks_text(all, all.status, now));
+    else if (const std::uint64_t bytes = number_of(all.status, "fetching_bytes"); bytes != 0)
+        problems.push_back(here + " has yet to receive " + size_text(bytes));
     const object& queues = group_of(all.status, "queue_depths");
     const std::uint64_t undecided = number_of(queues, "proposals") + number_of(queues, "large_edits");
     if (undecided != 0)
@@ -101,6 +106,9 @@ std::string sentence(const cluster& all, wall_time now) {
     const std::string waiting_for = text_of(all.status, "waiting_for");
     if (text_of(all.status, "state") == "starting" && all.has_leader() && all.is_joining(all.status))
         return "Not in sync: " + name_of(all.status) + " receives its first copy";
+    if (!all.has_leader() && all.distant_leader() != 0 && (all.works() || waiting_for == "a leader"))
+        return "Not in sync: " + name_of(all.status) + " does not reach the leader, node " +
+               std::to_string(all.distant_leader());
     if (!all.works()) return "Not in sync: " + name_of(all.status) + " " + waits_text(all.status, now);
     if (!all.has_leader()) {
         const std::size_t voters = all.voters(), reachable = all.reachable_voters();
@@ -108,6 +116,8 @@ std::string sentence(const cluster& all, wall_time now) {
             return "Not in sync: only " + std::to_string(reachable) + " of " + std::to_string(voters) +
                    (voters == all.size() ? " nodes " : " voters ") + (reachable == 1 ? "is" : "are") + " reachable" +
                    since(all.shortest_silence(), now) + ", so edits wait";
+        if (waiting_for.empty() && !all.needed().empty())
+            return "Not in sync: no leader can be elected without " + lockstep::nodes_text(all.needed());
         return "Not in sync: " + (waiting_for.empty() ? std::string("the nodes are electing a leader")
                                                       : name_of(all.status) + " " + waits_text(all.status, now));
     }
@@ -125,6 +135,16 @@ std::string sentence(const cluster& all, wall_time now) {
     const std::size_t in_step = all.count(standing::in_step) + (is_in_step ? 1 : 0);
     const bool has_files = number_of(all.status, "files") != 0;
     return in_step > 1 && has_files ? text + "; " + file_count_text(all, in_step) : text;
+}
+
+/// The way out for a cluster that has been without a majority for a while. Empty for any other.
+std::string recovery_advice(const cluster& all) {
+    if (all.has_leader() || all.distant_leader() != 0 || all.needed().empty()) return {};
+    for (const auto* peer : all.unreachable())
+        if (all.is_voter(*peer) && time_of(*peer, "silent_ms") < recovery_named_after) return {};
+    return "\nThere is no majority without " + lockstep::nodes_text(all.needed()) +
+           ".\nIf the majority is lost for good, stop one survivor and run `lockstep recover DIR` there.\n"
+           "The lost machines must then stay away: they could go on as a second cluster.\n";
 }
 
 // --- paths that need the user's attention ----------------------------------------------------------------------------
@@ -288,7 +308,7 @@ std::string links_text(const object& status) {
 
 std::string status_text(const object& status, wall_time now, bool with_details) {
     const cluster all(status);
-    std::string text = sentence(all, now) + "\n";
+    std::string text = sentence(all, now) + "\n" + recovery_advice(all);
     std::string problems;
     add_conflicts(problems, status, now);
     add_ignore_notes(problems, status);
@@ -309,6 +329,9 @@ bool is_catching_up(const object& status) {
     const cluster all(status);
     if (!all.works() || !all.has_leader()) return false;
     if (all.count(standing::catching_up) != 0) return true;
+    // The answer of a peer is up to a second old, and the peer may have stopped waiting since.
+    for (const auto* peer : all.peers)
+        if (standing_of(*peer) == standing::waiting && time_of(*peer, "blocked_ms") <= brief) return true;
     const bool is_behind = all.lacks(status) != 0 && time_of(status, "behind_ms") <= brief;
     return is_behind || number_of(group_of(status, "queue_depths"), "proposals") != 0;
 }

@@ -141,6 +141,11 @@ public:
             case 7: return log_end_query{number()};
             case 8: return log_end_answer{number(), strong<log_index>()};
             case 9: return founding_wish{flag(), {strong<node_id>(), strong<node_id>()}};
+            case 10:
+                return standing_report{
+                    {{strong<node_id>(), strong<node_id>()}, strong<node_id>(), flag()},
+                    {uuid<disk_id>(), number(), {strong<log_index>(), strong<term>()}, strong<term>()},
+                    flag()};
             default:
                 if (flag()) return join_answer{join_verdict::admitted, {}, members()};
                 return join_answer{static_cast<join_verdict>(1 + random_.below(6)), text(30)};

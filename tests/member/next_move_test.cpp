@@ -23,7 +23,7 @@ struct moves {
     node_id add(std::uint64_t id) {
         c.members[node_id(id)] = {"host" + std::to_string(id), key_of(id), false, no_node, {}};
         c.highest = std::max(c.highest, node_id(id));
-        progress[node_id(id)] = {true, disk_id::from(id, 1), {}, true, {{}, true, true, true, true}};
+        progress[node_id(id)] = {true, disk_id::from(id, 1), {}, true, {{}, true, true, true, true}, /*stored=*/true};
         return node_id(id);
     }
     static public_key key_of(std::uint64_t id) { return {{static_cast<std::uint8_t>(id)}}; }
@@ -31,6 +31,10 @@ struct moves {
     raft::member_record& record(std::uint64_t id) { return c.members.at(node_id(id)); }
     member_progress& of(std::uint64_t id) { return progress.at(node_id(id)); }
     void down(std::uint64_t id) { progress.erase(node_id(id)); }
+    void links(std::uint64_t id, const ids& peers) {
+        member_standing& standing = of(id).standing.emplace();
+        for (const std::uint64_t peer : peers) standing.linked.emplace_back(peer);
+    }
 
     /// Returns the refusal.
     std::string ask(const change_request& request) {
@@ -131,6 +135,47 @@ TEST_CASE("voters change only if both sets have a majority that answers with its
     else m.of(3).disk = disk_id::from(3, 2);
     CHECK(m.settle() == "node 3 to answer and vote");
     CHECK(m.voters() == ids{1, 2, 3});
+}
+
+TEST_CASE("a joint step waits for the disks that it needs, and the sick voter can be replaced meanwhile") {
+    moves m({1, 2, 3});
+    m.of(2).stored = false;
+    const auto kind = GENERATE(change_request::what::remove, change_request::what::demote);
+    REQUIRE(m.ask({.kind = kind, .node = node_id(3)}).empty());
+    CHECK(m.settle() == "node 2 to store the change on disk");
+    CHECK(m.voters() == ids{1, 2, 3});
+    m.add(4);
+    m.record(4).replaces = node_id(2);
+    CHECK(m.settle().empty());
+    CHECK(m.voters() == ids{1, 4});
+}
+
+TEST_CASE("a voter that reports a hanging disk is not counted on, and is dropped without its last edits") {
+    moves m({1, 2, 3});
+    m.of(2).standing = member_standing{.disk_hangs = true};
+    m.of(2).report.flushed = false;
+    CHECK(m.remove(3) == "without node 3, the voters would need node 2 to answer and vote");
+    REQUIRE(m.remove(2).empty());
+    CHECK(m.settle().empty());
+    CHECK(m.members() == ids{1, 3});
+}
+
+TEST_CASE("only learners that reach all future voters are promoted unasked") {
+    moves m({1}, {2, 3, 4});
+    for (const std::uint64_t id : ids{2, 3, 4}) m.links(id, {1});
+    CHECK(m.settle().empty());
+    CHECK(m.voters() == ids{1});
+    SECTION("two of them connect") {
+        m.links(3, {1, 4});
+        m.links(4, {1, 3});
+        m.settle();
+        CHECK(m.voters() == ids{1, 3, 4});
+    }
+    SECTION("one is promoted on request") {
+        REQUIRE(m.ask({.kind = change_request::what::promote, .node = node_id(2)}).empty());
+        m.settle();
+        CHECK(m.voters() == ids{1, 2});
+    }
 }
 
 TEST_CASE("a removal that would leave no majority is refused, and does not come back later") {

@@ -254,6 +254,29 @@ TEST_CASE("the status counts a majority of the voters, not of all nodes") {
     CHECK(sentence(status).starts_with("Not in sync: only 1 of 2 voters is reachable"));
 }
 
+TEST_CASE("a node is not in sync while it knows of something on its way") {
+    object status = good_status();
+    status["fetching_bytes"] = 3 << 20;
+    CHECK(sentence(status).starts_with("Not in sync: node 1 has yet to receive 3.0 MiB"));
+    node3(status)["synced"] = 42;
+    CHECK(sentence(status).starts_with("Not in sync: node 1 lacks 2 changes"));
+}
+
+TEST_CASE("a node without a leader says why, and names the way out only if the majority stays away") {
+    object status = good_status();
+    status["leader"] = 0;
+    status["members"] = boost::json::parse(
+        R"([{"id":1, "voter":true}, {"id":2, "voter":true}, {"id":3, "voter":true, "needed":true}])");
+    node3(status)["connected"] = false;
+    CHECK(sentence(status) == "Not in sync: no leader can be elected without node 3");
+    CHECK(count(text(status), "lockstep recover") == 0);
+    node3(status)["silent_ms"] = 10'000;
+    CHECK(count(text(status), "lockstep recover") == 1);
+    status["members"].as_array()[1].as_object()["follows"] = 3;
+    CHECK(sentence(status) == "Not in sync: node 1 does not reach the leader, node 3");
+    CHECK(count(text(status), "lockstep recover") == 0);
+}
+
 TEST_CASE("the members are shown with role, address and lag") {
     const object status = status_with_learners();
     CHECK(program::members_text(status, std::chrono::system_clock::now()) ==

@@ -26,6 +26,7 @@ struct end : testing::watched_transport<link_type> {
         link = std::make_unique<link_type>(rt, streams);
         transport_callbacks c = callbacks();
         c.interrupted = [this](node_id) { ++interruptions; };
+        c.already_running = [this](node_id) { is_second = true; };
         REQUIRE(link->start(self, listen, {{one, "node1:1"}, {two, "node2:1"}}, std::move(c)));
     }
     ~end() { link = nullptr; }
@@ -34,6 +35,7 @@ struct end : testing::watched_transport<link_type> {
 
     network::node streams;
     int interruptions = 0;
+    bool is_second = false;
 };
 
 struct nodes {
@@ -102,6 +104,19 @@ TEST_CASE("a node that can only dial out gets frames on all channels, and its lo
     CHECK(n.a.interruptions == 2);
     CHECK_FALSE(n.a.reaches(2));
     CHECK(n.a.link->why_unconnected(two) == make_error_code(errc::connection_refused).message());
+}
+
+TEST_CASE("a second process with a peer's id is refused until the first has ended") {
+    nodes n;
+    const hello second{two, disk_id::from(2, GENERATE(1u, 2u)), {}, newest_log_format, /*run=*/7};
+    end copy(n.rt, n.net, second, "");
+    n.rt.advance(10s);
+    CHECK(copy.is_second);
+    CHECK_FALSE(copy.reaches(1));
+    CHECK((n.a.lost.empty() && n.b.lost.empty()));
+    n.b.link->stop();
+    n.rt.advance(2s);
+    CHECK(n.a.hellos.back() == second);
 }
 
 TEST_CASE("an older node that can only dial out gets nothing") {

@@ -69,6 +69,7 @@ enum class errc {
     removed,          ///< this node is no longer a member
     machine_failed,   ///< the user's code threw an exception
     needs_person,     ///< a barrier cannot pass until a user acts
+    rolled_back,      ///< the node has lost its vote, and can be started again
     // other users of the machine
     foreign_owner,  ///< the node's state or `.lockstep` belongs to another user
     foreign_link,   ///< the path contains a symlink that another user could have placed
@@ -147,6 +148,7 @@ public:
             case errc::removed: return "this node was removed from the cluster";
             case errc::machine_failed: return "the state machine threw an exception";
             case errc::needs_person: return "a user must act first";
+            case errc::rolled_back: return "the state of this node was rolled back";
             case errc::foreign_owner: return "the node's state or .lockstep belongs to another user";
             case errc::foreign_link:
                 return "the path contains a symbolic link that another user could have placed: name its target instead";

@@ -51,7 +51,7 @@ struct change_answer {
     enum class what : std::uint8_t { done = 0, refused = 1, waiting = 2 };
     std::uint64_t id = 0;
     what outcome = what::waiting;
-    std::string text;  ///< the reason of a refusal, or what the change waits for
+    std::string text;  ///< the reason of a refusal, what the change waits for, or a warning about a finished one
     friend bool operator==(const change_answer&, const change_answer&) = default;
 };
 
@@ -119,10 +119,35 @@ struct founding_wish {
     friend bool operator==(const founding_wish&, const founding_wish&) = default;
 };
 
+/// How a member stands, in its own view.
+struct member_standing {
+    std::vector<node_id> linked{};  ///< the peers that it is connected to
+    node_id leader{};
+    bool disk_hangs = false;
+    friend bool operator==(const member_standing&, const member_standing&) = default;
+};
+
+/// What a voter's disk is known to have stored.
+struct stored_promises {
+    disk_id disk{};
+    std::uint64_t session = 0;
+    log_position acknowledged{};  ///< to the leader of `term`
+    lockstep::term term{};
+    friend bool operator==(const stored_promises&, const stored_promises&) = default;
+};
+
+/// Sent only to peers whose hello has a `run`: see member/peer_standings.hpp.
+struct standing_report {
+    member_standing sender{};
+    stored_promises receiver{};  ///< empty for a receiver that does not vote
+    bool wants_answer = false;
+    friend bool operator==(const standing_report&, const standing_report&) = default;
+};
+
 /// The position of a type in this list is its number on the wire. Only append to the list.
 using member_message_body =
     std::variant<members_notice, change_request, change_answer, readiness_query, readiness_report, join_request,
-                 join_answer, log_end_query, log_end_answer, founding_wish>;
+                 join_answer, log_end_query, log_end_answer, founding_wish, standing_report>;
 
 struct member_message {
     member_message_body body;

@@ -51,6 +51,8 @@ struct hello {
     disk_id disk;
     cluster_id cluster;                          ///< empty before the cluster is founded
     std::uint8_t log_format = first_log_format;  ///< the newest log format that the node can read
+    /// A random number for each start of the node. 0 from a node that exchanges no standing reports.
+    std::uint64_t run = 0;
     friend bool operator==(const hello&, const hello&) = default;
 };
 
@@ -95,6 +97,9 @@ struct transport_callbacks {
     unique_function<void(const public_key& key, shared_bytes request, unique_function<void(shared_bytes)> answer)> join;
     /// A bulk or urgent connection to or from the peer ended, and frames may be lost. A transport need not report this.
     unique_function<void(node_id)> interrupted;
+    /// This peer refused a connection because another process answers it under this node's id. Called at each attempt.
+    /// A transport need not detect this.
+    unique_function<void(node_id by)> already_running;
 };
 
 /// A `transport` carries frames between nodes on two channels, with one connection per channel.

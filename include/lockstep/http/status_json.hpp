@@ -77,7 +77,9 @@ inline boost::json::array to_json_array(const std::vector<conflict_copy>& copies
 
 inline boost::json::array to_json_array(const std::vector<member_status>& members) {
     boost::json::array out;
-    for (const auto& one : members)
+    for (const auto& one : members) {
+        boost::json::array unlinked;
+        for (const node_id other : one.unlinked) unlinked.emplace_back(other.value);
         out.push_back(boost::json::object{{"id", one.id.value},
                                           {"address", json_text(one.address)},
                                           {"key", one.key.empty() ? std::string() : one.key.to_string()},
@@ -85,7 +87,11 @@ inline boost::json::array to_json_array(const std::vector<member_status>& member
                                           {"counts", one.counts},
                                           {"joining", one.joining},
                                           {"leaving", one.leaving},
-                                          {"replaces", one.replaces.value}});
+                                          {"replaces", one.replaces.value},
+                                          {"follows", one.follows.value},
+                                          {"needed", one.needed},
+                                          {"unlinked", std::move(unlinked)}});
+    }
     return out;
 }
 
@@ -205,8 +211,9 @@ inline std::string to_json(const invite_result& result) {
 
 inline std::string to_json(const change_result& result) {
     const bool is_done = result.outcome == change_result::what::done;
-    return boost::json::serialize(boost::json::object{
-        {"ok", is_done}, {"waiting_for", is_done ? std::string() : detail::json_text(result.text)}});
+    boost::json::object out{{"ok", is_done}, {"waiting_for", is_done ? std::string() : detail::json_text(result.text)}};
+    if (is_done && !result.text.empty()) out["warning"] = detail::json_text(result.text);
+    return boost::json::serialize(out);
 }
 
 /// The answer to a request that failed.

@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -25,6 +26,11 @@ public:
     /// Call regularly, and when the configuration has changed.
     void turn(time_point now) {
         if (!member_.is_leader()) return reports_.clear();
+        if (core().configuration().index != seen_configuration_) {
+            seen_configuration_ = core().configuration().index;
+            links_expected_by_ = now + linking_max;
+        }
+        if (now >= links_expected_by_) linked_configuration_ = seen_configuration_;
         if (now >= sample_at_) {
             recent_commit_ = std::exchange(sampled_commit_, member_.commit_index());
             sample_at_ = now + lag_max;
@@ -39,7 +45,8 @@ public:
         if (request.kind == change_request::what::transfer) return transfer(request);
         if (request.kind == change_request::what::secure) return secure(request);
         if (is_done(request)) {
-            if (request.known == core().committed_configuration().index) return {request.id, outcome::done, {}};
+            if (request.known == core().committed_configuration().index)
+                return {request.id, outcome::done, warning_for(request)};
             return {request.id, outcome::waiting, agreement};
         }
         if (!Member::can_change_members) return {request.id, outcome::refused, "the transport has fixed peers"};
@@ -71,6 +78,8 @@ private:
     using outcome = change_answer::what;
     /// A member follows if it has the entries that were committed this long ago, or at most twice as long.
     static constexpr duration lag_max = std::chrono::seconds(1);
+    /// How long the members of a new configuration get to connect to each other, before an addition ends without a vote.
+    static constexpr duration linking_max = std::chrono::seconds(3);
     static constexpr const char* agreement = "this node and the leader to agree on the members";
 
     const raft::core& core() const { return *member_.core(); }
@@ -98,7 +107,8 @@ private:
         if (committed.voters.contains(node)) return false;
         progress_map hoped = progress();
         for (auto& [id, p] : hoped) {
-            p.follows = p.report.has_room = true;
+            p.follows = p.stored = p.report.has_room = true;
+            if (linked_configuration_ != core().configuration().index) p.standing.reset();
             p.report.in_sync = committed.members.contains(id) && !committed.members.at(id).joining;
         }
         const member_move move = next_move(committed, hoped);
@@ -130,6 +140,8 @@ private:
             // A member that listens on all addresses knows none of its own, and a newcomer has no option that names it.
             if (p.address.empty() && record.address.empty()) p.address = address_in_use(node);
             p.follows = !replication || replication->match >= recent_commit_;
+            p.stored = (replication ? replication->match : core().durable_index()) >= core().configuration().index;
+            p.standing = member_.standing_of(node);
             const auto report = reports_.find(node);
             if (report != reports_.end() && report->second.index == core().configuration().index)
                 p.report = report->second;
@@ -148,7 +160,25 @@ private:
     void propose(raft::configuration next) {
         // A leader that has heard of a newer configuration than its own is deposed, and does not know it yet.
         if (member_.members().known().committed().index > core().configuration().index) return;
+        note_drops(next);
         if (member_.may_store_configurations()) member_.step(raft::input::change_configuration{std::move(next)});
+    }
+
+    void note_drops(const raft::configuration& next) {
+        for (const auto& [node, record] : present().members) {
+            if (next.members.contains(node)) continue;
+            const bool was_asked = record.goal == raft::member_goal::gone && reports_.contains(node);
+            if (was_asked && reports_.at(node).flushed) unflushed_.erase(node);
+            else unflushed_.insert(node);
+        }
+        while (unflushed_.size() > raft::members_max) unflushed_.erase(unflushed_.begin());
+    }
+
+    std::string warning_for(const change_request& request) const {
+        const node_id gone = request.kind == change_request::what::remove ? request.node : request.replaces;
+        if (!unflushed_.contains(gone)) return {};
+        return node_text(gone) + " has not confirmed that it has sent its last edits. Edits that only this node has "
+                                 "are not replicated";
     }
 
     void ask(bool for_keys = false) {
@@ -213,6 +243,10 @@ private:
     log_index recent_commit_;
     log_index sampled_commit_;
     time_point sample_at_{};
+    std::set<node_id> unflushed_;  ///< the members that this node has dropped without their last edits
+    log_index seen_configuration_;
+    time_point links_expected_by_{};
+    log_index linked_configuration_;  ///< the newest one that is older than linking_max
 };
 
 }  // namespace lockstep

@@ -56,7 +56,7 @@ private:
         if (!known || at != member_.core()->current_term() || !rollbacks_.lost_entries(from, answer, *known)) return;
         member_.observe(report::level::error,
                         node_text(from) + " lacks entries that it had acknowledged: its disk was rolled back or is "
-                                          "damaged. Stop it, empty its state directory and start it again");
+                                          "damaged. Stop it, and replace it with a new member");
     }
 
     Member& member_;

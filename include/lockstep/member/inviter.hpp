@@ -44,7 +44,12 @@ public:
 
     /// `key` has been proven.
     void handle(const public_key& key, const join_request& request, answer_handler answer, time_point now) {
-        if (is_listed(key)) return answer({join_verdict::admitted, {}, known().committed()});
+        if (is_listed(key)) {
+            // This uses the invitation up, so that it may stay among the options of a node that is restored later.
+            given_.show({request.secret, request.address}, key, now);
+            given_.admitted(key);
+            return answer({join_verdict::admitted, {}, known().committed()});
+        }
         const invitations::shown shown = given_.show(request, key, now);
         if (shown.verdict != join_verdict::waiting) return answer({shown.verdict});
         if (!waiting_.insert_or_assign(key, std::move(answer)).second) return;  // the first request is still open

@@ -11,6 +11,7 @@
 #include <lockstep/raft/entry.hpp>
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,11 +23,14 @@ template <log_storage LogStorage>
 class logged_configurations {
 public:
     using handler = unique_function<void(start_result, std::vector<raft::configuration_at>)>;
+    using command_handler = std::function<void(const shared_bytes&)>;
 
     explicit logged_configurations(LogStorage& log) : log_(log) {}
 
     /// Calls `done` with the configurations from `first` to `last`, or with the reason why the node cannot start.
-    void find(log_index first, log_index last, handler done) {
+    /// `see_command` gets the commands among these entries.
+    void find(log_index first, log_index last, handler done, command_handler see_command = {}) {
+        see_command_ = std::move(see_command);
         last_ = last;
         done_ = std::move(done);
         read(first, /*again=*/false);
@@ -45,6 +49,8 @@ private:
                               "the Raft log cannot be read: " + error.detail + " (" + error.code.message() + ")"},
                              {});
             for (const log_record& record : records) {
+                if (see_command_ && record.kind == static_cast<std::uint8_t>(raft::entry_kind::command))
+                    see_command_(record.data);
                 if (record.kind != static_cast<std::uint8_t>(raft::entry_kind::configuration)) continue;
                 auto value = raft::decode_configuration(record.data.view());
                 if (!value) return done_({value.error(), unreadable_entry_text(record.index, value.error())}, {});
@@ -58,6 +64,7 @@ private:
     LogStorage& log_;
     log_index last_;
     handler done_;
+    command_handler see_command_;
     std::vector<raft::configuration_at> found_;
     lifetime alive_;
 };

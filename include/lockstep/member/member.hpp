@@ -18,6 +18,7 @@
 #include <lockstep/member/members_report.hpp>
 #include <lockstep/member/membership.hpp>
 #include <lockstep/member/newer_format.hpp>
+#include <lockstep/member/peer_standings.hpp>
 #include <lockstep/member/proposal_receipts.hpp>
 #include <lockstep/member/replica.hpp>
 #include <lockstep/member/start_checks.hpp>
@@ -213,7 +214,7 @@ public:
 
     /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
-        return !stopped_ && !disk_.bars_sending(message) && links_.send(to, message, on);
+        return !stopped_ && !records_.is_retired() && !disk_.bars_sending(message) && links_.send(to, message, on);
     }
     node_id id() const noexcept { return options_.id; }
     const membership& members() const noexcept { return membership_; }
@@ -247,6 +248,8 @@ public:
         const raft::progress* known = progress_of(peer);
         return known && known->state == raft::progress_state::snapshot;
     }
+    std::optional<member_standing> standing_of(node_id node) const { return standings_.of(node); }
+    std::uint64_t session_of(node_id peer) { return callbacks_.session_of ? callbacks_.session_of(peer) : 0; }
     bool lost_entries(node_id peer) const { return is_leader() && divergence_.lost_entries(peer); }
     std::uint64_t malformed_frames() const noexcept { return links_.malformed_frames(); }
     const typename P::transport& transport() const noexcept { return links_.transport(); }
@@ -261,7 +264,9 @@ public:
         return changes_.invitations().invite(secret, replaces, lifetime, rt_.now());
     }
     members_status status_of_members() const {
-        return lockstep::status_of_members(membership_, [this](node_id peer) { return is_connected(peer); });
+        return lockstep::status_of_members(
+            membership_, [this](node_id peer) { return is_connected(peer); },
+            [this](node_id node) { return standing_of(node); });
     }
     readiness_report readiness(const readiness_query& query) {
         if (query.key) make_key();
@@ -335,7 +340,8 @@ private:
     void join() {
         if (auto why = open_membership(); why.code) return refuse_start(std::move(why));
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
-        const hello self{options_.id, identity().disk, cluster, options_.log_format};
+        const std::uint64_t run = options_.log_format >= members_log_format ? rt_.random() | 1 : 0;
+        const hello self{options_.id, identity().disk, cluster, options_.log_format, run};
         if (auto why = links_.start(self, membership_.known(), callbacks_for_transport()); why.code)
             return refuse_start(std::move(why));
         tick();
@@ -401,6 +407,7 @@ private:
             if (callbacks_.peer_up) callbacks_.peer_up(peer.node);
             changes_.forget(peer.node);
             membership_.connected(peer);
+            standings_.connected(peer);
         });
         callbacks.disconnected = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_down) callbacks_.peer_down(peer);
@@ -416,6 +423,9 @@ private:
             alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
         callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
         callbacks.removed = alive_.guard([this](node_id) { leave(); });
+        callbacks.already_running = alive_.guard([this](node_id by) {
+            if (!membership_.has_worked()) fail(already_running_text(options_.id, by), errc::wrong_node);
+        });
         callbacks.join = alive_.guard(
             [this](const public_key& key, const shared_bytes& bytes, unique_function<void(shared_bytes)> answer) {
                 changes_.handle_join(key, bytes, std::move(answer));
@@ -502,6 +512,7 @@ private:
         if (callbacks_.peer_down) callbacks_.peer_down(peer);
         changes_.forget(peer);
         membership_.forget(peer);
+        standings_.forget(peer);
     }
 
     /// Stops a node that was removed. If it asked for that itself, it first gets its answer.
@@ -536,6 +547,7 @@ private:
     void received(node_id from, const shared_bytes& frame) {
         std::optional<envelope_body> body = links_.decode(frame);
         if (!body) return;  // a peer whose messages cannot be read does not count as reachable
+        if (records_.is_retired()) return;
         const auto* const change = std::get_if<member_message>(&*body);
         if (membership_.is_guest(from)) {
             if (change && std::holds_alternative<members_notice>(change->body)) received(from, change->body);
@@ -551,7 +563,7 @@ private:
     }
 
     void received(node_id from, raft::message m) {
-        if (!replica_ || m.from != from || disk_.bars_receiving(m)) return;
+        if (!replica_ || m.from != from || disk_.bars_receiving(m) || standings_.bars_receiving(m)) return;
         if (!records_.is_configured() && raft::carries_configuration(m) && !may_store_configurations())
             return;  // it is sent again
         if (!divergence_.admits(m)) return;
@@ -564,7 +576,12 @@ private:
         else if (const auto* wish = std::get_if<founding_wish>(&body)) membership_.handle(from, *wish);
         else if (const auto* query = std::get_if<log_end_query>(&body)) receipts_.handle(from, *query);
         else if (const auto* answer = std::get_if<log_end_answer>(&body)) receipts_.handle(*answer);
+        else if (const auto* standing = std::get_if<standing_report>(&body)) received(from, *standing);
         else changes_.handle(from, body);
+    }
+    void received(node_id from, const standing_report& said) {
+        if (!replica_ || !proves_rollback(said.receiver, identity(), *core())) return standings_.handle(from, said);
+        recovery_.retire_disk([this, from] { fail(rolled_back_text(options_.id, from), errc::rolled_back); });
     }
 
     // --- time -------------------------------------------------------------------------------------------------------
@@ -573,6 +590,7 @@ private:
         if (replica_)
             links_.report(core()->configuration().value, [this](raft::input_value in) { step(std::move(in)); });
         watch_disk();
+        standings_.turn(rt_.now());
         turn();
         changes_.turn();
         if (replica_) tell_without_majority();  // on a timer, so that one report names all non-voting members
@@ -612,6 +630,7 @@ private:
     std::unique_ptr<replica_type> replica_;
     divergence_checks<member> divergence_{*this};
     proposal_receipts<member> receipts_{*this};
+    peer_standings<member> standings_{*this};
     hanging_disk disk_{options_.disk_lanes};
 
     member_records<runtime_type> records_;

@@ -36,7 +36,8 @@ struct change_result {
         waiting,  ///< the time ran out; a change that has begun goes on
     };
     what outcome = what::waiting;
-    /// If refused, the reason. If waiting, the end of the sentence "the change waits for …".
+    /// If refused, the reason. If waiting, the end of the sentence "the change waits for …". If done, a warning
+    /// or nothing.
     std::string text;
 };
 
@@ -55,12 +56,16 @@ struct member_status {
     bool joining = false;  ///< its first copy is not complete
     bool leaving = false;
     node_id replaces;
+    node_id follows{};    ///< the leader that it knows, if it is connected and has said so
+    bool needed = false;  ///< it cannot vote now, and its set of voters has no majority that can
+    /// The members that it has no connection to. Lists only pairs that are both connected to this node.
+    std::vector<node_id> unlinked{};
 };
 
 struct members_status {
     std::vector<member_status> list;  ///< this node too, in ascending order of id; empty until the cluster is known
     bool encrypted = false;
-    /// How many more voters may fail while edits go on, as this node sees them. Negative without a majority.
+    /// How many more voters may fail while edits go on, whichever they are. Negative if this node reaches no majority.
     int may_fail = 0;
 };
 

@@ -7,6 +7,7 @@
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/roster.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/raft/io.hpp>
 #include <lockstep/raft/options.hpp>
@@ -20,6 +21,13 @@
 #include <vector>
 
 namespace lockstep {
+
+/// A node in the cluster that it is about to leave by `found_anew`.
+struct former_cluster {
+    hello self;
+    log_position log_end;
+    roster known;
+};
 
 /// The arguments of member::start(), known once the state directory and the log are open.
 struct member_start {
@@ -37,6 +45,11 @@ struct member_start {
     std::function<result<>(const raft::configuration_at&)> write_members{};
     /// Writes the file `key` with the purpose `securing`, and fsyncs it. Blocking; runs outside the event loop.
     std::function<result<>(const private_key&)> write_key{};
+    /// If set, it gets each command of the log behind the snapshot, before the node talks to any peer.
+    std::function<void(const shared_bytes&)> see_logged{};
+    /// If set, `found_anew` writes nothing until this function has called its handler without an error.
+    std::function<void(former_cluster, unique_function<void(start_result)>)> may_leave{};
+    bool has_files = false;  ///< the state describes files outside it, which a rollback may have spared
 };
 
 struct member_options {
@@ -97,6 +110,8 @@ struct member_callbacks {
     /// `digest` may be empty.
     bool applies_later = false;
     unique_function<void(node_id)> peer_interrupted;  ///< bulk or urgent messages to or from the peer may be lost
+    /// The highest node_identity::session that a peer is known to have stored. May be empty.
+    unique_function<std::uint64_t(node_id)> session_of;
 };
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.

@@ -42,6 +42,7 @@ public:
 
     /// Durably replaces the identity file, and then calls `done`. Waits while the disk is full.
     void write(node_identity changed, unique_function<void()> done) {
+        if (is_retired_) return;
         changed.configured = identity_.configured;
         identities_.add(changed, [this, changed, done = std::move(done)](const result<>& written) mutable {
             if (!written) return failed_("identity", written.error());
@@ -86,6 +87,17 @@ public:
         write(std::move(changed), [] {});
     }
 
+    /// Gives the state a new disk id, as if it were a restored backup, and then calls `done`. The node must then stop.
+    /// Later writes of the identity are dropped, since they would bring the old id back.
+    void retire_disk(disk_id fresh, bool has_files, unique_function<void()> done) {
+        node_identity changed = identities_.empty() ? identity_ : identities_.newest();
+        changed.copied_from = std::exchange(changed.disk, fresh);
+        changed.unmatched = has_files;
+        write(std::move(changed), std::move(done));
+        is_retired_ = true;
+    }
+    bool is_retired() const noexcept { return is_retired_; }
+
     /// Whether the identity file keeps older programs away, which would ignore a configuration entry.
     bool is_configured() const noexcept { return is_configured_; }
     /// Makes is_configured() true soon. This waits for the first configuration, so that a cluster whose members never
@@ -103,6 +115,7 @@ private:
     node_identity identity_;  ///< `configured` is set ahead of the disk, so that no other write can undo it
     member_files files_;
     bool needs_key_ = false;
+    bool is_retired_ = false;
     bool is_configured_ = false;
     bool has_members_ = false;  ///< this run has begun to write the file `members`
 };

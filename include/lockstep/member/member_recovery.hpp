@@ -64,13 +64,19 @@ public:
                 {report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
                                              " bytes of an interrupted write at the end of the Raft log"});
         if (!is_leaving_cluster() && has_lost_votes(identity(), recovered_)) return give_up_vote();
-        if (!records_.is_configured()) return scanned();
-        scan_.find(with_.snapshot.index + 1, recovered_.last_index,
-                   [this](start_result why, std::vector<raft::configuration_at> found) {
-                       if (why.code) return callbacks_.refuse(std::move(why));
-                       logged_ = std::move(found);
-                       scanned();
-                   });
+        if (!records_.is_configured() && !with_.see_logged) return scanned();
+        auto done = [this](start_result why, std::vector<raft::configuration_at> found) {
+            if (!records_.is_configured()) return scanned();  // only the configurations are indispensable
+            if (why.code) return callbacks_.refuse(std::move(why));
+            logged_ = std::move(found);
+            scanned();
+        };
+        scan_.find(with_.snapshot.index + 1, recovered_.last_index, std::move(done), with_.see_logged);
+    }
+
+    /// Gives up the vote of a running node whose state was rolled back. The node must stop when `done` is called.
+    void retire_disk(unique_function<void()> done) {
+        records_.retire_disk(random_id<disk_id>(), with_.has_files, std::move(done));
     }
 
     // The state as it is when `ready` is called.
@@ -112,8 +118,12 @@ private:
     }
 
     void scanned() {
-        if (is_leaving_cluster()) leave_cluster();
-        else ready_();
+        if (!is_leaving_cluster()) return ready_();
+        if (!with_.may_leave) return leave_cluster();
+        with_.may_leave(describe_cluster(), alive_.guard([this](start_result why) {
+            if (why.code) callbacks_.refuse(std::move(why));
+            else leave_cluster();
+        }));
     }
 
     /// Takes a new disk id, as a restored backup does, so that no member counts this node. The id is durable before
@@ -151,6 +161,20 @@ private:
         const peer_address self{options_.id, address, is_keyed ? key_ : public_key{}};
         write_cluster(random_id<cluster_id>(),
                       [this, sole = sole_configuration(self, identity().disk, former)] { force(sole); });
+    }
+
+    former_cluster describe_cluster() const {
+        roster known(options_.peers);
+        known.open({options_.id, reachable_address(options_), with_.files.is_keyed() ? key_ : public_key{}},
+                   founders_at_start(options_.founders, identity(), with_.files));
+        for (const auto* c : {&with_.configuration, &with_.files.members})
+            if (*c) known.learn(**c);
+        known.set_logged(logged_);
+        known.found(record());
+        log_position end = with_.snapshot;
+        if (continues_from(recovered_, end) && !recovered_.runs.empty())
+            end = {recovered_.last_index, recovered_.runs.back().term};
+        return {{options_.id, identity().disk, record().cluster, options_.log_format}, end, std::move(known)};
     }
 
     std::map<log_index, raft::configuration> former_configurations() const {

@@ -2,10 +2,15 @@
 #pragma once
 
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/member_progress.hpp>
 #include <lockstep/member/membership.hpp>
 #include <lockstep/member/node_names.hpp>
 
 #include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,9 +26,60 @@ inline std::string roles_text(const raft::configuration& c) {
     return text + ", and " + nodes_text(learners) + (learners.size() == 1 ? " is a learner" : " are learners");
 }
 
-/// `is_up(node)` says whether a peer is connected.
-template <class IsUp>
-members_status status_of_members(const membership& members, IsUp is_up) {
+/// How many of the `working` voters may fail, whichever they are, so that one of the others still reaches a majority
+/// of all `voters`. Negative if too few work. Complexity: exponential in raft::voters_max.
+inline int tolerated_failures(const std::vector<const member_status*>& working, std::size_t voters) {
+    const int majority = static_cast<int>(voters / 2 + 1);
+    std::vector<unsigned> reached(working.size());  // sets of positions in `working`, as bits
+    for (std::size_t a = 0; a < working.size(); ++a)
+        for (std::size_t b = 0; b < working.size(); ++b)
+            if (std::ranges::count(working[a]->unlinked, working[b]->id) == 0) reached[a] |= 1u << b;
+    int tolerated = static_cast<int>(working.size()) - majority;
+    for (unsigned failed = 0; failed < 1u << working.size(); ++failed) {
+        bool has_leader = false;
+        for (std::size_t a = 0; a < working.size(); ++a)
+            has_leader = has_leader || ((failed >> a & 1) == 0 && std::popcount(reached[a] & ~failed) >= majority);
+        if (!has_leader) tolerated = std::min(tolerated, std::max(std::popcount(failed) - 1, 0));
+    }
+    return tolerated;
+}
+
+namespace detail {
+
+/// The standings of this node, and of the members that are connected to it.
+using standing_map = std::map<node_id, std::optional<member_standing>>;
+
+inline void describe_links(member_status& member, node_id self, const standing_map& connected) {
+    if (!connected.contains(member.id)) return;
+    const std::optional<member_standing>& said = connected.at(member.id);
+    if (said) member.follows = said->leader;
+    for (const auto& [other, other_said] : connected) {
+        if (other == member.id || other == self || member.id == self) continue;
+        if (!reaches(said, other) || !reaches(other_said, member.id)) member.unlinked.push_back(other);
+    }
+}
+
+/// Returns how many of these voters may fail, and marks those that are needed.
+inline int judge_voters(const raft::voter_set& voters, const standing_map& connected, std::vector<member_status>& all) {
+    std::vector<const member_status*> working;
+    std::vector<member_status*> failed;
+    for (member_status& member : all) {
+        if (!voters.contains(member.id)) continue;
+        const auto said = connected.find(member.id);
+        const bool works = said != connected.end() && !said->second.value_or(member_standing{}).disk_hangs;
+        if (works && member.counts) working.push_back(&member);
+        else failed.push_back(&member);
+    }
+    const int tolerated = tolerated_failures(working, voters.size());
+    for (member_status* member : failed) member->needed = member->needed || tolerated < 0;
+    return tolerated;
+}
+
+}  // namespace detail
+
+/// `is_up(node)` says whether a peer is connected. `standing_of(node)` is as peer_standings::of().
+template <class IsUp, class StandingOf>
+members_status status_of_members(const membership& members, IsUp is_up, StandingOf standing_of) {
     const roster& known = members.known();
     members_status status{{}, known.is_keyed(), 0};
     if (!members.founded()) return status;
@@ -41,13 +97,13 @@ members_status status_of_members(const membership& members, IsUp is_up) {
                                .leaving = record.goal == raft::member_goal::gone,
                                .replaces = record.replaces});
     }
-    const auto spare = [&](const raft::voter_set& voters) {
-        const auto works = [&](const auto& voter) {
-            return members.counts(voter.first) && (voter.first == known.own().node || is_up(voter.first));
-        };
-        return static_cast<int>(std::ranges::count_if(voters, works)) - static_cast<int>(voters.size() / 2 + 1);
-    };
-    status.may_fail = c.is_joint() ? std::min(spare(c.voters), spare(c.outgoing)) : spare(c.voters);
+    detail::standing_map connected;
+    for (const auto& [node, record] : c.members)
+        if (node == known.own().node || is_up(node)) connected[node] = standing_of(node);
+    for (member_status& member : status.list) detail::describe_links(member, known.own().node, connected);
+    status.may_fail = detail::judge_voters(c.voters, connected, status.list);
+    if (c.is_joint())
+        status.may_fail = std::min(status.may_fail, detail::judge_voters(c.outgoing, connected, status.list));
     return status;
 }
 

@@ -244,6 +244,7 @@ public:
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
     /// meeting peers of another cluster does not stop the node.
     void worked() noexcept { worked_ = true; }
+    bool has_worked() const noexcept { return worked_; }
 
     void connected(const hello& peer) {
         const auto before = disks_.find(peer.node);

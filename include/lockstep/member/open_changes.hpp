@@ -42,7 +42,7 @@ public:
         const auto at = open_.find(answer.id);
         if (at == open_.end()) return;
         if (answer.outcome == change_answer::what::waiting) at->second.waits_for = answer.text;
-        else if (answer.outcome == change_answer::what::done) finish(at, {change_result::what::done, {}});
+        else if (answer.outcome == change_answer::what::done) finish(at, {change_result::what::done, answer.text});
         else finish(at, {change_result::what::refused, answer.text});
     }
 

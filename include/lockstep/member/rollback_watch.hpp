@@ -1,8 +1,9 @@
-// Notices that a peer has lost entries that it had acknowledged, for example because its virtual disk was rolled back.
-// Replication with that peer never ends, so an administrator must be told.
+// Notices that a node has lost data that it had stored, for example because its virtual disk was rolled back.
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/codec/member_messages.hpp>
+#include <lockstep/codec/node_messages.hpp>
 #include <lockstep/raft/core.hpp>
 #include <lockstep/raft/message.hpp>
 #include <lockstep/raft/progress.hpp>
@@ -28,7 +29,17 @@ inline bool contradicts_committed(const raft::core& core, const raft::message& m
            std::ranges::any_of(append->entries, [&](const raft::entry& e) { return differs(e.index, e.term); });
 }
 
-/// Tells a leader which follower has lost entries.
+/// Whether a peer's knowledge proves that this node's state is older than it once was. A late report proves nothing
+/// false: a node stores its session number before it uses it, and only a later leader removes acknowledged entries.
+inline bool proves_rollback(const stored_promises& known, const node_identity& identity, const raft::core& core) {
+    if (known.disk != identity.disk) return false;
+    if (known.session > identity.session) return true;
+    if (core.current_term() > known.term) return false;
+    const log_position& at = known.acknowledged;  // its term is 0 if the leader has compacted that entry
+    return at.index > core.last_index() || (at.term != term{} && core.term_at(at.index).value_or(at.term) != at.term);
+}
+
+/// Tells a leader which follower has lost entries. One of an earlier release does not notice that itself.
 class rollback_watch {
 public:
     /// Call with a follower's reply to an append, before the leader's core sees it. Returns true when the replies first

@@ -83,6 +83,16 @@ inline std::string removed_text(node_id self) {
     return node_text(self) + " was removed from the cluster: it stops, and keeps its files" + new_state_advice;
 }
 
+inline std::string rolled_back_text(node_id self, node_id witness) {
+    return "the state of " + node_text(self) + " was rolled back, or a copy of it has run: " + node_text(witness) +
+           " knows a newer one. From its next start on, this node catches up and does not vote any more";
+}
+
+inline std::string already_running_text(node_id self, node_id witness) {
+    return node_text(self) + " is already running: " + node_text(witness) +
+           " is connected to another process with this id. This one stops, and keeps its files" + new_state_advice;
+}
+
 inline std::string keyless_text(node_id self) {
     return "the cluster has got keys, but " + node_text(self) + " has lost its key: it stops, and keeps its files" +
            new_state_advice;

@@ -16,6 +16,7 @@
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/enrolment_files.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -66,7 +67,7 @@ private:
         if (auto why = check_options(); why.code) return member_.refuse_start(std::move(why));
         if (files_->identity() && !invitation_) return finish(files_->identity()->node);
         if constexpr (member<P>::can_have_keys) {
-            if (files_->identity()) return examine_established();
+            if (files_->identity()) return files_->is_copy() ? examine_copy() : examine_established();
             if (files_->held().key) return enrol();
             if (auto why = check_addresses(); why.code) return member_.refuse_start(std::move(why));
             const key_purpose purpose = invitation_ ? key_purpose::joining : key_purpose::founding;
@@ -122,6 +123,25 @@ private:
         });
     }
 
+    /// A copy with an unused invitation is meant to be a new member, and must not run as its original. The question
+    /// comes from a new key, since the inviter admits a member's key whatever invitation it shows.
+    void examine_copy() {
+        key_ = streams_.set_key(streams_.new_key());
+        ask([this](const result<join_answer>& answer) {
+            if (!answer || answer->verdict != join_verdict::has_cluster) return examine_established();
+            refuse(errc::wrong_cluster, member_.options().directory + " is a copy of the state of " +
+                                            node_text(files_->identity()->node) + ", and cannot join as a new member" +
+                                            new_state_advice);
+        });
+    }
+
+    /// Ids are never used again. So an inviter that lists a member which this node knows to be gone is behind, or
+    /// belongs to the cluster that this node has left by `found_anew`.
+    static bool succeeds(const raft::configuration_at& told, const raft::configuration_at& stored) {
+        const auto is_gone = [&](const auto& listed) { return stored.value.has_removed(listed.first); };
+        return told.index > stored.index && std::ranges::none_of(told.value.members, is_gone);
+    }
+
     /// The option `join` may stay in a service file, so an invitation that has ended does not keep a member from starting.
     void examine_established() {
         const auto& members = files_->held().members;
@@ -132,13 +152,13 @@ private:
             if (hash_of(record.key) == invitation_->inviter) return start();
         if (member_.own_address().empty()) return start();
         key_ = streams_.set_key(*key);
-        ask([this, start, stored = members->index](const result<join_answer>& answer) {
+        ask([this, start, stored = *members](const result<join_answer>& answer) {
             if (answer && answer->verdict == join_verdict::has_cluster)
                 return refuse(errc::wrong_cluster, explain(answer));
             if (!answer || answer->verdict != join_verdict::admitted)
                 observer_.observe({report::level::warning,
                                    "this node stays in its cluster, and ignores the invitation: " + explain(answer)});
-            else if (answer->committed.index > stored) return store(answer->committed, start);
+            else if (succeeds(answer->committed, stored)) return store(answer->committed, start);
             start();
         });
     }

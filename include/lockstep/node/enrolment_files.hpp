@@ -19,6 +19,7 @@ public:
 
     const std::optional<node_identity>& identity() const noexcept { return identity_; }
     const member_files& held() const noexcept { return held_; }
+    bool is_copy() const noexcept { return is_copy_; }
 
     /// Reads what exists. Creates nothing.
     start_result read() {
@@ -38,6 +39,7 @@ public:
         if (bytes) {
             auto identity = decode_identity(shared_bytes(std::move(*bytes)));
             if (!identity) return failed(identity.error(), "/identity");
+            is_copy_ = is_copied_state(fs_, *directory_, *identity);
             identity_ = std::move(*identity);
         } else if (bytes.error() != errc::not_found) {
             return failed(bytes.error(), "/identity");
@@ -104,6 +106,7 @@ private:
     std::optional<typename FileSystem::lock> lock_;
     std::optional<node_identity> identity_;
     member_files held_;
+    bool is_copy_ = false;
     bool made_directory_ = false;
     bool made_lock_ = false;
     bool made_key_ = false;

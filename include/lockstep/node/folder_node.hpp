@@ -4,6 +4,7 @@
 //   watcher ──► hints ──► folder_mirror ──► folder_session ──► member
 #pragma once
 
+#include <lockstep/member/former_members.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
@@ -22,6 +23,7 @@
 #include <lockstep/node/state_directory.hpp>
 #include <lockstep/node/state_guard.hpp>
 #include <lockstep/node/status_parts.hpp>
+#include <lockstep/node/unsent_files.hpp>
 #include <lockstep/snapshot/replicated_tree.hpp>
 
 #include <functional>
@@ -48,7 +50,7 @@ class folder_node {
 public:
     folder_node(node_options options, runtime_type& rt, file_system_type& fs, typename P::byte_streams& streams,
                 typename P::kernel_events& kernel, typename P::observer& observer)
-        : options_(std::move(options)), rt_(rt), fs_(fs), observer_(observer),
+        : options_(std::move(options)), rt_(rt), fs_(fs), streams_(streams), observer_(observer),
           member_(member_options_of(options_), rt, fs, streams, observer, callbacks_for_member()),
           tree_(member_, rt, fs, tree_options_of(options_), callbacks_for_tree()),
           watcher_(rt, fs, kernel, options_.watcher), session_(member_, rt, fs, tree_.committed(),
@@ -89,6 +91,7 @@ public:
         }
         alive_.end();
         enrolment_.stop();
+        former_members_.reset();
         if (mirror_) mirror_->stop();
         watcher_.stop();
         member_.stop();
@@ -218,6 +221,13 @@ private:
 
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
+    void name_unsent_files() {
+        const sync::local_tree& local = mirror_running_ ? mirror_->tracker().local() : recovery_.recorded();
+        const auto* const undecided = mirror_running_ ? &mirror_->tracker().proposals() : nullptr;
+        for (std::string& line : describe_unsent_files(fs_, options_.directory, local, undecided))
+            observe(report::level::warning, std::move(line));
+    }
+
     // --- how the parts are connected ---------------------------------------------------------------------------------
 
     member_callbacks callbacks_for_member() {
@@ -242,7 +252,11 @@ private:
         };
         callbacks.proposals_lost = [this] { session_.lost(); };
         callbacks.turn = [this] { turn(); };
-        callbacks.failed = [this] { stop(); };
+        callbacks.failed = [this] {
+            stop();
+            if (failure() == errc::removed && !member_.disk().hangs()) name_unsent_files();
+        };
+        callbacks.session_of = [this](node_id peer) { return session_.newest_of(peer); };
         callbacks.readiness = [this](const readiness_query& query) {
             return readiness_.answer(query, condition(), tree_, mirror_running_ ? mirror_.get() : nullptr);
         };
@@ -398,6 +412,12 @@ private:
         with.write_members = [state = directory_](const raft::configuration_at& c) { return state->write(c); };
         with.write_key = [state = directory_](const private_key& key) { return state->write(key); };
         with.copy_reported = !opened.copied.empty();
+        with.has_files = true;
+        with.see_logged = [this](const shared_bytes& command) { session_.see_logged(command); };
+        if (!options_.found_anew_unasked)
+            with.may_leave = [this](former_cluster former, unique_function<void(start_result)> done) {
+                former_members_.emplace(member_.options(), std::move(former), rt_, streams_).ask(std::move(done));
+            };
         const auto snapshot = opened.snapshot.value_or(snapshot_record{});
         with.snapshot = snapshot.at;
         with.configuration = snapshot.configuration;
@@ -573,6 +593,7 @@ private:
     mirror_options mirror_options_ = mirror_options_of(options_);
     runtime_type& rt_;
     file_system_type& fs_;
+    typename P::byte_streams& streams_;
     typename P::observer& observer_;
     member_type member_;
     tree_type tree_;
@@ -583,6 +604,7 @@ private:
     folder_recovery<runtime_type, file_system_type> recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     enrolment<P> enrolment_;
+    std::optional<former_members<P>> former_members_;
     folder_readiness readiness_;
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};

@@ -105,6 +105,9 @@ public:
         return true;
     }
 
+    /// The records that the last run has left. Precondition: `recovered` has not been called.
+    const sync::local_tree& recorded() const noexcept { return recorded_.synced; }
+
     /// Why the last attempt failed, if it did.
     error_code error() const noexcept { return error_; }
     /// The directory in which error() occurred: the replicated directory or the state directory.

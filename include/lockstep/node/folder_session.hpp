@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -48,6 +49,19 @@ public:
     /// The id of the session. Its number is 0 until the session is proposed.
     session_id id() const noexcept { return id_; }
     const duration_histogram& commit_durations() const noexcept { return timer_.durations(); }
+
+    /// Takes a command of the log at the start. Without a leader, none of them is applied.
+    void see_logged(const shared_bytes& bytes) {
+        const auto command = decode_command(bytes);
+        if (!command || command->what != folder::operation::open_session) return;
+        std::uint64_t& newest = logged_sessions_[command->session.node];
+        newest = std::max(newest, command->session.number);
+    }
+    /// The number of the newest session that a node is known to have opened, or 0.
+    std::uint64_t newest_of(node_id node) const {
+        const std::uint64_t applied_number = committed_.session(node).value_or(folder::session_state{}).number;
+        return logged_sessions_.contains(node) ? std::max(applied_number, logged_sessions_.at(node)) : applied_number;
+    }
 
     /// Opens a session, once this node has applied all log entries that were committed before it started.
     void begin() {
@@ -116,6 +130,7 @@ public:
 
 private:
     void choose_number() {
+        logged_sessions_.clear();
         member_.worked();
         node_identity identity = member_.identity();
         const auto seen = committed_.session(member_.id());
@@ -160,6 +175,7 @@ private:
     const folder::tree& committed_;
     folder_session_options options_;
     session_id id_;
+    std::map<node_id, std::uint64_t> logged_sessions_;  ///< until this node has caught up
     time_point begin_again_at_ = never;
     outbox outbox_;
     commit_timer timer_;

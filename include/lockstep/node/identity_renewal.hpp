@@ -30,7 +30,7 @@ public:
     }
 
     void turn(time_point now) {
-        if (!state_ || renew_at_ > now || !has_moved_on()) return;
+        if (!state_ || renew_at_ > now || member_.is_writing_identity() || !has_moved_on()) return;
         const bool is_first = renew_at_ == time_point{};
         renew_at_ = now + interval;
         renewed_ = promised();

@@ -98,6 +98,11 @@ struct node_options {
     std::vector<peer_address> founders{};
 
     lockstep::history::options history{};  ///< how much of the past this node keeps
+
+    /// A name for a new cluster, which this node founds alone from its state. Each name acts once. The start first asks
+    /// the former members, and fails with `refused` if one of them knows a leader or has a newer log.
+    std::string found_anew{};
+    bool found_anew_unasked = false;  ///< leaves that question out
 };
 
 }  // namespace lockstep

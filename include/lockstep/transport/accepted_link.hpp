@@ -91,6 +91,7 @@ private:
             if (rejected->answer.reason == refusal_reason::wrong_cluster) hub_->another_cluster(m->from.node);
             return;
         }
+        if (const rival other = hub_->rival_of(m->from); other != rival::none) return turn_away(m->from.node, other);
         if (m->on != channel::control && !from_owner->has_control_from(m->from)) {
             // This connection came before the one for control. That is normal after this node restarts: the
             // peer has not yet noticed that its control connection broke. Close without a report; the peer will retry.
@@ -110,6 +111,13 @@ private:
         ++hub_->counters.connects;
         if (from_owner->identified(this->shared_from_this(), peer_, channel_)) hub_->callbacks.interrupted(peer_.node);
         if (!hub_->stopped && !connection_->closed()) hub_->opened(talk_->ends());
+    }
+
+    /// The running node wins. The dialler tries again, and is admitted once the other process has lost its connections.
+    void turn_away(node_id peer, rival other) {
+        if (other == rival::uncertain) return end();
+        refuse({protocol_version, refusal_reason::already_running, hub_->self});
+        hub_->problem("refused a second process that runs as node " + std::to_string(peer.value));
     }
 
     void handle_join(shared_bytes request) {

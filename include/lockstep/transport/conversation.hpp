@@ -51,6 +51,15 @@ public:
         return true;
     }
 
+    /// Whether the peer has answered a ping that was sent after the first call with this `run`. Other bytes would prove
+    /// nothing: a dead process may have sent them. Precondition: the connection is two-way.
+    bool runs_beside(std::uint64_t run) {
+        if (std::exchange(other_run_, run) != run) other_run_seen_at_ = now();
+        ping_owed_ = true;
+        write_queued();
+        return answered_ping_at_ > other_run_seen_at_;
+    }
+
     /// Drops the queue. The owner closes the connection.
     void end() {
         timer_.stop();
@@ -136,6 +145,7 @@ private:
         if (payload.size() != stamp_bytes) return false;
         const auto ticks = static_cast<std::uint64_t>(now().time_since_epoch().count());
         const duration age(static_cast<duration::rep>(ticks - load_le<std::uint64_t>(payload.view().data())));
+        if (age >= duration::zero()) answered_ping_at_ = now() - age;
         add_sample(std::clamp(age, duration::zero(), hub_.options.silence_max));
         return true;
     }
@@ -171,6 +181,9 @@ private:
     bool ping_owed_ = false;
     std::optional<shared_bytes> pong_owed_;
     std::optional<time_point> unanswered_since_;
+    time_point answered_ping_at_{};  ///< when the last ping was sent that has got its pong
+    std::optional<std::uint64_t> other_run_;
+    time_point other_run_seen_at_{};
     std::array<duration, 3> samples_{};
     std::size_t samples_taken_ = 0;
 };

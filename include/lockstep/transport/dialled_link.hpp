@@ -197,6 +197,7 @@ private:
             else if (!same_cluster(m->from.cluster, hub_->self.cluster)) why.reason = refusal_reason::wrong_cluster;
             else if (m->from.log_format < hub_->peers.log_format_min)
                 return give_up(describe_old_format(m->from, hub_->peers));
+            else if (hub_->rival_of(m->from) != rival::none) return retry("another process answers at its address");
             else return up(m->from);
         }
         refuse(why);
@@ -219,6 +220,8 @@ private:
         if (asked_for_keys_) return retry("it asks for encryption");
         give_up(describe(why, hub_->self, peer_));
         if (why.reason == refusal_reason::wrong_cluster) hub_->another_cluster(peer_.node);
+        if (why.reason == refusal_reason::already_running && !hub_->stopped)
+            hub_->callbacks.already_running(peer_.node);
     }
 
     /// Ends this attempt because one end does not admit the other.

@@ -38,9 +38,10 @@ enum class refusal_reason : std::uint8_t {
     protocol = 4,      ///< the acceptor does not support the protocol version
     unknown_node = 5,  ///< the dialler is not in the acceptor's peer list
     unknown_channel = 6,
-    unknown_key = 7,    ///< the acceptor does not list the dialler's key together with its id
-    removed = 8,        ///< the dialler was a member of the acceptor's cluster
-    keys_required = 9,  ///< the connection is not encrypted
+    unknown_key = 7,       ///< the acceptor does not list the dialler's key together with its id
+    removed = 8,           ///< the dialler was a member of the acceptor's cluster
+    keys_required = 9,     ///< the connection is not encrypted
+    already_running = 10,  ///< another process answers the acceptor under the dialler's id
 };
 
 /// Sent by the accepting node if it refuses the connection, which it then closes.

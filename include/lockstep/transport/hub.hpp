@@ -5,6 +5,7 @@
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/transport/options.hpp>
 
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -18,6 +19,13 @@ struct link_ends {
     channel on = channel::control;
     bool is_dialled = false;  ///< by this node
     bool is_two_way = false;
+};
+
+/// Whether another process is connected under the id of a peer that greets this node.
+enum class rival : std::uint8_t {
+    none,
+    uncertain,  ///< it may have ended without closing its connections
+    alive,
 };
 
 /// All connections share ownership of the hub, so it outlives their callbacks. After `stopped` is set, no callback of
@@ -36,6 +44,7 @@ struct hub {
     unique_function<void(const link_ends&)> opened, broke;
     /// Whether a connection to the peer carries frames on this channel.
     unique_function<bool(node_id, channel)> is_served;
+    unique_function<rival(const hello&)> rival_of;
     /// The disk of each peer, as `connected` last reported it.
     std::map<node_id, disk_id> disks;
     /// The peers for which a bulk frame was refused, and `drained` is owed.

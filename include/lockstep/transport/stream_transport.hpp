@@ -60,6 +60,7 @@ public:
         hub_->opened = [this](const framing::link_ends& ends) { opened(ends); };
         hub_->broke = [this](const framing::link_ends& ends) { broke(ends); };
         hub_->is_served = [this](node_id peer, channel on) { return is_connected(peer, on); };
+        hub_->rival_of = [this](const hello& peer) { return rival_of(peer); };
         acceptor_ = std::move(accepts);
         add_links();
         return {};
@@ -189,6 +190,15 @@ private:
         return all;
     }
 
+    framing::rival rival_of(const hello& peer) {
+        for (const bool is_dialled : {true, false}) {
+            conversation* const talk = find(peer.node, channel::control, is_dialled);
+            if (talk && talk->ends().is_two_way && talk->ends().peer.run != peer.run)
+                return talk->runs_beside(peer.run) ? framing::rival::alive : framing::rival::uncertain;
+        }
+        return framing::rival::none;
+    }
+
     void opened(const framing::link_ends& ends) {
         const node_id peer = ends.peer.node;
         if (ends.on == channel::bulk && route(peer, ends.on)) hub_->drained(peer);
@@ -267,6 +277,7 @@ private:
         if (!c.interrupted) c.interrupted = [](node_id) {};
         if (!c.problem) c.problem = [](std::string) {};
         if (!c.another_cluster) c.another_cluster = [](node_id) {};
+        if (!c.already_running) c.already_running = [](node_id) {};
         return c;
     }
 

@@ -81,8 +81,8 @@ struct message_speaker {
     std::string operator()(const barrier_verdict& m) { return of("barrier verdict", "missing " + m.missing); }
     std::string operator()(const member_message& m) {
         static constexpr const char* types[] = {
-            "members notice", "change request", "change answer", "readiness query", "readiness report",
-            "join request",   "join answer",    "log end query", "log end answer",  "founding wish"};
+            "members notice", "change request", "change answer",  "readiness query", "readiness report", "join request",
+            "join answer",    "log end query",  "log end answer", "founding wish",   "standing report"};
         static_assert(std::size(types) == std::variant_size_v<member_message_body>);
         const auto* const answer = std::get_if<change_answer>(&m.body);
         return of(types[m.body.index()], answer ? answer->text : std::string());

@@ -58,5 +58,11 @@ template <class Archive>
 void serialize(Archive& ar, founding_wish& w) {
     ar(w.empty, codec::sequence_field<node_id>{w.listed, codec::members_max, 8});
 }
+template <class Archive>
+void serialize(Archive& ar, standing_report& r) {
+    // While members change, a node links those of more than one configuration.
+    ar(codec::sequence_field<node_id>{r.sender.linked, 2 * raft::members_max, 8}, r.sender.leader, r.sender.disk_hangs);
+    ar(r.receiver.disk, r.receiver.session, r.receiver.acknowledged, r.receiver.term, r.wants_answer);
+}
 
 }  // namespace lockstep

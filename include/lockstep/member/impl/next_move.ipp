@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -77,14 +78,21 @@ private:
         replace();
         promote();
         fill_up();
-        if (next_.voters == present_.voters ||
-            (has_majority(present_.voters, progress_) && has_majority(next_.voters, progress_)))
-            return;
+        if (next_.voters == present_.voters) return;
         // A joint entry cannot be taken back, so it is not written unless it can commit.
-        const auto& lacking = has_majority(present_.voters, progress_) ? next_.voters : present_.voters;
-        waits_.push_back(lacking.empty() ? "a node that can vote"
-                                         : nodes_text(absent(lacking, progress_)) + " to answer and vote");
+        std::string lacks = lacks_for_commit(present_.voters);
+        if (lacks.empty()) lacks = lacks_for_commit(next_.voters);
+        if (lacks.empty()) return;
+        waits_.push_back(std::move(lacks));
         next_ = present_;
+    }
+
+    /// What these voters would wait for with an entry, or an empty string.
+    std::string lacks_for_commit(const raft::voter_set& voters) const {
+        if (voters.empty()) return "a node that can vote";
+        if (!has_majority(voters, progress_)) return nodes_text(absent(voters, progress_)) + " to answer and vote";
+        const std::vector<node_id> behind = unproven(voters, progress_);
+        return 2 * behind.size() < voters.size() ? "" : nodes_text(behind) + " to store the change on disk";
     }
 
     void replace() {
@@ -117,15 +125,36 @@ private:
         const auto promised =
             std::ranges::count_if(next_.members, [this](const auto& member) { return awaits_promotion(member.first); });
         const std::size_t voters = next_.voters.size() + static_cast<std::size_t>(promised);
-        const auto is_in_reach = [&](std::size_t size) { return voters < size && voters + learners.size() >= size; };
-        if (std::ranges::none_of(automatic_sizes, is_in_reach)) return;
+        if (choose(learners, voters).empty()) return;
         if (const auto silent = absent(next_.voters, progress_); !silent.empty())
             return waits_.push_back(nodes_text(silent) + " to answer and vote");
         std::erase_if(learners, [this](node_id node) { return !is_ready(node); });
-        const auto size = std::ranges::find_if(automatic_sizes, is_in_reach);
-        if (size == automatic_sizes.end()) return;
-        learners.resize(*size - voters);
-        for (const node_id node : learners) next_.voters.emplace(node, of(node).disk);
+        for (const node_id node : choose(learners, voters)) next_.voters.emplace(node, of(node).disk);
+    }
+
+    /// The learners that bring this number of voters to an automatic size, or none. Each must reach all future voters.
+    /// Otherwise the cluster would depend on more machines, and still on the one that links them.
+    std::vector<node_id> choose(std::vector<node_id> learners, std::size_t voters) const {
+        for (const auto& voter : next_.voters)
+            std::erase_if(learners, [&](node_id node) { return !are_linked(node, voter.first); });
+        for (const std::size_t size : automatic_sizes)
+            for (std::size_t first = 0; voters < size && first < learners.size(); ++first) {
+                std::vector<node_id> group = linked_group(std::span(learners).subspan(first), size - voters);
+                if (voters + group.size() == size) return group;
+            }
+        return {};
+    }
+    std::vector<node_id> linked_group(std::span<const node_id> nodes, std::size_t size_max) const {
+        std::vector<node_id> group;
+        for (const node_id node : nodes) {
+            const auto is_linked = [&](node_id other) { return are_linked(node, other); };
+            if (group.size() < size_max && std::ranges::all_of(group, is_linked)) group.push_back(node);
+        }
+        return group;
+    }
+    /// A member that does not answer is waited for on that ground.
+    bool are_linked(node_id a, node_id b) const {
+        return !of(a).answers || !of(b).answers || (reaches(of(a).standing, b) && reaches(of(b).standing, a));
     }
 
     void drop() {
@@ -138,7 +167,7 @@ private:
             return waits_.push_back(nodes_text(unaudited) + " to hold every content");
         for (const auto& [node, member] : present_.members) {
             if (member.goal != raft::member_goal::gone || present_.is_voter(node)) continue;
-            if (!of(node).answers || of(node).report.flushed) next_.members.erase(node);
+            if (!of(node).answers || of(node).disk_hangs() || of(node).report.flushed) next_.members.erase(node);
             else waits_.push_back(node_text(node) + " to send its last edits");
         }
     }

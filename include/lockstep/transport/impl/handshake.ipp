@@ -39,11 +39,11 @@ public:
         for (auto& b : h.cluster.bytes) b = number<std::uint8_t>();
         return h;
     }
-    /// Reads the newest log format that the peer supports, the last field of hello and welcome. Release 0.1 does not
-    /// send this field.
+    /// Reads the newest log format that the peer supports. Release 0.1 does not send this field.
     std::uint8_t log_format() {
         return rest_.empty() ? first_log_format : std::max(first_log_format, number<std::uint8_t>());
     }
+    std::uint64_t run() { return rest_.size() < sizeof(std::uint64_t) ? 0 : number<std::uint64_t>(); }
 
 private:
     byte_view rest_;
@@ -69,6 +69,7 @@ LOCKSTEP_DECL shared_bytes encode(const hello_message& m) {
     if (m.version >= detail::first_version_with_channels) {
         append_le(to, static_cast<std::uint8_t>(m.on));
         append_le(to, m.from.log_format);
+        if (m.from.run != 0) append_le(to, m.from.run);
     }
     return shared_bytes(std::move(to));
 }
@@ -77,6 +78,7 @@ LOCKSTEP_DECL shared_bytes encode(const welcome_message& m) {
     byte_buffer to = detail::begin_message(m.version);
     detail::append_hello(to, m.from);
     append_le(to, m.from.log_format);
+    if (m.from.run != 0) append_le(to, m.from.run);
     return shared_bytes(std::move(to));
 }
 
@@ -98,6 +100,7 @@ LOCKSTEP_DECL result<hello_message> decode_hello(byte_view bytes) {
     LOCKSTEP_TRY(detail::check_message(bytes, detail::hello_bytes + 8 + 1));
     m.on = static_cast<channel>(in.number<std::uint8_t>());
     m.from.log_format = in.log_format();
+    m.from.run = in.run();
     return m;
 }
 
@@ -108,6 +111,7 @@ LOCKSTEP_DECL result<welcome_message> decode_welcome(byte_view bytes) {
     m.version = in.number<std::uint16_t>();
     m.from = in.who();
     m.from.log_format = in.log_format();
+    m.from.run = in.run();
     return m;
 }
 
@@ -143,6 +147,8 @@ LOCKSTEP_DECL std::string describe(const refusal_message& m, const hello& self, 
         case refusal_reason::keys_required:
             return who + " accepts only encrypted connections, and this node knows of no keys in its cluster: "
                          "check that address, or join with an invitation";
+        case refusal_reason::already_running:
+            return who + " is connected to another process that runs as " + me + ": stop the one that is a copy";
         case refusal_reason::removed:
             if (m.from.node != no_node && m.from.node != peer.node) break;
             return who + " says that " + me + " was removed from the cluster";

@@ -1,0 +1,114 @@
+#include "recover.hpp"
+
+#include "algorithms.hpp"
+#include "commands.hpp"
+#include "printable.hpp"
+#include "real_node.hpp"
+#include "run_refusals.hpp"
+#include "state_place.hpp"
+
+#include <lockstep/mirror/local/root.hpp>
+#include <lockstep/os/posix_file_system.hpp>
+
+#include <unistd.h>
+
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <map>
+#include <sstream>
+#include <string_view>
+#include <utility>
+
+namespace program {
+namespace {
+
+constexpr std::string_view peers_record_name = "peer-addresses";
+constexpr std::size_t peers_record_bytes_max = 4096;
+
+/// One ID=HOST:PORT a line. Empty if the file cannot be read.
+std::string read_peers_record(const std::string& state) {
+    lockstep::os::posix_file_system files;
+    auto opened = lockstep::open_own_directory(files, state);
+    if (!opened) return {};
+    const auto bytes = lockstep::sync::read_small_file(files, *opened, peers_record_name, peers_record_bytes_max);
+    return bytes ? std::string(lockstep::as_text(lockstep::byte_view(*bytes))) : std::string();
+}
+
+lockstep::node_options recovery_options(const found_state& found, bool force) {
+    lockstep::node_options options;
+    options.directory = found.directory;
+    if (found.kind == found_state::what::apart) options.state_directory = found.state;
+    std::istringstream lines(read_peers_record(found.state));
+    std::map<lockstep::node_id, std::string> peers;
+    for (std::string line; lines >> line;) {
+        lockstep::node_id id;
+        if (address where; parse_peer(line, id, where)) peers[id] = where.text();
+    }
+    for (const auto& [id, where] : peers) options.peers.push_back({id, where});
+    options.found_anew = std::to_string(std::chrono::system_clock::now().time_since_epoch().count());
+    options.found_anew_unasked = force;
+    // The node's own limits are not known here, and the defaults must not shorten its history.
+    options.history.age = std::chrono::days(36500);
+    options.history.bytes_max = std::uint64_t{1} << 60;
+    return options;
+}
+
+/// The node stops before it applies an entry or scans a file.
+lockstep::start_result start_and_stop(lockstep::node_options options) {
+    lockstep::asio_runtime rt;
+    lockstep::start_result outcome;
+    const auto end = [&](lockstep::start_result result) {
+        outcome = std::move(result);
+        rt.stop();
+    };
+    real_node node(rt, std::move(options), [&](const lockstep::report& r) {
+        if (r.severity == lockstep::report::level::fatal) end({lockstep::errc::other, r.text});
+        else if (r.severity == lockstep::report::level::error) complain(r.text);
+    });
+    node.start(end);
+    rt.run();
+    node.stop();
+    return outcome;
+}
+
+}  // namespace
+
+int recover(const std::string& directory, bool force) {
+    std::signal(SIGPIPE, SIG_IGN);
+    const auto real = real_directory(directory);
+    if (!real) return complain(directory + ": " + real.error().message());
+    const found_state found = find_state(*real);
+    if (found.kind == found_state::what::none) return complain(directory + " is not the directory of a node");
+    if (!found.is_usable()) return complain(found.problem());
+    // The node could not read the files that another user writes here.
+    if (const auto owner = owner_of(found.state); owner && *owner != 0 && *owner != ::geteuid())
+        return complain(found.state + " belongs to another user: run this command as the node's user");
+    if (const std::string lack = holds_key(found.state) ? check_key_algorithms() : ""; !lack.empty())
+        return complain(lack);
+    const lockstep::start_result result = start_and_stop(recovery_options(found, force));
+    if (result.code == lockstep::errc::busy) return complain("a node is running on " + directory + ": stop it first");
+    if (result.code == lockstep::errc::refused)
+        return complain(result.text + ". Start this node as usual, or recover the survivor with the newest log. "
+                                      "--force makes a separate cluster of this node anyway");
+    if (result.code) return complain(with_leave_advice(result.text, *real));
+    std::printf(
+        "The node of %s is the only member of a new cluster, and keeps its files and its history.\n"
+        "Committed edits that had not reached this node may be missing.\n"
+        "Start it as usual. Former members are refused: run `lockstep leave DIR` there, and let them join again.\n",
+        printable(directory).c_str());
+    return 0;
+}
+
+lockstep::result<> record_peers(const std::string& state, const std::vector<lockstep::peer_address>& peers) {
+    std::string text;
+    for (const lockstep::peer_address& peer : peers)
+        text += std::to_string(peer.node.value) + "=" + peer.address + "\n";
+    if (read_peers_record(state) == text) return {};
+    lockstep::os::posix_file_system files;
+    auto opened = lockstep::open_own_directory(files, state);
+    if (!opened) return opened.error();
+    return lockstep::sync::write_small_file(files, *opened, peers_record_name, text);
+}
+
+}  // namespace program
