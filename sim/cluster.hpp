@@ -8,6 +8,7 @@
 #include <sim/checkers/consensus_checkers.hpp>
 #include <sim/checkers/counted_peers.hpp>
 #include <sim/checkers/idle_cluster.hpp>
+#include <sim/checkers/sound_majority.hpp>
 #include <sim/checkers/steady_leader.hpp>
 #include <sim/expectation.hpp>
 #include <sim/faults/attendant.hpp>
@@ -68,6 +69,7 @@ public:
         w_.add_checker(in_force_);
         consensus_.seen().add(admitted_);
         consensus_.seen().add(counted_);
+        consensus_.seen().add(sound_);
         consensus_.seen().add(faults_->at_changes());
         if (what_.keys) network_.watch_writes([this](const link_write& write) { admitted_.wrote(write); });
         else if (std::ranges::count(what_.faults, fault_kind::secure, &fault::kind) != 0)
@@ -435,6 +437,7 @@ private:
     census census_;
     configuration_in_force in_force_;
     counted_peers counted_{w_, [this](node_id id) { return core_of(id); }};
+    sound_majority sound_{w_, consensus_.record(), [this](node_id id) { return census_.is_lost(id); }};
     admitted_keys admitted_{w_, consensus_.record(), [this](node_id id) {
                                 machine& m = *machines_[id.value - 1];
                                 return members_on(m.disk(), m.options().state);

@@ -84,6 +84,7 @@ private:
 
     /// Adds a member, or takes one away. The member that goes may have lost its machine or its state just before.
     void change() {
+        if (members_.size() >= 3 && random_.one_in(5)) break_disk();
         const bool has_spare = keys_ && out_.machines < machines_max_;
         if (has_spare && random_.one_in(4)) return invite();
         if (!keys_ && random_.one_in(3)) return wipe_and_promote();
@@ -106,6 +107,15 @@ private:
     void arrive() {
         members_.push_back(node_id(++out_.machines));
         out_.arrivals[members_.back()] = now_;
+    }
+
+    /// The next request meets a member that answers and stores nothing.
+    void break_disk() {
+        const node_id id = any_member();
+        const fault_kind kind = random_.one_in(2) ? fault_kind::hang_disk : fault_kind::kill_disk;
+        add(kind, id).lasts = within(std::chrono::seconds(8));
+        std::erase(members_, id);
+        now_ += within(std::chrono::seconds(1));
     }
 
     void hit(node_id id) {

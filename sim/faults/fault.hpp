@@ -64,6 +64,8 @@ enum class fault_kind : std::uint8_t {
     demote,          ///< a member is made a learner; not drawn for folders
     secure,          ///< an open cluster gets keys; not drawn
     cut_changing,    ///< nodes are cut off for `lasts` when a leader first sends the `by`-th new configuration
+    hang_disk,       ///< a disk hangs for good; after `lasts` its member is removed, or replaced if `by` is 1
+    kill_disk,       ///< the same with a disk whose writes all fail
 };
 
 /// Whether this kind of fault is aimed at a step of a change of members (change_faults.hpp).
@@ -138,7 +140,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "unmount", .by = true, .lasts = true, .low = 0, .high = any_number},
     {.name = "cover", .by = true, .lasts = true, .low = 0, .high = any_number},
     {.name = "stop-proposing", .by = true, .lasts = true, .low = 1, .high = 1'000'000},
-    {.name = "restore", .by = true, .lasts = true, .low = 0, .high = 2},
+    {.name = "restore", .by = true, .lasts = true, .low = 0, .high = 3},
     {.name = "remove-control"},
     {.name = "invite", .anybody = true},
     {.name = "replace"},
@@ -153,6 +155,8 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "demote"},
     {.name = "secure", .anybody = true},
     {.name = "cut-changing", .by = true, .lasts = true, .low = 1, .high = 100},
+    {.name = "hang-disk", .by = true, .lasts = true, .low = 0, .high = 1},
+    {.name = "kill-disk", .by = true, .lasts = true, .low = 0, .high = 1},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

@@ -9,12 +9,15 @@
 #include <functional>
 #include <limits>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 namespace lockstep::sim {
 
-enum class restored : std::uint8_t { everything, state, files };
+/// `image` is like `everything`, but the node cannot tell: its identity file keeps its birth time.
+enum class restored : std::uint8_t { everything, state, files, image };
 
 /// Lifetime: outlives the events of the world.
 class restore_faults {
@@ -35,19 +38,25 @@ public:
         const inode_ptr state = m.disk().find(m.options().state);
         if (!root || !state || state->entries.empty()) return;
         auto copy = std::make_shared<backup>();
-        copy->what = what;
+        copy->what = what == restored::image ? restored::everything : what;
+        if (const inode_ptr identity = identity_of(m); identity && what == restored::image)
+            copy->identity_birth_ns = identity->birth_ns;
         if (what != restored::state) copy->files = copy_of(*root, control_name);
         if (what != restored::files) copy->state = copy_of(*state);
         // Wait at least two timestamp ticks. A copy with its original's birth time could not be recognised as a copy.
         const duration older = std::max(age, 2 * duration(m.options().disk.clock_grain_ns));
         later(m, older, [this, copy, end, &count](machine& x) { stop(x, copy, end, count); });
     }
+    bool was_rolled_back(node_id id) const { return rolled_back_.contains(id); }
 
 private:
     struct backup {
         restored what = restored::everything;
         copied_thing files, state;
+        std::optional<std::int64_t> identity_birth_ns;
     };
+
+    static inode_ptr identity_of(machine& m) { return m.disk().find(m.options().state + "/identity"); }
 
     template <class F>
     void later(machine& m, duration delay, F f) {
@@ -66,12 +75,14 @@ private:
         if (copy->what != restored::files) {
             m.wipe(m.options().state);
             fill(m, m.options().state, copy->state);
+            if (copy->identity_birth_ns) identity_of(m)->birth_ns = *copy->identity_birth_ns;
         }
         if (copy->what != restored::state) {
             empty_files(m);
             fill(m, root_, copy->files);
         }
         m.disk().set_capacity(capacity);
+        if (copy->identity_birth_ns) rolled_back_.insert(m.id());
         ++count;
         m.start();
         if (copy->what != restored::files && on_old_state) on_old_state(m);
@@ -105,6 +116,7 @@ private:
 
     world& world_;
     std::string root_;
+    std::set<node_id> rolled_back_;
 };
 
 }  // namespace lockstep::sim

@@ -262,6 +262,8 @@ public:
         fail_with_ = error;
         fail_which_ = which;
     }
+    /// Makes every write and sync fail from now on.
+    void kill_disk() noexcept { disk_is_dead_ = true; }
     std::uint64_t calls() const noexcept { return calls_; }
 
 private:
@@ -280,6 +282,7 @@ private:
             ++counts_.awaited_crashes;
             crash(crash_kind::process);
         }
+        if (disk_is_dead_ && (is_write(c) || is_sync(c))) return make_error_code(errc::io_error);
         if (fail_in_ != 0 && fail_which_(c) && --fail_in_ == 0) {
             ++counts_.failed_calls;
             counts_.failed_syncs += is_sync(c);
@@ -343,6 +346,7 @@ private:
     std::function<void(machine_event)> watch_;
     unique_function<void(fs_call)> before_call_;
     bool starts_held_ = false;
+    bool disk_is_dead_ = false;
     bool in_service_ = true;
     std::uint64_t last_incarnation_ = 0;
     std::uint64_t crash_loops_ended_ = 0;

@@ -126,6 +126,8 @@ private:
             case fault_kind::transfer: return transfer(id);
             case fault_kind::hand_over: return hand_over(id, f.lasts);
             case fault_kind::destroy: return destroy(site_.at(id));
+            case fault_kind::hang_disk:
+            case fault_kind::kill_disk: return break_disk(f, site_.at(id));
             case fault_kind::intrude: strangers_.add(static_cast<bad_invitation>(f.by), id); return true;
             case fault_kind::come_back: return come_back();
             default: return false;
@@ -191,9 +193,17 @@ private:
     }
 
     bool ask_to_leave(node_id id) {
-        if (!members_.has_joined(id) || members_.is_leaving(id) || !plan_.atlas().can_demote(id)) return false;
+        if (!members_.has_joined(id) || members_.is_leaving(id)) return false;
+        if (!plan_.atlas().can_demote(id) && !has_only_broken_disks()) return false;
         members_.asked_to_leave(id);
         return true;
+    }
+    /// A broken disk stores no goal, so the leader itself must keep the majority from depending on it. It cannot know of
+    /// other damage.
+    bool has_only_broken_disks() const {
+        return std::ranges::all_of(members_.voters().possible, [this](node_id id) {
+            return !plan_.atlas().is_damaged(id) || broken_.contains(id);
+        });
     }
     /// The last voter cannot be removed.
     bool has_another_voter(node_id id) const {
@@ -234,6 +244,27 @@ private:
         return true;
     }
 
+    /// The node goes on answering for as long as it can. After `f.lasts` the administrator notices the broken disk.
+    bool break_disk(const fault& f, machine& m) {
+        const node_id id = m.id();
+        if (!members_.is_present(id) || members_.is_leaving(id) || !plan_.disks().may_damage(m)) return false;
+        depart(id);
+        members_.lost(id);
+        members_.asked_to_leave(id);
+        broken_.insert(id);
+        m.set_in_service(false);
+        const duration left = plan_.end() - world_.now();
+        if (f.kind == fault_kind::hang_disk) m.stall_disk(left);
+        else m.kill_disk();
+        auto notice = [this, &m, replaces = f.by == 1] {
+            m.crash(crash_kind::power);
+            if (replaces && has_spare()) add(no_node, m.id());
+            else removals_.add(m.id());
+        };
+        world_.after(std::min(f.lasts, left - duration(1)), trace_kind::fault, nullptr, id.value, notice);
+        return true;
+    }
+
     bool come_back() {
         bool any = false;
         for (const auto& m : site_.machines()) {
@@ -271,6 +302,7 @@ private:
     bool is_looking_ = false;  ///< a run without changes has no events of the administrator
     std::set<node_id> voted_;  ///< the voters of the committed configurations so far
     std::set<node_id> departed_;
+    std::set<node_id> broken_;  ///< the machines whose disks hang or fail for good
 };
 
 }  // namespace lockstep::sim

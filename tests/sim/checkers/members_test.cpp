@@ -6,6 +6,7 @@
 #include <sim/checkers/counted_peers.hpp>
 #include <sim/checkers/one_change.hpp>
 #include <sim/checkers/snapshot_members.hpp>
+#include <sim/checkers/sound_majority.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;
@@ -210,4 +211,15 @@ TEST_CASE("a node must not count a voter that has shown it another disk") {
     b.write(n1, 2, n1);
     CHECK_THAT(b.verdict(), Contains("counts node 2"));
     CHECK(b.failed_checker() == "counted_peers");
+}
+
+TEST_CASE("a joint configuration must not need a disk that was lost before the request") {
+    const bool was_lost_before = GENERATE(false, true);
+    node_id lost = was_lost_before ? n2 : no_node;
+    consensus_bench<sound_majority> b([&](node_id id) { return id == lost; });
+    b.elect(n1, 1);
+    for (const node_id id : {n1, n3}) b.write(id, 1, n1, {entry_at(1, 1), entry_of(2, 1, with_learner)});
+    lost = n2;
+    b.write(n1, 1, n1, {entry_of(3, 1, voting({n1, n2}, {n1, n2, n3}))});
+    CHECK(b.failed_checker() == (was_lost_before ? "sound_majority" : ""));
 }
