@@ -1,5 +1,6 @@
 // What a cluster accepts as its options and its directory.
 #include <tests/cluster/nodes.hpp>
+#include <tests/skip.hpp>
 
 #include <filesystem>
 #include <functional>
@@ -57,6 +58,14 @@ TEST_CASE("a port or a directory that is in use fails the start, and is free aft
     CHECK(refusal(options) == std::pair<error_code, std::string>(errc::not_a_directory, "directory"));
     get(n[1].async_stop(use_future));
     CHECK(n.started(n.options(1)));
+}
+
+TEST_CASE("root's node runs on a volume of another user") {
+    nodes n(1);
+    std::filesystem::create_directories(n.directory(1));
+    if (::chown(n.directory(1).c_str(), 65534, 65534) != 0) return report_skip("it needs root");
+    n.start(1);
+    CHECK(n.write(1, "line") == 1);
 }
 
 TEST_CASE("a node that runs alone needs neither a port nor founders") {

@@ -268,13 +268,18 @@ concept knows_users = requires(F& fs, const typename F::directory& dir, const st
     // Clears the permission bits `forbidden` of `name`, or of `dir` if the name is empty. Fails with foreign_owner
     // unless it belongs to this user or root.
     { fs.keep_private(dir, name, forbidden) } -> std::same_as<result<privacy>>;
+    // Set and read a flag. The node of a directory sets it, since users write beside its state. Other nodes accept the
+    // directory that their program names, such as a user's volume in root's container.
+    fs.guard_states();
+    { fs.guards_states() } -> std::same_as<bool>;
 };
 
 /// Opens a directory in which the node will create its state.
 template <class F>
-result<typename F::directory> open_trusted_directory(F& fs, const std::string& native_path) {
-    if constexpr (knows_users<F>) return fs.open_trusted_directory(native_path);
-    else return fs.open_directory(native_path);
+result<typename F::directory> open_above_state(F& fs, const std::string& native_path) {
+    if constexpr (knows_users<F>)
+        if (fs.guards_states()) return fs.open_trusted_directory(native_path);
+    return fs.open_directory(native_path);
 }
 
 /// Returns `opened`, unless it belongs to another user. Clears its permission bits `forbidden`.
@@ -286,10 +291,19 @@ result<typename F::directory> own_directory(F& fs, result<typename F::directory>
     return opened;
 }
 
-/// Opens a state directory. Errors: those of open_directory, foreign_link and foreign_owner.
+/// Opens a directory of this user or root. Errors: those of open_directory, foreign_link and foreign_owner.
 template <class F>
 result<typename F::directory> open_own_directory(F& fs, const std::string& native_path) {
-    return own_directory(fs, open_trusted_directory(fs, native_path));
+    if constexpr (knows_users<F>) return own_directory(fs, fs.open_trusted_directory(native_path));
+    else return fs.open_directory(native_path);
+}
+
+/// Opens the state directory for a part that all kinds of node have.
+template <class F>
+result<typename F::directory> open_state_directory(F& fs, const std::string& native_path) {
+    if constexpr (knows_users<F>)
+        if (fs.guards_states()) return open_own_directory(fs, native_path);
+    return fs.open_directory(native_path);
 }
 
 /// The result of copying or inheriting attributes.

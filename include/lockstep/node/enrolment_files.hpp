@@ -23,7 +23,7 @@ public:
 
     /// Reads what exists. Creates nothing.
     start_result read() {
-        auto opened = open_own_directory(fs_, path_);
+        auto opened = open_state_directory(fs_, path_);
         if (!opened) return opened.error() == errc::not_found ? start_result{} : failed(opened.error());
         directory_ = std::move(*opened);
         if (fs_.status_at(*directory_, lock_name))
@@ -50,7 +50,7 @@ public:
     /// Stores the key of a new node. Creates the state directory, but not its parents.
     start_result create(const private_key& key, key_purpose purpose) {
         if (!directory_) {
-            auto parent = open_trusted_directory(fs_, split_directory_path(path_).first);
+            auto parent = open_above_state(fs_, split_directory_path(path_).first);
             if (!parent) return failed(parent.error());
             if (auto made = fs_.make_directory(*parent, split_directory_path(path_).second, 0700); !made)
                 return failed(made.error());
@@ -82,7 +82,7 @@ public:
         if (made_lock_) (void)fs_.remove_file(*directory_, lock_name);
         if (!made_directory_) return {};
         const auto [above, name] = split_directory_path(path_);
-        if (auto parent = open_trusted_directory(fs_, above)) (void)fs_.remove_directory(*parent, name);
+        if (auto parent = open_above_state(fs_, above)) (void)fs_.remove_directory(*parent, name);
         return {};
     }
 

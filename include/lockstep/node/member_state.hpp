@@ -59,7 +59,7 @@ public:
         const auto failed = [&](error_code code, const std::string& what) {
             return opened{{code, path + ": " + what}, nullptr, {}};
         };
-        auto directory = open_own_directory(fs, path);
+        auto directory = fs.open_directory(path);
         if (!directory) return failed(directory.error(), directory.error().message());
         auto lock = fs.lock_file(*directory, "lock");
         if (!lock) return failed(lock.error(), lock.error().message());

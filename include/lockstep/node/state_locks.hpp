@@ -26,7 +26,9 @@ public:
 
     state_locks(FileSystem& fs, const node_options& options)
         : fs_(fs), root_path_(options.directory), is_apart_(!options.state_directory.empty()),
-          state_path_(is_apart_ ? options.state_directory : options.directory + "/.lockstep") {}
+          state_path_(is_apart_ ? options.state_directory : options.directory + "/.lockstep") {
+        if constexpr (knows_users<FileSystem>) fs.guard_states();
+    }
 
     /// Opens the directories that exist, and takes the locks whose files exist. Creates nothing.
     start_result take_existing(directory& root) {
@@ -50,7 +52,7 @@ public:
     start_result take_rest(directory& root) {
         if (!home_ && is_apart_) {
             const auto [parent, name] = split_directory_path(state_path_);
-            auto above = open_trusted_directory(fs_, parent);
+            auto above = open_above_state(fs_, parent);
             auto made = above ? subdirectory(*above, name) : result<directory>(above.error());
             if (!made) return about_state(made.error());
             home_ = std::make_shared<directory>(std::move(*made));
@@ -102,7 +104,7 @@ public:
     result<directory> make_home_again() const {
         if (auto there = open_own_directory(fs_, state_path_)) return there;
         const auto [parent, name] = split_directory_path(state_path_);
-        auto above = open_trusted_directory(fs_, parent);
+        auto above = open_above_state(fs_, parent);
         if (!above) return above.error();
         return subdirectory(*above, name);
     }

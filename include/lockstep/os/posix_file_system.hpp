@@ -110,6 +110,8 @@ public:
     LOCKSTEP_DECL result<directory> open_trusted_directory(const std::string& native_path);
     /// Accepts another owner if the file system gives this process's new files to that owner, too.
     LOCKSTEP_DECL result<privacy> keep_private(const directory& dir, std::string_view name, std::uint32_t forbidden);
+    void guard_states() noexcept { guards_states_ = true; }
+    bool guards_states() const noexcept { return guards_states_; }
 
     // --- files ---
 
@@ -140,6 +142,7 @@ private:
     LOCKSTEP_DECL result<descriptor> open_components(int dir, std::string_view path);
 
     std::atomic<bool> use_openat2_;
+    std::atomic<bool> guards_states_ = false;
     std::atomic<std::uint64_t> imposed_owner_ = 0;  ///< device and user of the last file system that kept no owners
 };
 

@@ -61,7 +61,7 @@ private:
             error_ = {code, what};
             return std::nullopt;
         };
-        auto base = open_own_directory(fs_, state_);
+        auto base = open_state_directory(fs_, state_);
         if (!base) return fail(base.error(), "cannot open " + state_);
         const auto made = fs_.make_directory(*base, "chunks", 0700);
         if (!made && made.error() != errc::already_exists) return fail(made.error(), "cannot create " + path_);

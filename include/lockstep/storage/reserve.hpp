@@ -67,7 +67,7 @@ public:
     /// Adjusts the reserve to `use`. Returns nothing if the free space is unknown. Without `recount`, the pieces are
     /// listed only on a nearly full disk, where other jobs may have removed some.
     std::optional<disk_room> refill(const disk_use& use, bool recount) {
-        auto state = open_own_directory(fs_, state_);
+        auto state = open_state_directory(fs_, state_);
         if (!state) return std::nullopt;
         const auto available = fs_.available_bytes(*state);
         if (!available) return std::nullopt;
@@ -90,7 +90,7 @@ public:
 
     /// Whether the free space and the reserve together have room for `bytes`.
     bool covers(std::uint64_t bytes) {
-        auto state = open_own_directory(fs_, state_);
+        auto state = open_state_directory(fs_, state_);
         if (!state) return false;
         count(*state);
         const auto available = fs_.available_bytes(*state);
@@ -99,7 +99,7 @@ public:
 
     /// Removes one piece. Returns false if there is none.
     bool draw() {
-        auto state = open_own_directory(fs_, state_);
+        auto state = open_state_directory(fs_, state_);
         return state && draw_on_reserve(fs_, *state);
     }
 

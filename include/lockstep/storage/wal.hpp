@@ -212,7 +212,7 @@ private:
             files.error = {code, what};
             return std::move(files);
         };
-        auto base = open_own_directory(fs, state);
+        auto base = open_state_directory(fs, state);
         if (!base) return fail(base.error(), "cannot open " + state);
         const auto made = fs.make_directory(*base, "wal", 0700);
         if (!made && made.error() != errc::already_exists) return fail(made.error(), "cannot create " + path);
