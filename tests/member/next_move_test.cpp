@@ -173,6 +173,10 @@ TEST_CASE("only learners that reach all future voters are promoted unasked") {
     }
     SECTION("one is promoted on request") {
         REQUIRE(m.ask({.kind = change_request::what::promote, .node = node_id(2)}).empty());
+        m.of(2).follows = false;
+        m.settle();
+        CHECK(m.voters() == ids{1});
+        m.of(2).follows = true;
         m.settle();
         CHECK(m.voters() == ids{1, 2});
     }

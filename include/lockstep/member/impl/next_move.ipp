@@ -135,8 +135,9 @@ private:
     /// The learners that bring this number of voters to an automatic size, or none. Each must reach all future voters.
     /// Otherwise the cluster would depend on more machines, and still on the one that links them.
     std::vector<node_id> choose(std::vector<node_id> learners, std::size_t voters) const {
-        for (const auto& voter : next_.voters)
-            std::erase_if(learners, [&](node_id node) { return !are_linked(node, voter.first); });
+        for (const auto& member : next_.members)
+            if (next_.voters.contains(member.first) || awaits_promotion(member.first))
+                std::erase_if(learners, [&](node_id node) { return !are_linked(node, member.first); });
         for (const std::size_t size : automatic_sizes)
             for (std::size_t first = 0; voters < size && first < learners.size(); ++first) {
                 std::vector<node_id> group = linked_group(std::span(learners).subspan(first), size - voters);
