@@ -42,4 +42,11 @@ inline std::string size_text(std::uint64_t bytes) {
     return std::to_string(bytes / 1024) + "." + std::to_string(bytes % 1024 * 10 / 1024) + " " + units.front() + "iB";
 }
 
+/// Returns a text such as "40 s", "12 min" or "3 h 5 min". Rounds up.
+inline std::string time_left_text(std::uint64_t ms) {
+    const std::uint64_t seconds = (ms + 999) / 1000, minutes = (seconds + 59) / 60;
+    if (seconds < 100) return std::to_string(seconds) + " s";
+    return (minutes < 60 ? "" : grouped(minutes / 60) + " h ") + std::to_string(minutes % 60) + " min";
+}
+
 }  // namespace program

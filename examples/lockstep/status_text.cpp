@@ -260,15 +260,28 @@ std::string node_lines(const cluster& all, wall_time now) {
            "\n";
 }
 
-/// `done` counts bytes on this node's disk, not those that other nodes have fetched. So only the details, whose format
-/// is fixed, give it for a file that is being sent.
-void add_transfers(std::string& text, const object& status, bool is_detail) {
-    for (const auto* one : list_of(status, "transfers")) {
-        const std::string what = text_of(*one, "what");
-        const std::string done = what == "sending" && !is_detail ? "" : text_of(*one, "done") + " of ";
-        add_line(text, "transfer",
-                 text_of(*one, "path") + ": " + what + ", " + done + text_of(*one, "bytes") + " bytes");
-    }
+/// Returns a text such as "film: sending, 3.0 MiB of 24.0 MiB, 480.0 KiB/s, 45 s left".
+std::string transfer_text(const object& one) {
+    const std::string path = text_of(one, "path"), what = text_of(one, "what");
+    const std::uint64_t progress = number_of(one, what == "reading" || what == "writing" ? "done" : "arrived");
+    std::string text = (path.empty() ? "(name not known yet)" : path) + ": " + what + ", " +
+                       (progress == 0 ? "" : size_text(progress) + " of ") + size_text(number_of(one, "bytes"));
+    if (const std::uint64_t rate = number_of(one, "rate"); rate != 0)
+        text += ", " + size_text(rate) + "/s, " + time_left_text(number_of(one, "left_ms")) + " left";
+    return text;
+}
+
+void add_transfers(std::string& text, const object& status) {
+    auto transfers = list_of(status, "transfers");
+    // Without an edit, a file is read only to confirm that it has not changed.
+    if (number_of(group_of(status, "queue_depths"), "large_edits") == 0)
+        std::erase_if(transfers, [](const object* one) { return text_of(*one, "what") == "reading"; });
+    std::stable_partition(transfers.begin(), transfers.end(),
+                          [](const object* one) { return number_of(*one, "rate") != 0; });
+    for (std::size_t i = 0; i < std::min(transfers.size(), paths_shown_max); ++i)
+        add_line(text, "transfer", transfer_text(*transfers[i]));
+    if (transfers.size() > paths_shown_max)
+        add_line(text, "transfer", "and " + std::to_string(transfers.size() - paths_shown_max) + " more");
 }
 
 /// Returns one "key value" line per field. Scripts parse these lines, so their format must not change.
@@ -288,7 +301,10 @@ std::string details_of(const object& status) {
         add_line(text, "queue", std::string(item.key()) + " " + boost::json::serialize(item.value()));
     for (const auto& item : group_of(status, "counters"))
         add_line(text, "counter", std::string(item.key()) + " " + boost::json::serialize(item.value()));
-    add_transfers(text, status, /*is_detail=*/true);
+    for (const auto* one : list_of(status, "transfers"))
+        add_line(text, "transfer",
+                 text_of(*one, "path") + ": " + text_of(*one, "what") + ", " + text_of(*one, "done") + " of " +
+                     text_of(*one, "bytes") + " bytes");
     for (const char* list : {"held", "skipped", "unwritable"}) add_paths(text, status, list, SIZE_MAX);
     return text;
 }
@@ -319,8 +335,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     add_paths(problems, status, "held", paths_shown_max);
     add_paths(problems, status, "unwritable", paths_shown_max);
     add_paths(problems, status, "skipped", paths_shown_max, /*with_held=*/false);
-    if (number_of(group_of(status, "queue_depths"), "large_edits") != 0)
-        add_transfers(problems, status, /*is_detail=*/false);
+    add_transfers(problems, status);
     if (!problems.empty()) text += "\n" + problems;
     return text + "\n" + node_lines(all, now);
 }

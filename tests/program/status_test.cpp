@@ -229,9 +229,16 @@ TEST_CASE("the status names a large file that is still being read") {
     status["queue_depths"].as_object()["large_edits"] = 1;
     status["transfers"] = boost::json::parse(R"([{"path":"image", "what":"reading", "done":1, "bytes":9}])");
     CHECK(sentence(status).starts_with("Not in sync: 1 edit made on node 1 is not replicated yet"));
-    CHECK(count(text(status), "image: reading, 1 of 9 bytes") == 1);
+    CHECK(count(text(status), "image: reading, 1 byte of 9 bytes") == 1);
     status["transfers"] = boost::json::parse(R"([{"path":"image", "what":"sending", "done":9, "bytes":9}])");
     CHECK(count(text(status), "image: sending, 9 bytes") == 1);
+}
+
+TEST_CASE("the status gives the rate and the time left of a transfer") {
+    object status = good_status();
+    status["transfers"] = boost::json::parse(
+        R"([{"path":"film", "what":"serving", "done":9216, "bytes":9216, "arrived":1024, "rate":2, "left_ms":4096000}])");
+    CHECK(count(text(status), "film: serving, 1.0 KiB of 9.0 KiB, 2 bytes/s, 1 h 9 min left\n") == 1);
 }
 
 TEST_CASE("the status names learners and joining nodes, and says whether links are open") {

@@ -33,15 +33,15 @@ public:
     explicit pull_plan(pull_options o = {}) : options_(o) {}
 
     /// Marks a chunk as wanted, and increments its reference count. Node `source` probably has the chunk and is
-    /// asked first.
-    void want(const chunk_ref& chunk, node_id source) {
+    /// asked first. A new chunk that `is_urgent` is requested before all that are not.
+    void want(const chunk_ref& chunk, node_id source, bool is_urgent = false) {
         auto [at, fresh] = wanted_.try_emplace(chunk.hash);
         item& wanted = at->second;
         ++wanted.reasons;
         if (source != no_node) wanted.source = source;
         if (!fresh) return;
         wanted.chunk = chunk;
-        wanted.order = next_order_++;
+        wanted.order = (is_urgent ? 0 : ordinary_orders) + next_order_++;
         open_.emplace(wanted.order, chunk.hash);
         bytes_ += chunk.bytes;
     }
@@ -205,6 +205,7 @@ private:
     static constexpr int timeout_max = 64;
     /// How many queries that were given up are remembered, for the sake of late answers.
     static constexpr std::size_t given_up_max = 256;
+    static constexpr std::uint64_t ordinary_orders = std::uint64_t{1} << 63;  ///< urgent chunks have lower ones
     using filling_queries = std::map<node_id, pull_query>;
 
     /// Records that the peer lacks the chunk, and backs off exponentially before asking that peer again.

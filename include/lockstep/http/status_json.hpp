@@ -95,6 +95,18 @@ inline boost::json::array to_json_array(const std::vector<member_status>& member
     return out;
 }
 
+inline boost::json::array to_json_array(const std::vector<transfer_status>& transfers) {
+    boost::json::array out;
+    for (const auto& one : transfers) {
+        boost::json::object fields{
+            {"path", json_text(one.path)}, {"what", one.what}, {"bytes", one.bytes}, {"done", one.done},
+            {"arrived", one.arrived},      {"rate", one.rate}, {"left_ms", nullptr}};
+        if (const auto left = one.left_ms()) fields["left_ms"] = *left;
+        out.emplace_back(std::move(fields));
+    }
+    return out;
+}
+
 inline boost::json::value to_json_value(const std::optional<waiting_barrier>& barrier) {
     if (!barrier) return nullptr;
     return boost::json::object{{"age_ms", milliseconds(barrier->age)}, {"missing", json_text(barrier->missing)}};
@@ -120,11 +132,8 @@ inline std::string to_json(const node_status& s) {
                                             {"reachable", peer.connected && peer.why_unreachable.empty()},
                                             {"why_unreachable", detail::json_text(peer.why_unreachable)},
                                             {"unwritable", detail::json_text(peer.unwritable)},
-                                            {"waiting_for", detail::json_text(peer.waiting_for)}});
-    boost::json::array transfers;
-    for (const auto& t : s.transfers)
-        transfers.push_back(boost::json::object{
-            {"path", detail::json_text(t.path)}, {"what", t.what}, {"bytes", t.bytes}, {"done", t.done}});
+                                            {"waiting_for", detail::json_text(peer.waiting_for)},
+                                            {"machine", detail::json_text(peer.machine)}});
     boost::json::array warnings;
     for (const std::string& text : s.warnings) warnings.emplace_back(detail::json_text(text));
     boost::json::object out{
@@ -174,7 +183,7 @@ inline std::string to_json(const node_status& s) {
                                          {"conflict_copies", s.conflict_copies.size()},
                                          {"left_over", s.left_over.count},
                                          {"unwritable_files", s.unwritable.count}}},
-        {"transfers", std::move(transfers)},
+        {"transfers", detail::to_json_array(s.transfers)},
         {"held", detail::to_json_array(s.held)},
         {"skipped", detail::to_json_array(s.skipped)},
         {"unwritable", detail::to_json_array(s.unwritable)},
@@ -186,6 +195,7 @@ inline std::string to_json(const node_status& s) {
         {"members", detail::to_json_array(s.members.list)},
         {"encrypted", s.members.encrypted},
         {"may_fail", s.members.may_fail},
+        {"machine", detail::json_text(s.machine)},
     };
     return boost::json::serialize(out);
 }

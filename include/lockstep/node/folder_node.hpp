@@ -22,6 +22,7 @@
 #include <lockstep/node/path_explainer.hpp>
 #include <lockstep/node/state_directory.hpp>
 #include <lockstep/node/state_guard.hpp>
+#include <lockstep/node/status_board.hpp>
 #include <lockstep/node/status_parts.hpp>
 #include <lockstep/node/unsent_files.hpp>
 #include <lockstep/snapshot/replicated_tree.hpp>
@@ -171,6 +172,8 @@ public:
                         [this](node_id to, const synced_query& query) { member_.send(to, query, channel::urgent); });
         peer_disks_.answered(
             options_.id, {peer_disks::progress_query, condition().synced_index(), condition().blocked_by()}, rt_.now());
+        if (const auto note = board_.is_due(rt_.now()) ? board_.update(status(), rt_.now()) : std::nullopt)
+            for (const node_id peer : member_.peers()) member_.send(peer, *note, channel::urgent);
     }
 
     node_status status() const {
@@ -193,6 +196,7 @@ public:
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
         barriers_.fill(s);
         if (mirror_) mirror_->fill(s);
+        board_.fill(s, rt_.now());
         return s;
     }
 
@@ -540,6 +544,7 @@ private:
     // --- messages of other members -----------------------------------------------------------------------------------
 
     void handle(node_id from, const synced_report& r) {
+        if (board_.heard(from, r, rt_.now())) return;
         if (!tree_.handle_purge(from, r) && !peer_disks_.answered(from, r, rt_.now())) barriers_.handle(from, r);
     }
     void handle(node_id from, const synced_query& q) {
@@ -619,6 +624,7 @@ private:
 
     conflict_copies conflict_copies_;
     peer_disks peer_disks_;
+    status_board board_{options_.machine_name};
     path_explainer explainer_{callbacks_for_explainer()};
     std::uint64_t commands_ = 0;
     std::uint64_t conflicts_ = 0;

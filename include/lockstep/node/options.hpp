@@ -103,6 +103,8 @@ struct node_options {
     /// the former members, and fails with `refused` if one of them knows a leader or has a newer log.
     std::string found_anew{};
     bool found_anew_unasked = false;  ///< leaves that question out
+
+    std::string machine_name{};  ///< for people; the status of every node shows it
 };
 
 }  // namespace lockstep

@@ -31,6 +31,7 @@ struct peer_status {
     duration blocked{};           ///< how long `waiting_for` has been set
     std::string why_unreachable;  ///< empty if the peer is reachable, and so barriers wait for it
     duration round_trip{};        ///< 0: unknown
+    std::string machine{};        ///< its node_options::machine_name; empty until it has told that
 };
 
 /// A file that two nodes edited at the same time. The later edit was kept under another name.
@@ -86,6 +87,7 @@ struct node_status : mirror_status {
     /// Records, and chunks that only the history keeps, as of the last collection.
     std::uint64_t history_bytes = 0;
     std::int64_t history_oldest_ms = 0;  ///< when the history begins, since the Unix epoch
+    std::string machine{};               ///< node_options::machine_name
 
     /// Whether the node reads and writes its directory.
     bool works() const { return state == "ready" || state == "following"; }

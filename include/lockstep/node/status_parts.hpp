@@ -67,6 +67,20 @@ inline void fill_status(node_status& s, const watcher_counters& watch) {
     s.polling = watch.polling;
 }
 
+template <class Tree>
+void add_received_files(node_status& s, const Tree& tree) {
+    constexpr std::size_t files_max = 16;
+    auto paths = tree.gate().awaited_paths(files_max);
+    for (const auto& fetch : tree.exchange().progress(files_max))
+        s.transfers.push_back({.path = paths[fetch.manifest],
+                               .what = "receiving",
+                               .bytes = fetch.bytes,
+                               .done = fetch.arrived,
+                               .arrived = fetch.arrived,
+                               .content = transfer_status::content_of(fetch.manifest),
+                               .source = fetch.source});
+}
+
 /// `Tree` is a replicated_tree.
 template <class Tree>
 void fill_status(node_status& s, const Tree& tree) {
@@ -83,6 +97,7 @@ void fill_status(node_status& s, const Tree& tree) {
     s.history_bytes = past.bytes;
     s.history_oldest_ms = past.oldest_time_ms;
     s.fetching = tree.exchange().bytes_missing();
+    add_received_files(s, tree);
 }
 
 }  // namespace lockstep

@@ -20,6 +20,14 @@
 
 namespace lockstep {
 
+/// How far the fetch of one content is.
+struct fetch_progress {
+    content_hash manifest;
+    node_id source;
+    std::uint64_t bytes = 0;
+    std::uint64_t arrived = 0;  ///< includes the chunks that were here before; 0 until the chunk list is known
+};
+
 /// `Member` is a lockstep::member, `Store` a storage::chunk_store. `Reader` and `Writer` are its content_reader and
 /// chunk_writer. Runs on the event loop.
 template <class Member, runtime Runtime, class Store, class Reader, class Writer>
@@ -44,7 +52,7 @@ public:
         if (store_.has(*w.manifest)) {
             advance(ticket);
         } else {
-            w.awaited.insert(*w.manifest);
+            w.awaited.emplace(*w.manifest, 0);
             awaiting_[*w.manifest].insert(ticket);
             keep({{*w.manifest, manifest}});
         }
@@ -79,7 +87,7 @@ public:
         // If ensure() was given the manifest's bytes, the manifest only waits for the local disk. It was never
         // requested from `plan_`, so it must not be released there.
         const bool asked = at->second.now != stage::manifest || !at->second.list;
-        for (const auto& hash : at->second.awaited) {
+        for (const auto& [hash, bytes] : at->second.awaited) {
             if (asked) plan_.release(hash);
             forget_awaiting(hash, ticket);
         }
@@ -156,6 +164,19 @@ public:
     time_point deadline() const { return rests() ? never : plan_.deadline(); }
 
     std::uint64_t bytes_missing() const noexcept { return plan_.bytes(); }
+    /// The oldest fetches of whole contents, each content once.
+    std::vector<fetch_progress> progress(std::size_t count_max) const {
+        std::vector<fetch_progress> all;
+        for (const auto& [ticket, w] : wishes_) {
+            if (all.size() == count_max) break;
+            if (!w.manifest || !w.list || std::ranges::count(all, *w.manifest, &fetch_progress::manifest) != 0)
+                continue;
+            const bool is_listed = w.now == stage::chunks && !w.awaited.empty();
+            const std::uint64_t missing = is_listed ? std::min(w.awaited_bytes, w.list->bytes) : w.list->bytes;
+            all.push_back({*w.manifest, w.source, w.list->bytes, w.list->bytes - missing});
+        }
+        return all;
+    }
 
 private:
     static constexpr std::size_t unstored_bytes_max = 16 << 20;  ///< limit for received bytes that are not durable yet
@@ -171,7 +192,8 @@ private:
         std::optional<content::manifest> list;  ///< the decoded manifest; empty until it is fetched
         stage now = stage::manifest;            ///< what is being fetched
         node_id source;
-        std::set<content_hash> awaited;
+        std::map<content_hash, std::uint32_t> awaited;  ///< with their sizes
+        std::uint64_t awaited_bytes = 0;
         bool may_draw = false;
         unique_function<void()> done;
     };
@@ -201,8 +223,10 @@ private:
     void request(id ticket, const std::vector<content::chunk_ref>& refs) {
         wish& w = wishes_.at(ticket);
         for (const auto& ref : refs) {
-            if (store_.has(ref.hash) || !w.awaited.insert(ref.hash).second) continue;
-            plan_.want(ref, w.source);
+            if (store_.has(ref.hash) || !w.awaited.emplace(ref.hash, ref.bytes).second) continue;
+            w.awaited_bytes += ref.bytes;
+            // A chunk list overtakes the chunks that were sent ahead, since the progress is unknown without it.
+            plan_.want(ref, w.source, /*is_urgent=*/w.now == stage::pieces);
             awaiting_[ref.hash].insert(ticket);
         }
         if (w.awaited.empty()) return advance(ticket);
@@ -290,7 +314,7 @@ private:
         for (const id ticket : tickets) {
             const auto waits = wishes_.find(ticket);
             if (waits == wishes_.end()) continue;
-            waits->second.awaited.erase(hash);
+            if (const auto had = waits->second.awaited.extract(hash)) waits->second.awaited_bytes -= had.mapped();
             if (waits->second.awaited.empty()) advance(ticket);
         }
     }

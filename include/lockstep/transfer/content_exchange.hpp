@@ -101,6 +101,7 @@ public:
     bool complete(const shared_bytes& manifest) const { return fetcher_.complete(manifest); }
     bool awaits(const content_hash& chunk) const { return fetcher_.awaits(chunk); }
     std::uint64_t bytes_missing() const noexcept { return fetcher_.bytes_missing(); }
+    std::vector<fetch_progress> progress(std::size_t count_max) const { return fetcher_.progress(count_max); }
 
     // --- contents that are to be proposed; see content_preparer ------------------------------------------------------
 

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -101,6 +102,22 @@ public:
             for (const auto& w : queue)
                 for (const auto& e : std::get<raft::append_request>(w->message.body).entries)
                     if (auto manifest = manifest_named_by(e.data)) manifests.push_back(sha256(manifest->view()));
+    }
+
+    /// The paths of the first contents that appends wait for, by the hashes of their manifests.
+    std::map<content_hash, std::string> awaited_paths(std::size_t count_max) const {
+        std::map<content_hash, std::string> paths;
+        for (const auto& [from, queue] : queues_)
+            for (const auto& w : queue)
+                for (const missing_content& wanted : w->missing) {
+                    if (paths.size() == count_max) return paths;
+                    if (wanted.here) continue;
+                    const auto& entries = std::get<raft::append_request>(w->message.body).entries;
+                    const auto entry = std::ranges::find(entries, wanted.index, &raft::entry::index);
+                    if (const auto command = decode_command(entry->data))
+                        paths.emplace(sha256(wanted.manifest.view()), command->path);
+                }
+        return paths;
     }
 
     std::size_t waiting_bytes() const noexcept { return bytes_; }

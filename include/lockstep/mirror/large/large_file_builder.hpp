@@ -99,7 +99,7 @@ public:
     bool idle() const noexcept { return buildings_.empty(); }
     void fill(mirror_status& status) const {
         for (const auto& [entry, b] : buildings_)
-            status.transfers.push_back({b.what.path, "writing", b.what.size, b.written});
+            status.transfers.push_back({b.what.path, "writing", b.what.size, b.written, /*arrived=*/b.what.size});
     }
 
 private:

@@ -149,6 +149,7 @@ public:
         for (const auto& [k, r] : readings_) {
             status.transfers.push_back(
                 {k.second, r.transfer_id == 0 ? "reading" : "sending", r.disk.size, r.done_bytes});
+            if (r.transfer_id != 0) status.transfers.back().content = transfer_status::content_of(r.lists.back());
             if (!r.known || !sync::same_state(r.known->disk, r.disk)) ++status.large_edits;
         }
     }
@@ -172,7 +173,7 @@ private:
         std::vector<content::chunk_ref> chunks;
         std::vector<content::chunk_ref> earlier_chunks;  ///< become the first of `chunks` if the file was appended to
         content_hash last_stored;
-        std::vector<content_hash> lists;  ///< hashes of the manifest and of the pieces of its chunk list
+        std::vector<content_hash> lists;  ///< hashes of the pieces of the chunk list, and last of the manifest
         std::uint64_t number = 0;
         bool is_open = false;     ///< a program has the file open for writing
         bool in_order = false;    ///< all chunks so far were new, and peers were told their numbers

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/sha256.hpp>
 #include <lockstep/base/time.hpp>
 
 #include <algorithm>
@@ -14,12 +15,31 @@
 
 namespace lockstep {
 
-/// A large file that is being read, sent or written.
+/// A large file that is being read, sent, received or written.
 struct transfer_status {
-    std::string path;
-    std::string what;  ///< reading, sending (other nodes fetch it before it is proposed), or writing
+    std::string path;  ///< empty while a receiver does not know it
+    /// reading, sending (other nodes fetch it before it is proposed), serving (they do afterwards), receiving, or writing
+    std::string what;
     std::uint64_t bytes = 0;
-    std::uint64_t done = 0;
+    std::uint64_t done = 0;     ///< bytes that are read or written on this node
+    std::uint64_t arrived = 0;  ///< bytes that the slowest receiver is known to have
+    std::uint64_t rate = 0;     ///< of progress(), in bytes a second; 0 if it is unknown or nothing moves
+    std::uint64_t content = 0;  ///< between nodes: content_of() its manifest
+    node_id source{};           ///< on a receiver: the node that it asks first
+
+    bool is_between_nodes() const { return what != "reading" && what != "writing"; }
+    std::uint64_t progress() const { return is_between_nodes() ? arrived : done; }
+    std::optional<std::uint64_t> left_ms() const {
+        if (rate == 0) return std::nullopt;
+        return (bytes - std::min(bytes, progress())) * 1000 / rate;
+    }
+    /// The first eight bytes of the hash, big-endian.
+    static std::uint64_t content_of(const content_hash& manifest) {
+        std::uint64_t number = 0;
+        for (std::size_t i = 0; i < sizeof number; ++i)
+            number = number << 8 | static_cast<std::uint64_t>(manifest.bytes[i]);
+        return number;
+    }
 };
 
 struct skipped_path {
