@@ -177,6 +177,7 @@ void add_history_commands(CLI::App& app, command_line& line) {
     add_moment(restore, line);
     add_text(restore, "--to", given.to, "write the files below this directory, and leave the replicated one as it is");
     restore.add_flag("--delete", given.deletes, "with --at: also remove the files that are newer; ignored files stay");
+    add_text(restore, "--unchanged-since", given.unchanged_since, "do nothing if PATH has changed since this index");
     restore.add_flag("--dry-run", given.is_dry, "list what would be restored and removed, and change nothing");
 
     CLI::App& history = add_listing(app, "history", "show the range, gaps and size of the node's history", line);
@@ -192,6 +193,7 @@ void add_history_commands(CLI::App& app, command_line& line) {
     CLI::App& resolve = add_listing(app, "resolve", "keep a conflict copy or its original, and remove the other", line);
     add_operand(resolve, "COPY", "the conflict copy");
     add_text(resolve, "--keep", given.keep, "copy or original; the other version stays in the history");
+    add_text(resolve, "--unchanged-since", given.unchanged_since, "do nothing if either has changed since this index");
 }
 
 void add_watch(CLI::App& app, command_line& line) {

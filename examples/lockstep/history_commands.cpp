@@ -40,6 +40,9 @@ std::string check_history_options(const command_line& line) {
         return "-n " + *given.limit + ": expected a number";
     if (given.after && !lockstep::detail::parse_number(*given.after))
         return "--after " + *given.after + ": expected an index, as `lockstep log` shows it";
+    if (given.unchanged_since && !lockstep::detail::parse_number(*given.unchanged_since))
+        return "--unchanged-since " + *given.unchanged_since + ": expected an index, as `lockstep log` shows it";
+    if (given.unchanged_since && given.to) return "--unchanged-since and --to exclude each other";
     if (given.at && given.follows) return "--at and --follow exclude each other";
     if (given.to == "") return "--to is empty: name a directory";
     if (given.cursor == "") return "--cursor is empty: name a file";
@@ -71,6 +74,7 @@ std::optional<int> run_history_command(const command_line& line, const node_targ
                                 .at = when.at,
                                 .limit = given.limit.value_or(""),
                                 .after = given.after.value_or(""),
+                                .unchanged_since = given.unchanged_since.value_or(""),
                                 .to = given.to.value_or(""),
                                 .cursor = given.cursor.value_or(""),
                                 .program = given.program.value_or(std::vector<std::string>()),

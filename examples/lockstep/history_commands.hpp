@@ -19,6 +19,7 @@ struct history_request {
     std::string path;  ///< in the tree; "" is its top
     std::string at;    ///< an index or a time, as the node reads it; empty for now
     std::string limit, after;
+    std::string unchanged_since;       ///< an index; or empty
     std::string to, cursor;            ///< paths on this machine; or empty
     std::vector<std::string> program;  ///< with its arguments
     bool json = false, deletes = false, is_dry = false, counts_own = false, keeps_copy = false;

@@ -65,6 +65,17 @@ int replicate_edits(node_connection& node) {
     return missing.empty() ? 0 : complain(missing + ". The other nodes get the edits later");
 }
 
+/// Applies --unchanged-since to `path`, whose present state is `now`. Returns the exit status, or 0 to go on.
+int check_unchanged(node_connection& node, const history_request& asked, const std::string& path,
+                    const past_listing& now) {
+    if (asked.unchanged_since.empty()) return 0;
+    const past_listing seen = list_tree(node, path, asked.unchanged_since);
+    if (!seen.is_known()) return complain_of(seen.got);
+    if (seen.items == now.items) return 0;
+    return complain(shown_path(path) + " has changed since index " + asked.unchanged_since +
+                    ". Nothing was done: look at it again");
+}
+
 /// Older rules would send ignored files to all nodes, and undoing the restore would then remove them.
 void leave_ignore_rules(const history_request& asked, restore_plan& plan, tree_items& current) {
     // Removing a conflict copy of the rules would take them back.
@@ -120,6 +131,7 @@ int restore_paths(node_connection& node, const history_request& asked) {
     if (const int code = plan_restore(node, asked, plan)) return code;
     past_listing now = asked.to.empty() ? list_tree(node, asked.path, "") : past_listing();
     if (asked.to.empty() && (!now.is_known() || (!plan.existed && now.items.empty()))) return complain_of(now.got);
+    if (const int code = check_unchanged(node, asked, asked.path, now)) return code;
     guarded_directory disk;
     if (const int code = asked.to.empty() ? open_replicated(node.node(), disk) : open_copy(node.node(), asked, disk))
         return code;
@@ -160,6 +172,10 @@ int resolve_conflict(node_connection& node, const history_request& asked) {
     const std::string &winner = asked.keeps_copy ? copy : original, &loser = asked.keeps_copy ? original : copy;
     past_listing lost = list_tree(node, loser, "");
     if (!lost.is_known()) return complain_of(lost.got);
+    const past_listing won = list_tree(node, winner, "");
+    if (!won.is_known()) return complain_of(won.got);
+    if (const int code = check_unchanged(node, asked, loser, lost)) return code;
+    if (const int code = check_unchanged(node, asked, winner, won)) return code;
     guarded_directory disk;
     if (const int code = open_replicated(node.node(), disk)) return code;
     const auto kept = disk.look(winner), dropped = disk.look(loser);

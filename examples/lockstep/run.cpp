@@ -4,6 +4,7 @@
 #include "first_copy.hpp"
 #include "option_names.hpp"
 #include "page.hpp"
+#include "page_commands.hpp"
 #include "printable.hpp"
 #include "process_limits.hpp"
 #include "real_node.hpp"
@@ -21,6 +22,8 @@
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <spdlog/logger.h>
+
+#include <sys/utsname.h>
 
 #include <csignal>
 #include <cstdio>
@@ -122,10 +125,11 @@ private:
         if (const auto& port = settings_.admin)
             if (auto listening = admin_.listen(port->host, port->port); !listening)
                 return "--admin " + port->text() + ": " + listening.error().message();
-        admin_.serve_page([this] {
+        auto overview = [this] {
             node_.ask_peers();
             return overview_json(node_.status());
-        });
+        };
+        admin_.serve_page(overview, page_editor());
         if (const auto& port = settings_.metrics) {
             lockstep::admin_hooks hooks;
             hooks.status = [this] { return node_.status(); };
@@ -137,6 +141,19 @@ private:
         lockstep::asio_streams probe(rt_);
         const auto free = probe.listen(settings_.node.listen, [](const auto&) {});
         return free ? "" : "--listen " + settings_.node.listen + ": " + free.error().message();
+    }
+
+    /// A click must not destroy anything. So a node that keeps no old contents takes no edits from its page.
+    lockstep::page_editor page_editor() {
+        const lockstep::history::options& kept = settings_.node.history;
+        if (kept.age == lockstep::duration::zero() || kept.bytes_max == 0u) return {};
+        return [this](const lockstep::page_edit& edit, page_commands::result_taker done) {
+            std::vector<std::string> words = command_for(edit, directory_);
+            std::string line = "the page asks for: lockstep";
+            for (const std::string& word : words) line += " " + shell_word(word);
+            write(level::info, line);
+            page_commands_.run(std::move(words), std::move(done));
+        };
     }
 
     void refused(const lockstep::start_result& result) {
@@ -269,6 +286,7 @@ private:
     lockstep::asio_runtime rt_;
     real_node node_;
     lockstep::admin_server admin_;
+    page_commands page_commands_{rt_.context(), state_};
     /// A server of its own, so that connections from the network cannot displace those of commands.
     std::unique_ptr<lockstep::admin_server> metrics_;
     boost::asio::signal_set signals_;
@@ -301,6 +319,7 @@ int run(run_settings settings) {
     for (const int ignored : {SIGPIPE, SIGXFSZ}) std::signal(ignored, SIG_IGN);
     use_process_limits(settings.node);
     lockstep::node_options options = settings.node;
+    if (::utsname machine{}; ::uname(&machine) == 0) options.machine_name = machine.nodename;
     const auto directory = real_directory(options.directory);
     if (!directory)
         return complain(option_prefix(lockstep::start_option::directory, options) + options.directory + ": " +

@@ -58,8 +58,9 @@ using admin_reaction = std::variant<admin_answer, admin_wait>;
 struct admin_route {
     enum class access : std::uint8_t {
         anybody,
-        token,   ///< on a port, the request needs the token. For every answer with contents or history
-        socket,  ///< no port answers it
+        token,    ///< on a port, the request needs the token. For every answer with contents or history
+        socket,   ///< no port answers it
+        session,  ///< only a page that has traded its ticket. The token does not count
     };
     std::string_view path;
     http_verb method = http_verb::get;  ///< GET also allows HEAD

@@ -66,12 +66,14 @@ public:
         if (caller == admin_caller::monitor && path != "/metrics" && path != "/healthz")
             return admin_answer::failure(http_status::not_found, "no such page; use /metrics or /healthz");
         const auto route = std::ranges::find(routes_, path, &admin_route::path);
-        const bool needs_token = route != routes_.end() && route->needs == admin_route::access::token;
-        if (const std::string why = refusal(asked, path, caller, needs_token); !why.empty())
+        const access needs = route == routes_.end() ? access::anybody : route->needs;
+        if (const std::string why = refusal(asked, path, caller, needs); !why.empty())
             return admin_answer::failure(http_status::forbidden, why);
-        if (route != routes_.end() && route->needs == admin_route::access::socket && caller != admin_caller::owner)
+        if (needs == access::socket && caller != admin_caller::owner)
             return admin_answer::failure(http_status::forbidden, path + " is answered only on the node's Unix socket");
-        if (needs_token && caller != admin_caller::owner && !is_authorised(asked))
+        if (needs == access::session && !sessions_.has_session(asked["Authorization"]))
+            return admin_answer::failure(http_status::forbidden, "to edit, open a new address from `lockstep page`");
+        if (needs == access::token && caller != admin_caller::owner && !is_authorised(asked))
             return with_header(admin_answer::failure(http_status::unauthorized,
                                                      "send the token of this node as Authorization: Bearer TOKEN"),
                                "WWW-Authenticate", "Bearer");
@@ -97,6 +99,8 @@ public:
     }
 
 private:
+    using access = admin_route::access;
+
     static admin_answer bad_request(const std::string& why) {
         return admin_answer::failure(http_status::bad_request, why);
     }
@@ -139,31 +143,33 @@ private:
         return !members.list.empty() && !members.encrypted;
     }
 
-    /// The session of a page only reads.
+    /// The session of a page stands for the token only in requests that read.
     bool is_authorised(const http_request& asked) const {
         const std::string_view shown = asked["Authorization"];
         return has_token(shown, token_) || (is_method(asked, http_verb::get) && sessions_.has_session(shown));
     }
 
     /// Why this caller may not send this request. Empty if it may.
-    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller, bool needs_token) {
+    std::string refusal(const http_request& asked, const std::string& path, admin_caller caller, access needs) {
         namespace http = boost::beast::http;
         if (caller == admin_caller::owner) return {};
         if (caller == admin_caller::other_user) return "only the node's user and root may use its socket";
-        if (caller == admin_caller::viewer && !is_method(asked, http_verb::get) && path != "/page-session")
-            return "this port serves the page, and takes no commands";
+        const bool is_for_page =
+            is_method(asked, http_verb::get) || path == "/page-session" || needs == access::session;
+        if (caller == admin_caller::viewer && !is_for_page) return "this port serves the page, and takes no commands";
         if (path == "/invite") return path + " is answered only on the node's Unix socket";
         // /secure changes nothing in a cluster with keys. Its sender repeats it until every member has switched.
         if (change_at(path) && (caller != admin_caller::loopback || (path != "/secure" && !is_open_cluster())))
             return path + " is answered only on the node's Unix socket, and on a loopback port in an open cluster";
         const std::string host(asked[http::field::host]), origin(asked[http::field::origin]);
         const bool is_local = caller == admin_caller::loopback || caller == admin_caller::viewer;
-        const bool checks_host = needs_token || (is_local && path != "/healthz");
+        const bool needs_secret = needs == access::token || needs == access::session;
+        const bool checks_host = needs_secret || (is_local && path != "/healthz");
         if (checks_host && is_foreign_host(host, host_names_))
             return "the Host " + host +
                    " is not a name of this node: use its IP address, or allow the name (--admin-host)";
         const bool has_origin = asked.count(http::field::origin) != 0;
-        if ((needs_token || asked.method() == http::verb::post) && has_origin && is_foreign_origin(origin, host))
+        if ((needs_secret || asked.method() == http::verb::post) && has_origin && is_foreign_origin(origin, host))
             return "a page of another site may not send this request";
         return {};
     }

@@ -38,6 +38,7 @@
 #include <lockstep/base/result.hpp>
 #include <lockstep/http/admin_connection.hpp>
 #include <lockstep/http/admin_hooks.hpp>
+#include <lockstep/http/page_edits.hpp>
 #include <lockstep/http/page_routes.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/asio_streams.hpp>
@@ -96,7 +97,10 @@ public:
     /// Serves the page, for which `overview` gives the answer to GET /overview. POST /open-page on the Unix socket then
     /// tells the page's address. If the server has no port, that request opens one on 127.0.0.1, which takes no commands.
     /// The address holds a ticket, which the page trades for a session with POST /page-session.
-    void serve_page(unique_function<std::string()> overview) {
+    /// With `edit`, a page that has a session can restore files and settle conflicts, on either kind of port.
+    void serve_page(unique_function<std::string()> overview, page_editor edit = {}) {
+        takes_edits_ = static_cast<bool>(edit);
+        if (takes_edits_) all_->routes.add(detail::page_edit_routes(std::move(edit)));
         auto routes = detail::page_routes(std::move(overview));
         routes.push_back({.path = "/open-page",
                           .method = detail::http_verb::post,
@@ -154,7 +158,9 @@ private:
     detail::admin_answer begin_session(const detail::http_request& asked) {
         using detail::http_status;
         const auto session = all_->routes.sessions().trade(asked["Authorization"], detail::page_sessions::clock::now());
-        if (session) return {http_status::ok, boost::json::serialize(boost::json::object{{"session", *session}})};
+        if (session)
+            return {http_status::ok,
+                    boost::json::serialize(boost::json::object{{"session", *session}, {"may_edit", takes_edits_}})};
         if (session.error() != errc::permission_denied)
             return detail::admin_answer::failure(http_status::service_unavailable, session.error().message());
         return detail::admin_answer::failure(http_status::forbidden, "this address was used before, or has expired");
@@ -238,6 +244,7 @@ private:
     std::shared_ptr<listener<tcp>> port_;
     std::shared_ptr<listener<admin_socket::protocol>> local_;
     std::optional<admin_socket> socket_;
+    bool takes_edits_ = false;
 };
 
 }  // namespace lockstep

@@ -1,9 +1,11 @@
 """Tests the promises of docs/security.md and docs/service.md about the users of one machine."""
+import json
 import os
 import re
 from pathlib import Path
 
 from host import SOURCE, TEAM_ID, Host, admin, ann, main, root, until
+from nodes import request
 
 FOREIGN_LINK = "link that another user could have placed"
 
@@ -136,6 +138,18 @@ class Team(Host):
 
     def settle(self) -> None:
         root.does("lockstep barrier --all other; lockstep barrier --all shared")
+
+    def test_a_members_page_restores_with_the_rights_of_the_node(self) -> None:
+        indexes = []
+        for text in ("old", "new"):
+            ann.does(f"echo {text} >shared/plans/own; chmod 600 shared/plans/own")
+            self.settle()
+            indexes.append(json.loads(root.does("lockstep status --json shared"))["applied"])
+        port, ticket = admin.does("lockstep -C shared page").strip().removeprefix("http://").split("/#ticket=")
+        session = json.loads(request(port, "/page-session", "POST", Authorization=f"Bearer {ticket}")[1])["session"]
+        target = f"/page-restore?path=plans/own&at={indexes[0]}&seen={indexes[1]}"
+        self.assertEqual(request(port, target, "POST", Authorization=f"Bearer {session}"), (200, '{"remark":""}'))
+        self.assertEqual(ann.does("test -O shared/plans/own; cat shared/plans/own"), "old\n")
 
     def test_members_edit_each_others_files_on_every_node(self) -> None:
         ann.does("cd shared/plans; mkdir new; echo ann >new/file; chmod 770 new")

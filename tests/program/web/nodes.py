@@ -92,9 +92,9 @@ class Cluster:
         holder.bind(("127.0.0.1", 0))
         return f"127.0.0.1:{holder.getsockname()[1]}"
 
-    def add(self, *options: str) -> Node:
+    def add(self, *options: str, listen: str = "") -> Node:
         """Starts a node with keys, and waits until it votes or learns."""
-        node = Node(self.root, len(self.nodes) + 1, "--listen", self.free_address(), *options)
+        node = Node(self.root, len(self.nodes) + 1, "--listen", listen or self.free_address(), *options)
         self.cleanup.callback(node.kill)
         if self.nodes:
             node.options += ["--join", self.nodes[0].ask("invite").split()[-1]]

@@ -2,12 +2,15 @@
 import json
 import os
 import shutil
+import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
 
 from browser import Browser
 from nodes import Node, cluster, request, tool, until
+from slow_link import slow_link_to
 
 CHROMIUM = tool("chromium")
 SHOTS = Path(sys.argv[1])
@@ -85,6 +88,30 @@ def lead(node: Node) -> bool:
     return "Leader" in browser.text(f"#nodes li:nth-child({node.number})")
 
 
+def open_page(node: Node) -> tuple[str, str]:
+    """Returns the page's port, and the Authorization of its session."""
+    url = node.ask("page").strip()
+    browser.call("Page.navigate", url="about:blank")
+    browser.call("Page.navigate", url=url)
+    shows("#live", "Live")
+    return url.split("/")[2], "Bearer " + browser.value("sessionStorage.getItem('lockstep-session')")
+
+
+def press(selector: str, text: str) -> None:
+    shows(selector, text)
+    browser.press(f"{selector} button", text)
+
+
+def index_now() -> int:
+    viewed.barrier()
+    return json.loads(viewed.ask("status", "--json"))["applied"]
+
+
+def arrived_at(node: Node) -> int:
+    transfers = json.loads(node.ask("status", "--json"))["transfers"]
+    return sum(one["arrived"] for one in transfers if one["path"] == "film.mkv" and one["left_ms"])
+
+
 SHOTS.mkdir(parents=True, exist_ok=True)
 with cluster() as nodes:
     admin = nodes.free_address()
@@ -95,7 +122,7 @@ with cluster() as nodes:
     browser = Browser(CHROMIUM, nodes.root)
     nodes.cleanup.callback(browser.close)
 
-    print("`lockstep page` opens one port on a node without --admin, and that port changes nothing")
+    print("`lockstep page` opens one port on a node without --admin, and that port takes no commands")
     address = third.ask("page").strip()
     port = address.split("/")[2]
     assert third.ask("page").split("/")[2] == port
@@ -196,6 +223,107 @@ with cluster() as nodes:
     shows("#files", "meanwhile")
     agrees_with_status("In sync")
 
+    print("the token opens the page for reading")
+    token = (viewed.directory.with_name("state") / "token").read_text().strip()
+    browser.call("Page.navigate", url="about:blank")
+    browser.call("Page.navigate", url=f"http://{admin}/#token={token}")
+    press("#changes", "site/index.html\nChanged")
+    shows("#files", "7 bytes")
+    assert browser.value("location.hash") == "" and "Restore" not in browser.text("#files")
+
+    print("only a session edits, and only from the page's own origin")
+    port, session = open_page(second)
+    edited, old = second.directory / "site/index.html", index_now()
+    viewed.save("site/index.html", "third\n")
+    restore = f"/page-restore?path=site/index.html&at={old}&seen={index_now()}"
+    own_token = (second.directory.with_name("state") / "token").read_text().strip()
+    for target in (restore, "/page-resolve?path=a&keep=copy&seen=1"):
+        assert request(admin, target, "POST", Authorization=f"Bearer {token}")[0] == 403
+        for secret in ("", own_token, second.ask("page").strip().split("=")[1]):
+            assert request(port, target, "POST", Authorization=f"Bearer {secret}")[0] == 403
+        assert request(port, target, "POST", Authorization=session, Origin="http://other.invalid")[0] == 403
+        assert request(port, target, "POST", Authorization=session, Host="other.invalid")[0] == 403
+        assert request(port, target, Authorization=session)[0] == 405
+    for target in ("/barrier", "/history/trim", "/accept-removals"):
+        assert request(port, target, "POST", Authorization=session)[0] == 403
+    for path in ("", "../log", "/a", ".lockstep/marker", "a%00b"):
+        assert request(port, f"/page-restore?path={path}&at=1&seen=1", "POST", Authorization=session)[0] == 400
+    assert edited.read_text() == "third\n"
+
+    print("a restore is refused if the file changes while the page asks")
+    press("#changes", "site/index.html\nChanged on node 2")
+    press("#files", "Restore")
+    shows("#question", "replaces the present one")
+    inspect("restore")
+    edited.write_text("unseen\n")
+    press("#choices", "Restore")
+    shows("#outcome", "has changed since")
+    inspect("refused")
+    assert edited.read_text() == "unseen\n"
+    press("#choices", "Close")
+
+    print("two clicks restore once, and the replaced version stays in the history")
+    replaced = index_now()
+    press("#files", "Restore")
+    shows("#choices", "Restore")
+    browser.value("{ const yes = document.querySelector('#choices .main'); yes.click(); yes.click(); }")
+    shows("#toast", "Restored site/index.html")
+    assert (third.directory / "site/index.html").read_text() == "second\n"
+    assert second.ask("cat", "site/index.html", "--at", str(replaced)) == "unseen\n"
+    assert second.log.read_text().count("the page asks for") == 2
+
+    print("a restore follows no link, and overwrites no ignored file")
+    outside = nodes.root / "outside"
+    outside.mkdir()
+    shutil.rmtree(edited.parent)
+    (second.directory / "meanwhile").unlink()
+    second.barrier()
+    edited.parent.symlink_to(outside)
+    second.save(".lockstepignore", "meanwhile\n")
+    second.barrier()
+    second.save("meanwhile", "private\n")
+    for path, why in (("site/index.html", "no directory"), ("meanwhile", "ignored")):
+        target = f"/page-restore?path={path}&at={old}&seen={index_now()}"
+        code, text = request(port, target, "POST", Authorization=session)
+        assert code == 409 and why in text, text
+    assert not os.listdir(outside) and (second.directory / "meanwhile").read_text() == "private\n"
+
+    print("a removed file comes back with its directory; while that waits, the node answers and takes no second edit")
+    edited.parent.unlink()
+    second.barrier()
+    press("#files", "Restore")
+    shows("#question", "comes back on every node")
+    for other in (viewed, third):
+        other.process.send_signal(signal.SIGSTOP)
+    press("#choices", "Restore")
+    until("the edit has begun", lambda: second.log.read_text().count("the page asks for") == 5)
+    assert "under way" in request(port, restore, "POST", Authorization=session)[1]
+    for other in (viewed, third):
+        other.process.send_signal(signal.SIGCONT)
+    until("the question is closed", lambda: browser.text("#question") == "")
+    assert edited.read_text() == "second\n"
+
+    print("a person settles a conflict either way, whatever the name")
+    for keep, name in (("copy", "plan.txt"), ("original", os.fsdecode(b"--to=a&b+%41 \xe9\n<b>"))):
+        third.kill()
+        second.save(name, "original")
+        second.barrier()
+        third.save(name, "copy")
+        third.start()
+        press("#attention", "Choose a version")
+        shows("#versions", "The copy, from node 3\n4 bytes")
+        inspect(f"keep-{keep}")
+        second.save(name, "original")
+        press("#choices", f"Keep the {keep}")
+        shows("#outcome", "has changed since")
+        press("#choices", "Close")
+        press("#attention", "Choose a version")
+        press("#choices", f"Keep the {keep}")
+        shows("#toast", f"Kept the {keep}")
+        assert (viewed.directory / name).read_text() == keep and not list(viewed.directory.glob("*.conflict-*"))
+        until("the conflict is gone", lambda: "Conflict" not in browser.text("#attention"))
+    open_page(viewed)
+
     print("long lists are cut")
     (second.directory / "many").mkdir()
     second.barrier()
@@ -208,4 +336,33 @@ with cluster() as nodes:
     assert browser.value("document.querySelectorAll('#files .row').length") == 1000
     assert browser.value("document.querySelectorAll('#changes .row').length") <= 50
 
+    assert not browser.complaints, browser.complaints
+
+with cluster() as nodes:
+    for age in ("30", "0"):
+        listen = nodes.free_address()
+        nodes.add("--advertise", slow_link_to(listen), "--history-age", age, listen=listen)
+    sender, receiver = nodes.nodes
+    browser = Browser(CHROMIUM, nodes.root)
+    nodes.cleanup.callback(browser.close)
+
+    print("a node without old contents takes no edits")
+    port, session = open_page(receiver)
+    assert request(port, "/page-restore?path=a&at=1&seen=1", "POST", Authorization=session)[0] == 403
+
+    print("both ends of a transfer show what has arrived, the rate and the time left")
+    (sender.directory / "film.mkv").write_bytes(os.urandom(40 << 20))
+    for end in (receiver, sender):
+        early = until("the transfer is measured", lambda: arrived_at(end))
+        until("it goes on", lambda: early < arrived_at(end) < 30 << 20)
+        assert "of 40.0 MiB, " in end.ask("status")
+        open_page(end)
+        shows("#transfers", " left")
+        assert 0 < browser.value("document.querySelector('progress').position") < 0.9
+
+    print("the page names the machines, and shows warnings")
+    for number in (1, 2):
+        shows(f"#nodes li:nth-child({number}) h3", socket.gethostname())
+    shows("#attention", "--history-age")
+    inspect("transfer")
     assert not browser.complaints, browser.complaints

@@ -6,7 +6,10 @@
 namespace lockstep::detail::page {
 
 inline constexpr asset attention_script{
-    "/page-attention.js", R"asset(import { badge, byId, command, element, note, redraw, visible } from "./page-dom.js";
+    "/page-attention.js",
+    R"asset(import { badge, button, byId, command, element, note, redraw, visible } from "./page-dom.js";
+import { askToSettle } from "./page-edits.js";
+import { mayEdit } from "./page-requests.js";
 import { capitalised, grouped, rawPath, shellWord } from "./page-text.js";
 
 /** @import { Conflict, Named, Problem, Status } from "./page-requests.js" */
@@ -32,14 +35,25 @@ function row(kind, subject, why, ...commands) {
 const word = (item) => shellWord(rawPath(item));
 
 /** @type {(copy: Conflict) => HTMLElement} */
-const conflictRow = (copy) =>
-  row(
+function conflictRow(copy) {
+  const why = `Two nodes edited ${copy.original ?? "one file"} at once. This copy has the edit of node ${copy.node}.`;
+  const settle = button(
+    { class: "action main", "data-key": rawPath(copy) },
+    () => askToSettle(copy),
+    "Choose a version",
+  );
+  return row(
     "Conflict",
     copy.path,
-    `Two nodes edited ${copy.original ?? "one file"} at once. This copy has the edit of node ${copy.node}.`,
+    why,
+    ...(mayEdit() && copy.original ? [settle] : []),
     command(`lockstep resolve ${word(copy)} --keep copy`, "Keep this copy"),
     command(`lockstep resolve ${word(copy)} --keep original`, "Keep the original"),
   );
+}
+
+/** @type {(text: string) => HTMLElement} */
+const warningRow = (text) => element("li", {}, badge("warn", "Warning"), visible(text));
 
 /** @type {(held: Problem) => HTMLElement} */
 function heldRow(held) {
@@ -105,6 +119,7 @@ export function showAttention(status, conflicts) {
     ...firstRows(conflicts ?? status.conflict_copies, conflicts?.length ?? counters.conflict_copies, conflictRow),
     ...firstRows(skipped, skippedCount, problemRow("Skipped")),
     ...firstRows(leftOver, counters.left_over, leftOverRow),
+    ...firstRows(status.warnings, status.warnings.length, warningRow),
   ];
   showRows(rows);
 }

@@ -37,7 +37,8 @@ export function element(tag, attributes, ...children) {
  */
 export function button(attributes, act, ...children) {
   const made = element("button", { type: "button", ...attributes }, ...children);
-  made.addEventListener("click", act);
+  // The second click of a double click may land on a button that the first one has brought up.
+  made.addEventListener("click", (event) => event.detail > 1 || act());
   return made;
 }
 

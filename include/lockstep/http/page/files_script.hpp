@@ -7,8 +7,9 @@ namespace lockstep::detail::page {
 
 inline constexpr asset files_script{
     "/page-files.js",
-    R"asset(import { button, byId, command, element, icon, note, redraw, toast, visible } from "./page-dom.js";
-import { getInSession, objectsOf, Refusal, reasonOf } from "./page-requests.js";
+    R"asset(import { button, byId, command, element, icon, note, redraw, visible } from "./page-dom.js";
+import { askToRestore, download } from "./page-edits.js";
+import { getInSession, mayEdit, objectsOf, Refusal, reasonOf } from "./page-requests.js";
 import {
   capitalised,
   grouped,
@@ -26,9 +27,6 @@ import {
 /** @typedef {number | Date | null} Moment An index, a time, or null for now. */
 
 const ENTRIES_MAX = 1000;
-/** A download passes through the browser's memory, because a link cannot send the session. */
-const DOWNLOAD_BYTES_MAX = 1024 ** 3;
-const DOWNLOAD_START_MS = 60_000;
 const SLIDER_REST_MS = 80;
 
 const slider = /** @type {HTMLInputElement} */ (byId("index"));
@@ -44,23 +42,11 @@ let isLoading = false;
 /** The newest index when the listing was last read, or -1 if it must be read again. */
 let readAt = -1;
 
-/** @type {(moment: number | Date) => string} */
-const whenText = (moment) => (moment instanceof Date ? moment.toISOString() : `${moment}`);
+/** @type {(moment: Moment) => string} */
+const whenText = (moment) => (moment instanceof Date ? moment.toISOString() : `${moment ?? ""}`);
 
 /** @type {(path: RawPath) => string} */
-const query = (path) => `path=${percentEncoded(path)}${view.moment === null ? "" : `&at=${whenText(view.moment)}`}`;
-
-/** @type {(path: RawPath, size: number) => Promise<void>} */
-async function download(path, size) {
-  if (size > DOWNLOAD_BYTES_MAX) return toast("This file is too large for the page. Use “lockstep cat”.");
-  try {
-    const address = URL.createObjectURL(await (await getInSession(`/file?${query(path)}`)).blob());
-    element("a", { href: address, download: pathText(nameOf(path)) }).click();
-    setTimeout(() => URL.revokeObjectURL(address), DOWNLOAD_START_MS);
-  } catch (error) {
-    toast(capitalised(reasonOf(error)));
-  }
-}
+const query = (path) => `path=${percentEncoded(path)}&at=${whenText(view.moment)}`;
 
 /** @type {(entry: Entry) => HTMLElement} */
 function entryRow(entry) {
@@ -78,6 +64,7 @@ function entryRow(entry) {
     );
   }
   const attributes = { class: "tool", "data-key": path, title: "Download", "aria-label": `Download ${name}` };
+  const restoring = { class: "action", "data-key": `/restore/${path}`, "aria-label": `Restore ${name}` };
   const isFile = entry.type === "file";
   return element(
     "li",
@@ -85,8 +72,11 @@ function entryRow(entry) {
     icon(isFile ? "file" : "moved"),
     visible(name, "name"),
     element("span", { class: "size" }, isFile ? sizeText(entry.size) : "link"),
+    view.moment !== null && mayEdit()
+      ? button(restoring, () => askToRestore(path, whenText(view.moment)), "Restore")
+      : "",
     isFile
-      ? button(attributes, () => download(path, entry.size), icon("download"))
+      ? button(attributes, () => download(path, whenText(view.moment), entry.size), icon("download"))
       : element("span", { class: "tool" }),
   );
 }
@@ -194,6 +184,11 @@ export function updateFiles(extent, newest) {
   if (view.moment === null) slider.value = slider.max;
   const isStale = readAt === -1 || (view.moment === null && readAt !== newest);
   if (isStale && !isLoading) show(view.path, view.moment);
+}
+
+/** Has the next updateFiles() draw the listing again. */
+export function forgetFiles() {
+  readAt = -1;
 }
 
 let sliderTimer = 0;

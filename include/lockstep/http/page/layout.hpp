@@ -107,6 +107,10 @@ inline constexpr asset layout{"/page-layout.css", R"asset(header {
   .command {
     grid-template-columns: 8.5rem 1fr;
   }
+  .action {
+    justify-self: start;
+    margin: 0.25rem 0;
+  }
 }
 
 #nodes {
@@ -130,7 +134,7 @@ inline constexpr asset layout{"/page-layout.css", R"asset(header {
     align-items: baseline;
   }
   .who small {
-    flex: 1;
+    flex: 1 0 auto;
   }
   .how {
     display: flex;
@@ -153,6 +157,13 @@ inline constexpr asset layout{"/page-layout.css", R"asset(header {
   grid-template-columns: 1fr auto;
   gap: 0.5rem 1rem;
   align-items: baseline;
+  p {
+    display: flex;
+    flex-wrap: wrap;
+    grid-column: 1 / -1;
+    gap: 0 1rem;
+    justify-content: space-between;
+  }
 }
 progress {
   grid-column: 1 / -1;
@@ -239,6 +250,11 @@ progress {
   padding: 0.375rem 0.875rem;
 }
 #files {
+  .action {
+    padding: 0.1875rem 0.625rem;
+    color: var(--accent);
+    font-size: 0.8125rem;
+  }
   button.row {
     padding-right: 0.875rem;
   }
@@ -298,6 +314,43 @@ progress {
   border-top: 1px solid var(--line);
 }
 
+#question {
+  width: 30rem;
+  margin: auto;
+  padding: 1.5rem;
+  box-shadow: 0 1rem 3rem #0000004d;
+  color: inherit;
+  &::backdrop {
+    background: #0e101499;
+  }
+  h2 {
+    font-size: 1.125rem;
+  }
+  > p {
+    color: var(--quiet);
+  }
+}
+#versions {
+  margin: 1rem 0;
+  .row {
+    padding: 0.625rem 0.875rem;
+    border-radius: 0;
+  }
+}
+#outcome:not(:empty) {
+  margin-top: 1rem;
+  padding: 0.625rem 0.875rem;
+  border-radius: 8px;
+  background: var(--tint);
+  color: var(--tone);
+}
+#choices {
+  display: flex;
+  gap: 0.5rem;
+  justify-content: end;
+  margin-top: 1.25rem;
+}
+
 #toast:not(:empty) {
   position: fixed;
   inset: auto 1rem 1.5rem;
@@ -348,9 +401,11 @@ progress {
     }
   }
   #attention > li:not(.note),
-  #attention > li:not(.note) .command,
-  #transfers li {
+  #attention > li:not(.note) .command {
     grid-template-columns: 1fr;
+  }
+  #choices {
+    flex-direction: column;
   }
   #nodes {
     gap: 0.625rem;

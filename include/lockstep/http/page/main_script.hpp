@@ -9,8 +9,9 @@ inline constexpr asset main_script{"/page.js",
                                    R"asset(import { hideAttention, showAttention } from "./page-attention.js";
 import { followChanges } from "./page-changes.js";
 import { byId, command, redraw, visible } from "./page-dom.js";
-import { updateFiles } from "./page-files.js";
+import { forgetFiles, updateFiles } from "./page-files.js";
 import {
+  beginSession,
   getInSession,
   getOverview,
   hasSession,
@@ -18,7 +19,6 @@ import {
   pause,
   reasonOf,
   SessionEnded,
-  tradeTicket,
 } from "./page-requests.js";
 import { showAbsence, showStatus } from "./page-status.js";
 import { capitalised } from "./page-text.js";
@@ -64,7 +64,8 @@ function draw() {
     showAbsence(last, absentSince);
     hideAttention();
   } else if (last) {
-    redraw("place", [`Node ${last.status.id}`, visible(directory && ` · ${directory}`)]);
+    const { id, machine } = last.status;
+    redraw("place", [visible([`Node ${id}`, machine, directory].filter(Boolean).join(" · "))]);
     showStatus(last);
     showAttention(last.status, hasSession() && conflicts ? conflicts.copies : null);
   }
@@ -108,10 +109,14 @@ async function followHistory() {
 }
 
 async function unlock() {
-  refusal = await tradeTicket().then(() => "", reasonOf);
+  refusal = await beginSession().then(() => "", reasonOf);
+  forgetFiles();
 }
 
 addEventListener("hashchange", unlock);
+addEventListener("edited", () => {
+  if (conflicts) conflicts.at = -CONFLICTS_EVERY_MS;
+});
 redraw("unlock", [command("lockstep page")]);
 unlock().then(followStatus);
 followHistory();

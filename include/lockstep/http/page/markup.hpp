@@ -61,7 +61,7 @@ inline constexpr asset markup{"/", R"asset(<!doctype html>
   <section id="attention-section" aria-labelledby="attention-title" hidden>
     <div class="title">
       <h2 id="attention-title">Needs a person</h2>
-      <p>Run these at the top of the directory</p>
+      <p>Run commands at the top of the directory</p>
     </div>
     <ul id="attention" class="card rows"></ul>
   </section>
@@ -101,6 +101,14 @@ inline constexpr asset markup{"/", R"asset(<!doctype html>
     </section>
   </div>
 </main>
+<dialog id="question" class="card" aria-labelledby="question-title" aria-describedby="subject effect">
+  <h2 id="question-title"></h2>
+  <p id="subject"></p>
+  <ul id="versions" class="card rows"></ul>
+  <p id="effect"></p>
+  <div id="outcome" role="status"></div>
+  <div id="choices"></div>
+</dialog>
 <p id="toast" role="status"></p>
 </body>
 </html>

@@ -8,15 +8,16 @@ namespace lockstep::detail::page {
 inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  * The answers of the node, as far as the page reads them. See docs/formats/admin.md.
  * @typedef {{path: string, path_base64?: string}} Named
- * @typedef {{id: number, address: string, reachable: boolean, synced: number, round_trip_ms: number}} Peer
+ * @typedef {{id: number, address: string, machine: string, reachable: boolean, synced: number}} Peer
  * @typedef {{id: number, address: string, voter: boolean, counts: boolean, joining: boolean, leaving: boolean}} Member
- * @typedef {Named & {what: string, bytes: number, done: number}} Transfer
+ * @typedef {Named & {what: string, bytes: number, done: number, arrived: number, rate: number,
+ *   left_ms: number | null}} Transfer
  * @typedef {Named & {why: string}} Problem
- * @typedef {Named & {node: number, original?: string}} Conflict
+ * @typedef {Named & {node: number, original?: string, original_base64?: string}} Conflict
  * @typedef {{id: number, state: string, waiting_for: string, leader: number, commit: number, applied: number,
  *   synced: number, files: number, bytes: number, encrypted: boolean, may_fail: number, peers: Peer[],
  *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
- *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string,
+ *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string, warnings: string[], machine: string,
  *   counters: {skipped_files: number, unwritable_files: number, conflict_copies: number, left_over: number}}} Status
  * @typedef {{summary: string, catching_up: boolean, nodes: Record<string, string>, status: Status}} Overview
  * @typedef {Named & {what: string, type: string, old_path?: string, conflict_of?: string}} Change
@@ -27,9 +28,12 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
 
 const ANSWER_MS = 5000;
 const SESSION_KEY = "lockstep-session";
+const MAY_EDIT_KEY = "lockstep-may-edit";
 
 /** An answer of the node with another status than 200. */
 export class Refusal extends Error {}
+
+export class NotFound extends Refusal {}
 
 /** A session ends when its node stops. */
 export class SessionEnded extends Refusal {}
@@ -40,14 +44,22 @@ export const reasonOf = (error) => (error instanceof Refusal ? error.message : "
 /** @type {(ms: number) => Promise<void>} */
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Trades the ticket in the address, if there is one, for a session of this tab. */
-export async function tradeTicket() {
-  const ticket = /^#ticket=(\w+)$/.exec(location.hash)?.[1];
-  if (!ticket) return;
+/** @type {(ticket: string) => Promise<{session: string, may_edit: boolean}>} */
+const trade = async (ticket) =>
+  (await send("/page-session", { method: "POST", headers: { Authorization: `Bearer ${ticket}` } })).json();
+
+/** Trades a ticket in the address for a session of this tab. The node's token serves as a session that only reads. */
+export async function beginSession() {
+  const [, kind, secret] = /^#(ticket|token)=(\w+)$/.exec(location.hash) ?? [];
+  if (!secret) return;
   history.replaceState(null, "", location.pathname);
-  const answer = await send("/page-session", { method: "POST", headers: { Authorization: `Bearer ${ticket}` } });
-  sessionStorage.setItem(SESSION_KEY, (await answer.json()).session);
+  const granted = kind === "ticket" ? await trade(secret) : { session: secret, may_edit: false };
+  sessionStorage.setItem(SESSION_KEY, granted.session);
+  sessionStorage.setItem(MAY_EDIT_KEY, `${granted.may_edit}`);
 }
+
+/** @type {() => boolean} */
+export const mayEdit = () => sessionStorage.getItem(MAY_EDIT_KEY) === "true";
 
 /** @type {() => boolean} */
 export const hasSession = () => sessionStorage.getItem(SESSION_KEY) !== null;
@@ -57,15 +69,20 @@ async function send(target, options) {
   const answer = await fetch(target, { cache: "no-store", ...options });
   if (answer.ok) return answer;
   if (answer.status === 401) throw new SessionEnded("the session of this tab has ended");
-  throw new Refusal((await answer.json()).error);
+  const { error } = await answer.json();
+  throw answer.status === 404 ? new NotFound(error) : new Refusal(error);
 }
 
 /** @type {() => Promise<Overview>} */
 export const getOverview = async () => (await send("/overview", { signal: AbortSignal.timeout(ANSWER_MS) })).json();
 
+const sessionHeaders = () => ({ Authorization: `Bearer ${sessionStorage.getItem(SESSION_KEY)}` });
+
 /** @type {(target: string, signal?: AbortSignal) => Promise<Response>} */
-export const getInSession = (target, signal) =>
-  send(target, { signal, headers: { Authorization: `Bearer ${sessionStorage.getItem(SESSION_KEY)}` } });
+export const getInSession = (target, signal) => send(target, { signal, headers: sessionHeaders() });
+
+/** @type {(target: string) => Promise<Response>} */
+export const postInSession = (target) => send(target, { method: "POST", headers: sessionHeaders() });
 
 /**
  * Yields the lines of an answer as they arrive. Leaving the loop ends the request.

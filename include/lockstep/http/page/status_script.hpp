@@ -7,7 +7,7 @@ namespace lockstep::detail::page {
 
 inline constexpr asset status_script{
     "/page-status.js", R"asset(import { badge, byId, disc, element, note, redraw, visible } from "./page-dom.js";
-import { capitalised, counted, grouped, sizeText, timeText } from "./page-text.js";
+import { capitalised, counted, grouped, sizeText, timeLeftText, timeText } from "./page-text.js";
 
 /** @import { Tone } from "./page-dom.js" */
 /** @import { Overview, Status, Transfer } from "./page-requests.js" */
@@ -72,7 +72,9 @@ function nodeCard(status, id, line) {
   const tone = line === null ? "unknown" : toneOfNode(line);
   const words = capitalised(line?.replace(` (${address})`, "") ?? "unknown");
   const lag = line === null || peer?.reachable === false ? "" : lagText(status, (peer ?? status).synced);
-  const who = [element("h3", {}, `Node ${id}`), element("small", {}, peer ? "" : "this node")];
+  const { machine } = peer ?? status;
+  const aside = [machine && `Node ${id}`, peer ? "" : "this node"].filter(Boolean).join(" · ");
+  const who = [element("h3", {}, visible(machine || `Node ${id}`)), element("small", {}, aside)];
   return element(
     "li",
     { class: "card", "data-tone": tone },
@@ -83,19 +85,29 @@ function nodeCard(status, id, line) {
 }
 
 /** @type {(transfer: Transfer) => HTMLElement} */
-function transferRow({ path, what, bytes, done }) {
+function transferRow({ path, what, bytes, done, arrived, rate, left_ms: leftMs }) {
+  const progress = what === "reading" || what === "writing" ? done : arrived;
+  const name = path || "Name not known yet";
+  const amount = `${progress === 0 ? "" : `${sizeText(progress)} of `}${sizeText(bytes)}`;
   return element(
     "li",
     {},
-    visible(path, "name"),
-    element("span", { class: "size" }, `${capitalised(what)} · ${sizeText(done)} of ${sizeText(bytes)}`),
-    element("progress", { max: `${bytes}`, value: `${done}`, "aria-label": path }),
+    visible(name, "name"),
+    badge("busy", capitalised(what)),
+    element("progress", { max: `${bytes}`, value: `${progress}`, "aria-label": name }),
+    element(
+      "p",
+      {},
+      element("span", { class: "size" }, amount),
+      element("span", { class: "size" }, leftMs === null ? "" : `${sizeText(rate)}/s · ${timeLeftText(leftMs)} left`),
+    ),
   );
 }
 
 /** @type {(transfers: Transfer[]) => void} */
 function showTransfers(transfers) {
-  const rows = transfers.slice(0, TRANSFERS_MAX).map(transferRow);
+  const movingFirst = [...transfers].sort((a, b) => Math.sign(b.rate) - Math.sign(a.rate));
+  const rows = movingFirst.slice(0, TRANSFERS_MAX).map(transferRow);
   if (transfers.length > rows.length) rows.push(note(`And ${grouped(transfers.length - rows.length)} more`));
   redraw("transfers", rows);
   byId("transfers-section").hidden = rows.length === 0;

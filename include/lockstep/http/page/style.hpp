@@ -210,6 +210,26 @@ time,
     color: var(--text);
   }
 }
+.action {
+  flex: none;
+  padding: 0.4375rem 0.875rem;
+  border: 1px solid var(--line);
+  border-radius: 8px;
+  font-weight: 500;
+  text-align: center;
+  outline-offset: 2px;
+  &:hover {
+    background: var(--sunken);
+  }
+  &.main {
+    border-color: transparent;
+    background: var(--accent);
+    color: var(--card);
+  }
+  &.main:hover {
+    background: color-mix(in srgb, var(--accent) 85%, var(--text));
+  }
+}
 .command {
   display: grid;
   gap: 0.125rem 0.75rem;

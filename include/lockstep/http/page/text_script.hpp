@@ -76,6 +76,13 @@ export function sizeText(bytes) {
   return `${(bytes / 1024 ** power).toFixed(1)} ${"KMGTP"[power - 1]}iB`;
 }
 
+/** @type {(ms: number) => string} */
+export function timeLeftText(ms) {
+  const [seconds, minutes] = [Math.ceil(ms / 1000), Math.ceil(ms / 60_000)];
+  if (seconds < 100) return `${seconds} s`;
+  return `${minutes < 60 ? "" : `${grouped(Math.floor(minutes / 60))} h `}${minutes % 60} min`;
+}
+
 /**
  * The time of day, with the date unless that is today.
  * @type {(time: Date) => string}
