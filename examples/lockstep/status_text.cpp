@@ -144,7 +144,8 @@ std::string recovery_advice(const cluster& all) {
         if (all.is_voter(*peer) && time_of(*peer, "silent_ms") < recovery_named_after) return {};
     return "\nThere is no majority without " + lockstep::nodes_text(all.needed()) +
            ".\nIf the majority is lost for good, stop one survivor and run `lockstep recover DIR` there.\n"
-           "The lost machines must then stay away: they could go on as a second cluster.\n";
+           "The lost machines must then stay away: they could go on as a second cluster.\n"
+           "If another node was recovered already, stop this one, run `lockstep leave DIR`, and join again.\n";
 }
 
 // --- paths that need the user's attention ----------------------------------------------------------------------------

@@ -65,7 +65,10 @@ TEST_CASE("only the survivor with the newest log of an open cluster is recovered
 
     two.stop();
     three.start_with({&one, &two});
+    check_refused(two.command({"recover", two.dir}), {"lacks only this node"});
+    three.stop();
     two.ask({"recover", two.dir});
+    three.start_with({&one, &two});
     two.start_with({&one, &three});
     two.barrier();
     CHECK(two.ask({"status"}).starts_with("In sync: the only node holds 1 file"));

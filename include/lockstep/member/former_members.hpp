@@ -84,19 +84,25 @@ private:
         else objections_[from] = "has a newer log than this node, or knows a leader";
     }
 
-    bool has_majority(const raft::voter_set& voters) const {
-        const auto answers = [this](const auto& voter) {
-            return answering_.contains(voter.first) && disks_.at(voter.first) == voter.second;
+    bool can_elect(const std::set<node_id>& nodes) const {
+        const auto votes = [&](const auto& voter) {
+            const auto& [node, disk] = voter;
+            return nodes.contains(node) && disk == (node == options_.id ? former_.self.disk : disks_.at(node));
         };
-        return voters.empty() || 2 * static_cast<std::size_t>(std::ranges::count_if(voters, answers)) > voters.size();
+        const auto has_majority = [&](const raft::voter_set& voters) {
+            return voters.empty() || 2 * static_cast<std::size_t>(std::ranges::count_if(voters, votes)) > voters.size();
+        };
+        return has_majority(former_.known.newest().voters) && has_majority(former_.known.newest().outgoing);
     }
 
     std::string objection() const {
-        const raft::configuration& c = former_.known.newest();
-        if (has_majority(c.voters) && has_majority(c.outgoing))
-            return "the cluster is alive: " + nodes_text(answering_) + " can elect a leader";
-        if (objections_.empty()) return {};
-        return node_text(objections_.begin()->first) + " " + objections_.begin()->second;
+        if (can_elect(answering_)) return "the cluster is alive: " + nodes_text(answering_) + " can elect a leader";
+        if (!objections_.empty()) return node_text(objections_.begin()->first) + " " + objections_.begin()->second;
+        // The stop of this node may have ended a working majority.
+        std::set<node_id> survivors = answering_;
+        survivors.insert(options_.id);
+        if (answering_.empty() || !can_elect(survivors)) return {};
+        return "the cluster lacks only this node: " + nodes_text(survivors) + " can elect a leader";
     }
 
     void finish(std::string refusal) {
