@@ -5,7 +5,10 @@
 
 #include <grp.h>
 #include <linux/capability.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 
 #include <cstdlib>
 #include <fstream>
@@ -76,6 +79,18 @@ lockstep::result<> take_rights_of(const local_node& node) {
     if (::setgroups(peer->groups.size(), peer->groups.data()) != 0) return lockstep::os::file_error(errno);
     if (::setgid(peer->group) != 0) return lockstep::os::file_error(errno);
     if (::setuid(peer->user) != 0) return lockstep::os::file_error(errno);
+    return {};
+}
+
+lockstep::result<> take_rights_of_service(const std::string& state) {
+    constexpr unsigned all_files = 1u << CAP_DAC_OVERRIDE;
+    ::__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+    const ::__user_cap_data_struct kept[_LINUX_CAPABILITY_U32S_3]{{all_files, all_files, 0}, {}};
+    struct ::stat owner {};
+    const bool is_taken = ::stat(state.c_str(), &owner) == 0 && ::prctl(PR_SET_KEEPCAPS, 1) == 0 &&
+                          ::setgroups(0, nullptr) == 0 && ::setgid(owner.st_gid) == 0 && ::setuid(owner.st_uid) == 0 &&
+                          ::syscall(SYS_capset, &header, kept) == 0;
+    if (!is_taken) return lockstep::os::file_error(errno);
     return {};
 }
 

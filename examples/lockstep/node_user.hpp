@@ -29,4 +29,8 @@ lockstep::result<lockstep::os::descriptor> connect_to_node(const local_node& nod
 /// may write all files anyway, as the system's service may.
 lockstep::result<> take_rights_of(const local_node& node);
 
+/// Makes root's process the owner of a stopped service's `state`, for good. Like the service, it may still open all files.
+/// Precondition: the process has one thread.
+lockstep::result<> take_rights_of_service(const std::string& state);
+
 }  // namespace program

@@ -2,6 +2,7 @@
 
 #include "algorithms.hpp"
 #include "commands.hpp"
+#include "node_user.hpp"
 #include "printable.hpp"
 #include "real_node.hpp"
 #include "run_refusals.hpp"
@@ -81,6 +82,9 @@ int recover(const std::string& directory, bool force) {
     const found_state found = find_state(*real);
     if (found.kind == found_state::what::none) return complain(directory + " is not the directory of a node");
     if (!found.is_usable()) return complain(found.problem());
+    if (::geteuid() == 0 && is_service_state(found.state))
+        if (const auto taken = take_rights_of_service(found.state); !taken)
+            return complain("cannot work with the rights of the node's user: " + taken.error().message());
     // The node could not read the files that another user writes here.
     if (const auto owner = owner_of(found.state); owner && *owner != 0 && *owner != ::geteuid())
         return complain(found.state + " belongs to another user: run this command as the node's user");

@@ -259,6 +259,8 @@ lockstep::result<std::string> real_directory(const std::string& path) {
 
 bool holds_state(const fs::path& place) { return holds_file(place, "identity"); }
 
+bool is_service_state(const fs::path& place) { return place.parent_path() == service_states_home; }
+
 bool holds_key(const fs::path& place) { return holds_file(place, "key"); }
 
 lockstep::result<::uid_t> owner_of(const fs::path& place) {

@@ -51,6 +51,8 @@ lockstep::result<std::string> real_directory(const std::string& path);
 
 bool holds_state(const std::filesystem::path& place);
 bool holds_key(const std::filesystem::path& place);
+/// Whether the system's unit has made this directory.
+bool is_service_state(const std::filesystem::path& place);
 /// The owner of a directory. On a file system that keeps no owners, it is this user.
 lockstep::result<::uid_t> owner_of(const std::filesystem::path& place);
 

@@ -121,6 +121,16 @@ class Commands(Host):
         self.assertEqual(os.stat("anns/file").st_uid, ann.id)
         root.is_refused("lockstep -C anns restore roots/file", "permission denied")
 
+    def test_root_recovers_the_service_of_a_closed_directory(self) -> None:
+        root.does("chmod 2770 shared")
+        node = self.start_unit("shared")
+        root.does("lockstep barrier shared")
+        node.stop()
+        root.does("lockstep recover shared")
+        self.assertEqual(root.does("find /var/lib/lockstep/shared shared/.lockstep -uid 0"), "")
+        self.start_unit("shared")
+        root.does("lockstep barrier shared")
+
 
 class Team(Host):
     def setUp(self) -> None:
