@@ -8,9 +8,12 @@
 #include "state_place.hpp"
 
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/mirror/scan/stored_rules.hpp>
 #include <lockstep/node/private_files.hpp>
+#include <lockstep/node/state_files.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
+#include <lockstep/storage/durable_file.hpp>
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -55,9 +58,20 @@ public:
 
     lockstep::result<> move_aside() {
         if (!directory_) return {};
-        for (const std::string_view name : lockstep::node_file_names)
+        for (const std::string_view name : lockstep::node_file_names) {
+            if (name == lockstep::ignore_rules_file_name && withholds_files()) continue;
             if (files_.status_at(*directory_, name)) LOCKSTEP_TRY(move(name));
+        }
         return {};
+    }
+
+    /// Whether the node has kept files private that `.lockstepignore` does not name.
+    bool withholds_files() {
+        if (!directory_) return false;
+        const auto bytes = lockstep::storage::read_file(files_, *directory_, lockstep::ignore_rules_file_name);
+        if (!bytes) return false;
+        const auto stored = lockstep::sync::decode_rules(lockstep::as_text(lockstep::byte_view(*bytes)));
+        return !stored.lost.empty() || !stored.renamed.withheld.empty();
     }
 
 private:
@@ -129,6 +143,12 @@ int leave(const std::string& directory) {
     std::printf("%s belongs to no cluster any more. Its files are unchanged.\n", printable(directory).c_str());
     for (const node_place& place : places)
         if (!place.aside().empty()) std::printf("Moved aside: %s\n", printable(place.aside()).c_str());
+    for (node_place& place : places)
+        if (place.withholds_files())
+            complain("this node has withheld private files that .lockstepignore does not name. A new node withholds "
+                     "them only if its state is in " +
+                         place.path() + " again",
+                     0);
     if (found.kind != found_state::what::copied)
         std::printf(
             "If this was a copy of a node's directory, the cluster needs no change. Otherwise remove the member "

@@ -140,3 +140,24 @@ TEST_CASE("a voter that was rolled back elects nobody, catches up, and votes aft
     CHECK(text_of(c.two.dir / "file") == "x");
     CHECK(tree_of(c.three.dir).size() == 1);
 }
+
+TEST_CASE("a node that leaves and joins again still withholds its private files") {
+    scratch s;
+    machine one(s, "one"), two(s, "two");
+    fs::create_directory(one.dir / "app");
+    one.write(".lockstepignore", "/app/password\n");
+    one.found();
+    two.join(one.invitation());
+    two.barrier();
+    two.write("app/password", "x");
+    fs::rename(one.dir / "app", one.dir / "site");
+    one.barrier_for_all();
+    two.barrier();
+    two.stop();
+    one.ask({"member", "remove", "2"});
+    CHECK(mentions(two.command({"leave", two.dir}).err, "withheld"));
+    two.join(one.invitation());
+    two.barrier_for_all();
+    CHECK(fs::exists(two.dir / "site/password"));
+    CHECK_FALSE(fs::exists(one.dir / "site/password"));
+}
