@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 
 namespace program {
 namespace {
@@ -43,6 +44,22 @@ bool was_replicated(node_connection& node, const std::string& path) {
         return !is_found;
     });
     return is_found;
+}
+
+/// Why a purge of `path` may miss what the user means. Empty if there is no reason.
+std::string purge_doubt(node_connection& node, const std::string& path) {
+    std::error_code is_no_link;
+    const std::filesystem::path target = std::filesystem::read_symlink(node.node().directory + "/" + path, is_no_link);
+    if (!is_no_link)
+        return path + " is a link, which a purge does not follow. Also purge its target " + target.string();
+    if (was_replicated(node, path)) return {};
+    return path + " is not in the history of this node, so the purge may have taken nothing. PATH starts "
+                  "at the current directory, and is no pattern: see `lockstep log`";
+}
+
+std::string holder_text(const std::string& holder, const std::string& purged) {
+    if (!lockstep::folder::is_within(holder, purged)) return holder + " still has such a content";
+    return "the present content of " + holder + " is not purged";
 }
 
 }  // namespace
@@ -115,22 +132,19 @@ int purge_history(node_connection& node, const history_request& asked) {
     if (const std::string missing = pass_barrier(node); !missing.empty())
         return complain(missing + ". Nothing was purged");
     // An unknown path is purged all the same, since the history of another node may reach further back.
-    const bool is_known = was_replicated(node, asked.path);
+    const std::string doubt = purge_doubt(node, asked.path);
     const answer got = node.post(with_query("/history/purge", {{"path", asked.path}}), std::chrono::hours(1));
     if (!got.problem.empty() || !got.body.contains("ok")) return complain_of(got);
     if (asked.json) print_line(got.text);
-    else if (got.status == 200 && is_known) print_line("purged the former contents of " + printable(asked.path));
+    else if (got.status == 200 && doubt.empty()) print_line("purged the former contents of " + printable(asked.path));
     if (has(got.body, "not_waited_for", boost::json::kind::array))
         for (const boost::json::value& id : got.body.at("not_waited_for").get_array())
             complain("node " + boost::json::serialize(id) + " is unreachable; it purges when it is back");
     if (has(got.body, "holders", boost::json::kind::array))
         for (const boost::json::value& path : got.body.at("holders").get_array())
-            if (path.is_string()) complain(std::string(path.get_string()) + " still has such a content");
+            if (path.is_string()) complain(holder_text(std::string(path.get_string()), asked.path));
     if (got.status != 200) return complain("the purge goes on, and waits for " + text_of(got.body, "waiting_for"));
-    if (is_known) return 0;
-    return complain(asked.path +
-                    " is not in the history of this node, so the purge may have taken nothing. PATH starts "
-                    "at the current directory, and is no pattern: see `lockstep log`");
+    return doubt.empty() ? 0 : complain(doubt);
 }
 
 }  // namespace program

@@ -304,6 +304,21 @@ TEST_CASE("log, cat, restore and purge find a file under the former names of its
     const outcome mistyped = u.ask({"history", "purge", "top/b/e/gnoe"});
     check_refused(mistyped, {"top/b/e/gnoe", "not in the history"});
     CHECK(mistyped.out.empty());
+    fs::create_symlink("top/b", u.dir / "current");
+    CHECK(u.ask({"history", "purge", "current/"}).code == 1);
+}
+
+TEST_CASE("a file that was made anew keeps its earlier versions when its directory moves") {
+    const undoing u;
+    u.save("old/file", "first");
+    const std::string first = u.index();
+    fs::remove(u.dir / "old/file");
+    u.index();
+    u.save("old/file", "second");
+    u.index();
+    fs::rename(u.dir / "old", u.dir / "new");
+    u.index();
+    CHECK(u.said({"cat", "new/file", "--at", first}) == "first");
 }
 
 TEST_CASE("watch names a path behind a link, and refuses an index of another cluster") {

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -16,7 +17,7 @@
 
 namespace lockstep::history {
 
-/// The path itself counts at all times. A former name counts from its creation to its move.
+/// The path itself counts at all times. A former name counts from the creation of what was moved, up to the move.
 class path_names {
 public:
     /// With this many former names at one time, further moves are not followed.
@@ -30,7 +31,7 @@ public:
         for (const change& c : r.changes)
             if (!c.old_path.empty()) add_names_before(c, earlier);
         for (const change& c : r.changes) {
-            if (c.what == change::kind::created) former_.erase(c.path);
+            if (c.what == change::kind::created) end_names_begun_by(c.path);
             if (!c.old_path.empty())
                 std::erase_if(former_, [&](const auto& name) { return folder::is_within(name.first, c.path); });
         }
@@ -41,15 +42,15 @@ public:
     std::optional<std::string> present_path(std::string_view past) const {
         for (std::string_view top = past; !top.empty(); top = folder::split_last(top).first)
             if (const auto name = former_.find(top); name != former_.end())
-                return name->second + std::string(past.substr(top.size()));
+                return name->second.present + std::string(past.substr(top.size()));
         return folder::is_within(past, path_) ? std::optional(std::string(past)) : std::nullopt;
     }
 
     /// The other names of the path itself.
     std::vector<std::string> former_paths() const {
         std::vector<std::string> paths;
-        for (const auto& [past, present] : former_)
-            if (present == path_) paths.push_back(past);
+        for (const auto& [past, name] : former_)
+            if (name.present == path_) paths.push_back(past);
         return paths;
     }
 
@@ -69,22 +70,32 @@ public:
     }
 
 private:
-    using name_map = std::map<std::string, std::string, std::less<>>;
+    struct former_name {
+        std::string present;
+        std::size_t bytes_below = SIZE_MAX;  ///< how much of the name lies below the deepest entry that was moved
+    };
+    using name_map = std::map<std::string, former_name, std::less<>>;
+
+    void end_names_begun_by(const std::string& created) {
+        for (auto at = former_.lower_bound(created); at != former_.end() && at->first.starts_with(created);)
+            at = at->first.size() == created.size() + at->second.bytes_below ? former_.erase(at) : std::next(at);
+    }
 
     void add_names_before(const change& move, name_map& earlier) const {
-        const auto follow = [&](const std::string& past, const std::string& present) {
-            if (folder::is_within(past, move.path))
-                earlier.emplace(move.old_path + past.substr(move.path.size()), present);
+        const auto follow = [&](const std::string& past, const former_name& name) {
+            if (!folder::is_within(past, move.path)) return;
+            const std::string below = past.substr(move.path.size());
+            earlier.emplace(move.old_path + below, former_name{name.present, std::min(name.bytes_below, below.size())});
         };
-        for (const auto& [past, present] : former_) follow(past, present);
-        follow(path_, path_);
+        for (const auto& [past, name] : former_) follow(past, name);
+        follow(path_, {path_});
         // Single files that are moved below the path may be very many, and no removed file moves with them.
         if (move.type != folder::entry_type::directory) return;
-        if (const auto present = present_path(move.path)) follow(move.path, *present);
+        if (const auto present = present_path(move.path)) follow(move.path, {*present});
     }
 
     std::string path_;
-    name_map former_;  ///< each with its present path
+    name_map former_;
 };
 
 }  // namespace lockstep::history
