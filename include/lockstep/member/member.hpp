@@ -11,7 +11,9 @@
 #include <lockstep/member/divergence_checks.hpp>
 #include <lockstep/member/hanging_disk.hpp>
 #include <lockstep/member/member_changes.hpp>
+#include <lockstep/member/member_condition.hpp>
 #include <lockstep/member/member_links.hpp>
+#include <lockstep/member/member_opening.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/member_records.hpp>
 #include <lockstep/member/member_recovery.hpp>
@@ -25,7 +27,6 @@
 #include <lockstep/member/start_result.hpp>
 
 #include <algorithm>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -56,11 +57,7 @@ public:
           callbacks_(std::move(callbacks)), links_(options_, rt, streams), log_(rt, fs, options_.directory),
           membership_(options_.id, options_.peers, options_.directory, callbacks_for_membership()),
           records_(
-              rt,
-              [this] {
-                  observe(report::level::error,
-                          "the disk of " + options_.directory + " is full: this node waits for free space");
-              },
+              rt, [this] { condition_.tell_full_disk(); },
               [this](const std::string& file, const error_code& why) { fail_writing(file, why); }),
           recovery_(options_, rt, log_, records_, callbacks_for_recovery()),
           changes_(*this, rt, options_.group, options_.raft.election_timeout_min) {}
@@ -242,8 +239,7 @@ public:
         const auto found = std::ranges::find(all, peer, &raft::progress::id);
         return found == all.end() ? nullptr : &*found;
     }
-    /// Whether this node leads and the peer installs a snapshot, because the log no longer has the entries that the
-    /// peer lacks.
+    /// Whether this node leads and the peer installs a snapshot, because the log no longer has its next entry.
     bool gives_snapshot_to(node_id peer) const {
         const raft::progress* known = progress_of(peer);
         return known && known->state == raft::progress_state::snapshot;
@@ -314,20 +310,11 @@ public:
     std::string without_majority() const { return membership_.without_majority(options_.state_moved_option); }
 
     /// What the member waits for, for messages. Empty if it takes part in the cluster.
-    std::string waiting_for() const {
-        if (!membership_.is_open()) return "its state directory to be opened";
-        if (disk_.hangs()) return "the disk of " + options_.directory + ", which hangs";
-        if (waits_for_room()) return "free space on the disk of " + options_.directory;
-        if (!replica_) return membership_.waiting_for();
-        if (auto why = without_majority(); !why.empty()) return why;
-        return leader() == no_node ? "a leader" : "";
-    }
+    std::string waiting_for() const { return condition_.waiting_for(); }
 
     static std::string text_of(const storage_error& error) { return storage_error_text(error); }
 
 private:
-    static constexpr std::uint64_t terms_skipped = 100'000;
-
     // --- starting ----------------------------------------------------------------------------------------------------
 
     member_recovery_callbacks callbacks_for_recovery() {
@@ -338,7 +325,7 @@ private:
 
     /// Starts to talk to the other members, and completes the start.
     void join() {
-        if (auto why = open_membership(); why.code) return refuse_start(std::move(why));
+        if (auto why = open_members(); why.code) return refuse_start(std::move(why));
         const cluster_id cluster = identity().founding ? identity().founding->cluster : cluster_id{};
         const std::uint64_t run = options_.log_format >= members_log_format ? rt_.random() | 1 : 0;
         const hello self{options_.id, identity().disk, cluster, options_.log_format, run};
@@ -349,24 +336,12 @@ private:
         std::exchange(started_, {})({});
     }
 
-    start_result open_membership() {
+    start_result open_members() {
         const member_files& files = recovery_.state().files;
-        if (options_.listen.empty() && files.members)
-            if (const auto& all = files.members->value.members; all.size() > 1 && all.contains(options_.id))
-                options_.listen = all.at(options_.id).address;
-        membership::stored stored{own_address(),
-                                  files.is_keyed() ? recovery_.key() : public_key{},
-                                  {},
-                                  recovery_.logged(),
-                                  founders_at_start(options_.founders, identity(), files)};
-        for (const auto* c : {&files.members, &recovery_.state().configuration})
-            if (*c) stored.committed.push_back(**c);
-        if (auto wrong = membership_.open(identity(), recovery_.log(), stored); !wrong.empty())
-            return {errc::wrong_cluster, std::move(wrong), start_option::peers};
-        membership_.set_key(recovery_.key());
-        const roster& known = membership_.known();
+        if (!listens()) options_.listen = stored_address(options_.id, files);
         const member_means means{listens(), files.key.has_value(), can_have_keys, can_change_members};
-        if (auto why = check_roster(known, means, options_.directory); why.code) return why;
+        if (auto why = open_membership(membership_, options_, identity(), recovery_, means); why.code) return why;
+        const roster& known = membership_.known();
         if (records_.is_configured() || known.has_founders()) links_.follow(known);
         // After a crash, the snapshot may be ahead of the file.
         if (known.is_keyed() && !files.is_keyed()) records_.write(known.committed());
@@ -435,13 +410,9 @@ private:
 
     /// Starts the consensus core, once the cluster is known.
     void begin() {
-        const member_start& with = recovery_.state();
         links_.transport().set_cluster(membership_.cluster());
         if (membership_.known().has_founders()) links_.follow(membership_.known());  // no more guests
-        if (membership_.follows_only() && !with.copy_reported)
-            observe(report::level::warning, options_.directory +
-                                                " was emptied or replaced after the cluster was formed: " +
-                                                nodes_text(std::set{options_.id}) + " replicates but does not vote");
+        if (membership_.follows_only() && !recovery_.state().copy_reported) condition_.tell_lost_vote();
         replica_callbacks callbacks;
         callbacks.numbered = true;
         callbacks.applies_later = callbacks_.applies_later;
@@ -459,12 +430,7 @@ private:
             fail("the Raft log cannot be read, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
         };
         callbacks.reconfigured = [this] { reconfigured(); };
-        raft::initial_state initial =
-            membership_.initial(recovery_.log(), with.snapshot, rt_.random(), with.configuration, recovery_.logged());
-        // The only voter may have used later terms after this copy was made. If it used one again, its learners could
-        // not tell its new entries from the lost ones.
-        if (with.copy_reported && membership_.is_quorum({options_.id}) && !peers().empty())
-            initial.hard = {initial.hard.term + terms_skipped + rt_.random() % terms_skipped, no_node};
+        const raft::initial_state initial = initial_core_state(membership_, recovery_, rt_);
         replica_ = std::make_unique<replica_type>(rt_, log_, options_.raft, initial, std::move(callbacks));
         membership_.tell_all();
         callbacks_.begun();
@@ -491,8 +457,7 @@ private:
         if (!changes_.requests().empty()) changes_.turn_soon();
         for (const node_id peer : peers()) membership_.notify(peer);
         changes_.invitations().reconfigured();
-        const std::string roles = roles_text(known.committed().value);
-        if (std::exchange(told_roles_, roles) != roles) observe(report::level::info, roles);
+        condition_.tell_roles();
     }
 
     /// From then on this member of an open cluster also accepts encrypted connections. So it hears that the cluster has
@@ -535,8 +500,7 @@ private:
     void on(const raft::role_changed&) {}
     void on(const raft::leader_changed& e) {
         if (e.leader == no_node) return;
-        observe(report::level::info, "node " + std::to_string(e.leader.value) + " leads the cluster in term " +
-                                         std::to_string(e.term.value));
+        condition_.tell_leader(e);
         callbacks_.leader_elected();
         if (!changes_.requests().empty()) changes_.turn_soon();
     }
@@ -589,32 +553,18 @@ private:
     void tick() {
         if (replica_)
             links_.report(core()->configuration().value, [this](raft::input_value in) { step(std::move(in)); });
-        watch_disk();
+        disk_.look(rt_);
+        if (disk_.hangs()) yield_leadership();
         standings_.turn(rt_.now());
         turn();
         changes_.turn();
-        if (replica_) tell_without_majority();  // on a timer, so that one report names all non-voting members
+        condition_.turn();
         tick_ = rt_.schedule(rt_.now() + options_.turn_interval, alive_.guard([this] { tick(); }));
-    }
-
-    void watch_disk() {
-        const bool hung = disk_.hangs();
-        disk_.look(rt_);
-        if (disk_.hangs()) yield_leadership();
-        if (disk_.hangs() == hung) return;
-        if (hung) observe(report::level::info, "the disk of this node answers again");
-        else observe(report::level::error, "a disk of this node hangs: other nodes lead until it answers");
     }
 
     void turn() {
         membership_.turn();
         callbacks_.turn();
-    }
-
-    void tell_without_majority() {
-        const std::string why = without_majority();
-        const bool told = std::exchange(told_no_majority_, !why.empty());
-        if (!told && !why.empty()) observe(report::level::error, "this node waits for " + why);
     }
 
     member_options options_;
@@ -631,16 +581,15 @@ private:
     divergence_checks<member> divergence_{*this};
     proposal_receipts<member> receipts_{*this};
     peer_standings<member> standings_{*this};
+    member_condition<member> condition_{*this};
     hanging_disk disk_{options_.disk_lanes};
 
     member_records<runtime_type> records_;
     member_recovery<runtime_type, typename P::log_storage> recovery_;
     member_changes<member, runtime_type> changes_;
-    std::string told_roles_;
 
     timer_id tick_ = 0;
     bool turn_posted_ = false;
-    bool told_no_majority_ = false;
     bool stopped_ = false;
     error_code failure_;
     lifetime alive_;

@@ -6,12 +6,12 @@
 
 #include <lockstep/member/former_members.hpp>
 #include <lockstep/member/member.hpp>
-#include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
 #include <lockstep/node/cluster_contact.hpp>
 #include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/control_keeper.hpp>
 #include <lockstep/node/enrolment.hpp>
+#include <lockstep/node/folder_barriers.hpp>
 #include <lockstep/node/folder_change_feed.hpp>
 #include <lockstep/node/folder_options.hpp>
 #include <lockstep/node/folder_readiness.hpp>
@@ -262,7 +262,7 @@ private:
         };
         callbacks.session_of = [this](node_id peer) { return session_.newest_of(peer); };
         callbacks.readiness = [this](const readiness_query& query) {
-            return readiness_.answer(query, condition(), tree_, mirror_running_ ? mirror_.get() : nullptr);
+            return readiness_.answer(query, condition(), tree_, running_mirror());
         };
         callbacks.cause_of_failure = [this] { return harm_; };
         return callbacks;
@@ -311,32 +311,8 @@ private:
     }
 
     barriers_callbacks callbacks_for_barriers() {
-        barriers_callbacks callbacks;
-        callbacks.now = [this] { return rt_.now(); };
-        callbacks.later = [this](unique_function<void()> f) { rt_.post(alive_.guard(std::move(f))); };
-        callbacks.turn_soon = [this] { member_.turn_soon(); };
-        callbacks.leader = [this] { return member_.leader(); };
-        callbacks.is_leader = [this] { return member_.is_leader(); };
-        callbacks.peers = [this] { return member_.peers(); };
-        callbacks.joining = [this] { return member_.members().joining(); };
-        callbacks.reachable = [this] { return member_.reachable(); };
-        callbacks.send = [this](node_id to, const envelope_body& message) {
-            member_.send(to, message, channel::urgent);
-        };
-        callbacks.round_trip = [this](node_id peer) { return member_.round_trip(peer); };
-        callbacks.confirm_committed = [this](auto done) { member_.read_barrier(std::move(done)); };
-        callbacks.can_sync = [this] { return mirror_running_; };
-        callbacks.flush_edits = [this](auto until, auto done) { mirror_->flush(std::move(done), std::move(until)); };
-        callbacks.edits_left_out = [this] { return mirror_->edits_left_out(); };
-        callbacks.undecided = [this] { return condition().undecided(); };
-        callbacks.waiting_for = [this] { return condition().waiting_for(); };
-        callbacks.synced_index = [this] { return condition().synced_index(); };
-        callbacks.unwritable_at = [this](log_index index) { return condition().unwritable_at(index); };
-        callbacks.finally_unwritable_at = [this](log_index index) { return condition().finally_unwritable_at(index); };
-        callbacks.retry_writes = [this] {
-            if (mirror_running_) mirror_->retry_writes();
-        };
-        return callbacks;
+        return connect_barriers(
+            member_, rt_, alive_, [this] { return condition(); }, [this] { return running_mirror(); });
     }
 
     typename keeper_type::callbacks_type callbacks_for_keeper() {
@@ -409,22 +385,14 @@ private:
         for (const std::string* text : {&opened.warning, &opened.file_system, &opened.copied, &opened.strays})
             if (!text->empty()) observe(report::level::warning, *text);
         for (const std::string& text : opened.permissions) observe(report::level::warning, text);
-        member_start with;
-        with.identity = directory_->identity();
-        with.write_identity = [state = directory_](const node_identity& identity) { return state->write(identity); };
-        with.files = directory_->files();
-        with.write_members = [state = directory_](const raft::configuration_at& c) { return state->write(c); };
-        with.write_key = [state = directory_](const private_key& key) { return state->write(key); };
+        const auto snapshot = opened.snapshot.value_or(snapshot_record{});
+        member_start with = member_start_of(directory_, snapshot);
         with.copy_reported = !opened.copied.empty();
-        with.has_files = true;
         with.see_logged = [this](const shared_bytes& command) { session_.see_logged(command); };
         if (!options_.found_anew_unasked)
             with.may_leave = [this](former_cluster former, unique_function<void(start_result)> done) {
                 former_members_.emplace(member_.options(), std::move(former), rt_, streams_).ask(std::move(done));
             };
-        const auto snapshot = opened.snapshot.value_or(snapshot_record{});
-        with.snapshot = snapshot.at;
-        with.configuration = snapshot.configuration;
         tree_.open(
             snapshot, [state = directory_](const snapshot_record& record) { return state->write(record); },
             [this, with = std::move(with)]() mutable { join_cluster(std::move(with)); });
@@ -590,9 +558,8 @@ private:
 
     // --- status -----------------------------------------------------------------------------------------------------
 
-    auto condition() const {
-        return node_condition{options_, member_, tree_, recovery_, mirror_running_ ? mirror_.get() : nullptr};
-    }
+    mirror_type* running_mirror() const { return mirror_running_ ? mirror_.get() : nullptr; }
+    auto condition() const { return node_condition{options_, member_, tree_, recovery_, running_mirror()}; }
 
     node_options options_;
     mirror_options mirror_options_ = mirror_options_of(options_);
