@@ -399,7 +399,7 @@ private:
         callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
         callbacks.removed = alive_.guard([this](node_id) { leave(); });
         callbacks.already_running = alive_.guard([this](node_id by) {
-            if (!membership_.has_worked()) fail(already_running_text(options_.id, by), errc::wrong_node);
+            if (!membership_.has_worked_with_peers()) fail(already_running_text(options_.id, by), errc::wrong_node);
         });
         callbacks.join = alive_.guard(
             [this](const public_key& key, const shared_bytes& bytes, unique_function<void(shared_bytes)> answer) {
@@ -544,6 +544,7 @@ private:
         else changes_.handle(from, body);
     }
     void received(node_id from, const standing_report& said) {
+        if (!replica_ && lacks_session(said.receiver, identity())) return;  // it is asked for again
         if (!replica_ || !proves_rollback(said.receiver, identity(), *core())) return standings_.handle(from, said);
         recovery_.retire_disk([this, from] { fail(rolled_back_text(options_.id, from), errc::rolled_back); });
     }

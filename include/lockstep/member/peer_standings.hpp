@@ -33,11 +33,12 @@ public:
         return peers_.at(node).said.value_or(member_standing{});
     }
 
-    /// A node exchanges no votes with a peer before that peer's first report, which may prove a rollback of this node.
+    /// A node neither votes with a peer nor follows it before that peer's first report, which may prove a rollback of
+    /// this node. A heartbeat can overtake the report, and would commit entries that the leader has since replaced.
     bool bars_receiving(const raft::message& m) const {
-        const bool is_vote =
-            std::holds_alternative<raft::vote_request>(m.body) || std::holds_alternative<raft::vote_reply>(m.body);
-        return is_vote && peers_.contains(m.from) && !peers_.at(m.from).said;
+        return is_one_of<raft::vote_request, raft::vote_reply, raft::heartbeat, raft::append_request,
+                         raft::snapshot_offer, raft::timeout_now>(m) &&
+               peers_.contains(m.from) && !peers_.at(m.from).said;
     }
 
     void connected(const hello& peer) {
@@ -68,6 +69,11 @@ private:
         std::uint64_t run = 0;
         std::optional<member_standing> said{};
     };
+
+    template <class... Bodies>
+    static bool is_one_of(const raft::message& m) {
+        return (std::holds_alternative<Bodies>(m.body) || ...);
+    }
 
     member_standing own() const {
         member_standing mine{{}, member_.leader(), member_.disk().hangs()};

@@ -29,12 +29,16 @@ inline bool contradicts_committed(const raft::core& core, const raft::message& m
            std::ranges::any_of(append->entries, [&](const raft::entry& e) { return differs(e.index, e.term); });
 }
 
+/// Whether this disk has opened a session that its identity file does not know.
+inline bool lacks_session(const stored_promises& known, const node_identity& identity) {
+    return known.disk == identity.disk && known.session > identity.session;
+}
+
 /// Whether a peer's knowledge proves that this node's state is older than it once was. A late report proves nothing
 /// false: a node stores its session number before it uses it, and only a later leader removes acknowledged entries.
 inline bool proves_rollback(const stored_promises& known, const node_identity& identity, const raft::core& core) {
-    if (known.disk != identity.disk) return false;
-    if (known.session > identity.session) return true;
-    if (core.current_term() > known.term) return false;
+    if (lacks_session(known, identity)) return true;
+    if (known.disk != identity.disk || core.current_term() > known.term) return false;
     const log_position& at = known.acknowledged;  // its term is 0 if the leader has compacted that entry
     return at.index > core.last_index() || (at.term != term{} && core.term_at(at.index).value_or(at.term) != at.term);
 }
