@@ -113,7 +113,8 @@ private:
     void break_disk() {
         const node_id id = any_member();
         const fault_kind kind = random_.one_in(2) ? fault_kind::hang_disk : fault_kind::kill_disk;
-        add(kind, id).lasts = within(std::chrono::seconds(8));
+        // A node notices a hang after ten seconds.
+        add(kind, id).lasts = within(std::chrono::seconds(kind == fault_kind::hang_disk ? 20 : 8));
         std::erase(members_, id);
         now_ += within(std::chrono::seconds(1));
     }

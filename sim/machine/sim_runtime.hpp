@@ -9,6 +9,7 @@
 #include <array>
 #include <deque>
 #include <map>
+#include <optional>
 
 namespace lockstep::sim {
 
@@ -105,6 +106,11 @@ public:
         if (queue.size() == 1) start(l);
     }
 
+    std::optional<std::uint64_t> progress_of(lane l) const {
+        const lane_state& here = lanes_[static_cast<std::size_t>(l)];
+        return here.queue.empty() ? std::nullopt : std::optional(here.awaited);
+    }
+
 private:
     struct work {
         task job;
@@ -197,6 +203,6 @@ private:
     std::array<lane_state, lane_count> lanes_;
 };
 
-static_assert(runtime<sim_runtime>);
+static_assert(runtime<sim_runtime> && watches_lanes<sim_runtime>);
 
 }  // namespace lockstep::sim
