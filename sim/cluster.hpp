@@ -184,6 +184,8 @@ protected:
                 text += " cannot reach " + std::to_string(m->id().value);
         return text;
     }
+    /// Records that the running process has a rolled back state, and cannot know it yet.
+    void runs_rolled_back(node_id id) { consensus_.runs_rolled_back(id); }
     /// Records that a node changed a path visible to users.
     void disk_changed(node_id id, const std::string& path) { idle_.disk_changed(id, path); }
 

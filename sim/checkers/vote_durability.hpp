@@ -9,6 +9,7 @@
 #include <sim/checkers/witness.hpp>
 
 #include <map>
+#include <set>
 
 namespace lockstep::sim {
 
@@ -30,10 +31,14 @@ public:
         const auto* reply = m.get<raft::vote_reply>();
         if (request && !request->pre) voted(m.what.from, m.what.from, m.what.term);
         if (reply && reply->granted && !reply->pre) voted(m.what.from, m.what.to, m.what.term);
-        const bool takes_part = request || (reply && reply->granted);
+        const bool takes_part = (request || (reply && reply->granted)) && !rolled_back_.contains(m.what.from);
         if (takes_part && record_.configurations().size() == 0 && !record_.counts(m.what.from))
             wrong(m.what.from, "takes part in an election" + in_term(m.what.term) + ", although its disk was wiped");
     }
+
+    /// The running process cannot know that its disk was rolled back, until a peer tells it. Its votes still elect nobody.
+    void runs_rolled_back(node_id node) { rolled_back_.insert(node); }
+    void ended(node_id node) override { rolled_back_.erase(node); }
 
 private:
     void voted(node_id voter, node_id whom, lockstep::term t) {
@@ -46,6 +51,7 @@ private:
 
     const raft_record& record_;
     std::map<node_id, raft::hard_state> durable_;
+    std::set<node_id> rolled_back_;
 };
 
 }  // namespace lockstep::sim
