@@ -14,8 +14,11 @@
 #include <sim/checkers/trees_equal.hpp>
 #include <sim/cluster.hpp>
 #include <sim/faults/mount_keeper.hpp>
+#include <sim/faults/rollback_guard.hpp>
+#include <sim/faults/started_copies.hpp>
 #include <sim/faults/wrong_options.hpp>
 #include <sim/folder_program.hpp>
+#include <sim/folder_status.hpp>
 #include <sim/members/administrator.hpp>
 #include <sim/replicated/consensus.hpp>
 #include <sim/user_machine/word_lists.hpp>
@@ -73,7 +76,9 @@ public:
         mounts_.on_return = [this](node_id id, const disk_inode& hidden) {
             if (const node_type* node = newest()) absent_.came_back(id, hidden, node->committed());
         };
-        directories_.on_allow = [this](node_id id, const std::string& path) { denials_named_ += names(id, path); };
+        directories_.on_allow = [this](node_id id, const std::string& path) {
+            if (const folder_program* p = program_of(id)) denials_named_ += names_path(p->node.status(), path);
+        };
         directories_.on_remove_control = [this](machine& m, const std::string& path) {
             return is_known_without_marker(m) && may_wipe_state(m.disk(), path, history_);
         };
@@ -84,6 +89,11 @@ public:
         faults_->disks().set_wiped([this](machine& m) { admin_.wiped(m.id()); });
         admin_.on_departure = [this](node_id id) { users_[id.value - 1]->leave(); };
         admin_.holds_back = [this] { return are_some_left_out(); };
+        faults_->set_copies(
+            [this](machine& m, bool is_clone) { return copies_.start(m, options_of(m.id()), is_clone); });
+        rollbacks_.on_unaware = [this](node_id id) { runs_rolled_back(id); };
+        add_checker(rollbacks_);
+        add_checker(copies_);
         add_checker(*trees_);
         add_checker(final_);
         add_checker(contents_);
@@ -232,8 +242,7 @@ private:
         }
     }
 
-    std::shared_ptr<folder_program> make_program(machine& m, node_system& s) override {
-        const node_id id = m.id();
+    node_options options_of(node_id id) const {
         node_options o = what_.tuned.node;
         o.id = id;
         o.directory = root_path;
@@ -247,6 +256,12 @@ private:
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
         admin_.configure(o);
+        return o;
+    }
+
+    std::shared_ptr<folder_program> make_program(machine& m, node_system& s) override {
+        const node_id id = m.id();
+        node_options o = options_of(id);
         const bool is_mistaken = mistakes_.spoil(m, o);
         past_.started(id);
         for (auto& u : users_)
@@ -266,6 +281,7 @@ private:
             }
             contents_.applied(e);
             whole_.applied(e);
+            rollbacks_.applied(id, e);
             for (auto& u : users_)
                 if (u->ignored) u->ignored->applied(e);
             with_chunks_.applied(id, e);
@@ -294,17 +310,6 @@ private:
     void without_root(machine& m) {
         ++roots_missed_;
         begin_anew(m);
-    }
-
-    /// Whether the node's status lists `path`, or a path below it, as skipped or unwritable.
-    bool names(node_id id, const std::string& path) {
-        const folder_program* p = program_of(id);
-        if (!p) return false;
-        const node_status s = p->node.status();
-        const auto says = [&](const skipped_path& named) {
-            return named.path == path || named.path.starts_with(path + "/");
-        };
-        return std::ranges::any_of(s.skipped.first, says) || std::ranges::any_of(s.unwritable.first, says);
     }
 
     /// Called before a node's state is wiped. Returns false while the root is missing or a file in staging is open.
@@ -418,13 +423,7 @@ private:
                 continue;
             }
             const node_status s = node->status();
-            text += s.role + " of node " + std::to_string(s.leader.value) + " " + s.state + " " + s.waiting_for +
-                    out_of_reach(m->id()) + " term " + std::to_string(s.term.value) + " commit " +
-                    std::to_string(s.commit.value) + " applied " + std::to_string(s.applied.value) + " synced " +
-                    std::to_string(s.synced.value) + " hints " + std::to_string(s.hints) + " proposals " +
-                    std::to_string(s.proposals) + " to write " + std::to_string(s.to_write) + " displaced " +
-                    std::to_string(s.displaced);
-            for (const auto& u : s.unwritable.first) text += " [" + u.path + ": " + u.why + "]";
+            text += status_in_words(s, out_of_reach(m->id()));
             if (node->sync() && s.synced != s.commit) text += " (" + node->sync()->explain() + ")";
             const std::size_t i = static_cast<std::size_t>(m->id().value - 1);
             if (!users_[i]->user.idle()) text += ", its user is not done";
@@ -439,6 +438,7 @@ private:
     /// Returns an empty string once every edit has been detected, decided and written on all nodes.
     std::string stuck() override {
         if (leader() == no_node) return "no leader";
+        if (copies_.is_running()) return "a copy goes on beside its original";
         for (auto& m : machines())
             if (const auto& user = users_[m->id().value - 1]->privately; user && takes_part(m->id()) && node_of(*m))
                 user->release_withheld(node_of(*m)->status());
@@ -576,6 +576,8 @@ private:
     final_tree final_{machines(), users_, members(), faults_->atlas(), root_path, history_};
     site site_{w_, members(), machines(), [this](node_id id) { return node_of(*machines()[id.value - 1]); }};
     administrator admin_{site_, *faults_, what_};
+    rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
+    started_copies copies_{site_, network_};
     std::uint64_t installed_ = 0;
     std::uint64_t denials_named_ = 0;
     std::uint64_t roots_missed_ = 0;

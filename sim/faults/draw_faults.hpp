@@ -46,6 +46,8 @@ struct fault_rates {
     duration stop_proposing_every{};
     duration restore_every{};
     duration remove_control_every{};
+    duration start_copy_every{};
+    bool rolls_back = false;  ///< each restore rolls the whole machine back
     duration down_max = std::chrono::seconds(4);
     duration cut_max = std::chrono::seconds(5);
     duration full_max = std::chrono::seconds(8);
@@ -118,6 +120,8 @@ public:
         // Never restore only the files: the node would hold the unexplained removals until an operator decides.
         damage(fault_kind::restore, rates_.restore_every, seconds(8), 0, 1);
         simple(fault_kind::remove_control, rates_.remove_control_every, {}, 0, 0);
+        simple(fault_kind::start_copy, rates_.start_copy_every, {}, 0, 1);
+        if (rates_.rolls_back) make_rollbacks();
         order_by_time(faults_);
         return std::move(faults_);
     }
@@ -156,6 +160,25 @@ private:
                 (next ? f.who.next : f.who.leader) = true;
             }
         }
+    }
+
+    /// Most nodes restart just after their image is made, and get time to open a session by which peers know better.
+    void make_rollbacks() {
+        using std::chrono::milliseconds;
+        constexpr std::int64_t image = 3;  // restored::image
+        random_generator random = world_.fork("rollbacks");
+        std::vector<fault> restarts;
+        for (fault& f : faults_) {
+            if (f.kind != fault_kind::restore) continue;
+            f.by = image;
+            f.lasts = f.lasts / 2 + milliseconds(3000);
+            if (random.one_in(4)) continue;
+            fault& restart = restarts.emplace_back();
+            restart.at = f.at;
+            restart.who = f.who;
+            restart.lasts = milliseconds(10);
+        }
+        faults_.insert(faults_.end(), restarts.begin(), restarts.end());
     }
 
     /// Picks a few disks to receive most of the damage. The fault_atlas would refuse most evenly spread damage.

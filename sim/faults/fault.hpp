@@ -51,6 +51,7 @@ enum class fault_kind : std::uint8_t {
     stop_proposing,  ///< a process crashes at its `by`-th file-system call with an undecided edit; down for `lasts`
     restore,         ///< a node is restored from a backup of age `lasts`; `by` selects the parts (restore_faults.hpp)
     remove_control,  ///< a user removes `.lockstep` from the directory of a node whose state is elsewhere
+    start_copy,      ///< a copy of a running node starts beside it; if `by` is 1, it cannot tell that it is one
     invite,          ///< the next spare machine is invited, or added to an open cluster
     replace,         ///< the next spare machine replaces a member
     remove,          ///< a member is removed
@@ -88,7 +89,7 @@ inline bool is_of_folders(fault_kind kind) noexcept {
     return damages(kind) || kind == fault_kind::older || kind == fault_kind::lose_events || kind == fault_kind::deny ||
            kind == fault_kind::root_gone || kind == fault_kind::unmount || kind == fault_kind::cover ||
            kind == fault_kind::stop_proposing || kind == fault_kind::restore || kind == fault_kind::remove_control ||
-           is_of_members(kind);
+           kind == fault_kind::start_copy || is_of_members(kind);
 }
 
 /// Whether this kind of fault applies to the machine workload.
@@ -142,6 +143,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "stop-proposing", .by = true, .lasts = true, .low = 1, .high = 1'000'000},
     {.name = "restore", .by = true, .lasts = true, .low = 0, .high = 3},
     {.name = "remove-control"},
+    {.name = "start-copy", .by = true, .low = 0, .high = 1},
     {.name = "invite", .anybody = true},
     {.name = "replace"},
     {.name = "remove"},

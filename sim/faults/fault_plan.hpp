@@ -51,6 +51,8 @@ public:
         restores_ = &restores;
         restores.on_old_state = [this](machine& m) { disks_.replaced(m); };
     }
+    /// Enables copies of running nodes. `start_copy` returns whether to count the fault.
+    void set_copies(std::function<bool(machine&, bool is_clone)> start_copy) { start_copy_ = std::move(start_copy); }
     /// Enables changes of members. `carry_out` gets the target or no_node, and returns whether to count the fault.
     void set_members(std::function<bool(const fault&, node_id)> carry_out) { members_ = std::move(carry_out); }
     /// Sets the test for whether a node has an undecided proposal.
@@ -162,6 +164,7 @@ private:
                 return directory_ &&
                        directory_->take_root(m, amount == 0 ? stand_in::nothing : stand_in::empty_directory, f.lasts);
             case fault_kind::remove_control: return directory_ && directory_->remove_control(m);
+            case fault_kind::start_copy: return start_copy_ && start_copy_(m, amount == 1);
             case fault_kind::unmount: return mounts_ && mounts_->take(m, amount, f.lasts);
             case fault_kind::cover: return mounts_ && mounts_->cover(m, amount, f.lasts);
             case fault_kind::stop_proposing:
@@ -364,6 +367,7 @@ private:
     std::function<node_id()> next_leader_;
     std::function<bool(const machine&)> proposing_;
     std::function<bool(const fault&, node_id)> members_;
+    std::function<bool(machine&, bool)> start_copy_;
     directory_faults* directory_ = nullptr;
     mount_faults* mounts_ = nullptr;
     restore_faults* restores_ = nullptr;

@@ -1,6 +1,7 @@
 // Restores a node's state, its users' files or both from a backup, as new inodes, and restarts the node.
 #pragma once
 
+#include <sim/checkers/state_files.hpp>
 #include <sim/disk/directory_copy.hpp>
 #include <sim/machine/machine.hpp>
 
@@ -8,6 +9,7 @@
 #include <chrono>
 #include <functional>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -48,6 +50,12 @@ public:
         later(m, older, [this, copy, end, &count](machine& x) { stop(x, copy, end, count); });
     }
     bool was_rolled_back(node_id id) const { return rolled_back_.contains(id); }
+    /// The disk ids of the images that each machine was rolled back to.
+    const std::map<node_id, std::set<disk_id>>& rolled_back_disks() const noexcept { return rolled_back_; }
+    /// Lets the next start recognise the state as a copy.
+    static void reveal_copy(machine& m) {
+        if (const inode_ptr identity = identity_of(m)) ++identity->birth_ns;
+    }
 
 private:
     struct backup {
@@ -82,7 +90,8 @@ private:
             fill(m, root_, copy->files);
         }
         m.disk().set_capacity(capacity);
-        if (copy->identity_birth_ns) rolled_back_.insert(m.id());
+        if (const auto identity = identity_on(m.disk(), m.options().state); identity && copy->identity_birth_ns)
+            rolled_back_[m.id()].insert(identity->disk);
         ++count;
         m.start();
         if (copy->what != restored::files && on_old_state) on_old_state(m);
@@ -116,7 +125,7 @@ private:
 
     world& world_;
     std::string root_;
-    std::set<node_id> rolled_back_;
+    std::map<node_id, std::set<disk_id>> rolled_back_;
 };
 
 }  // namespace lockstep::sim

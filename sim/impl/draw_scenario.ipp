@@ -301,6 +301,15 @@ inline void draw_restores(const world& w, fault_rates& rates) {
         rates.restore_every = duration(random.between(4'000'000'000, 20'000'000'000));
 }
 
+/// In some runs, operators start copies of nodes, or roll machines back. Earlier releases notice neither.
+inline void draw_copies(const world& w, const tunables& t, fault_rates& rates) {
+    if (t.upgraded_max != duration::zero()) return;
+    random_generator random = w.fork("copies");
+    rates.rolls_back = random.one_in(2);
+    if (rates.rolls_back) rates.restore_every = std::min<duration>(rates.restore_every, std::chrono::seconds(6));
+    if (random.one_in(4) && !t.messages) rates.start_copy_every = std::chrono::seconds(random.between(1, 6));
+}
+
 /// Enables mounts below the replicated directory in some runs, with faults that unmount or cover them.
 inline void draw_mounts(const world& w, std::uint64_t nodes, tunables& t, fault_rates& rates) {
     random_generator random = w.fork("mounts");
@@ -401,6 +410,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     detail::draw_history(w, how, s.tuned);
     if (s.keys) s.tuned.upgraded_max = duration::zero();  // the released programs have no keys
     make_legal(s.tuned);
+    if (how.swarm && how.workload == workload_kind::folder) detail::draw_copies(w, s.tuned, rates);
     s.tuned.user.pause_max =
         std::max<duration>(s.tuned.user.pause_max, s.nodes * detail::time_of_an_entry(s.tuned) / 2);
     if (how.faults) s.faults = fault_drawer(w, s.nodes, how.faulty, rates).draw();

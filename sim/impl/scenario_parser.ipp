@@ -409,6 +409,8 @@ private:
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
             if (is_consensus() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
                 return unavailable("this fault is");
+            if (f.kind == fault_kind::start_copy && out_.what.tuned.messages)
+                return "start-copy needs the shipped transport, which \"set messages\" replaces";
             if (needs_keys(f.kind) && !out_.what.keys) return "this fault needs the line \"keys\"";
             if (needs_spares(f.kind) && !out_.what.keys && out_.what.founders == 0)
                 return "this fault needs the line \"keys\" or \"founders\"";

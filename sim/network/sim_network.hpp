@@ -101,6 +101,8 @@ public:
     LOCKSTEP_DECL std::vector<std::shared_ptr<void>> node_died(const life& who, crash_kind how);
     /// Resets both directions of one established connection of `node`, or of any node for no_node.
     LOCKSTEP_DECL bool reset_one(node_id node);
+    /// Resets both directions of all connections of a process.
+    LOCKSTEP_DECL void reset_all(const life& who);
     /// Like reset_one(), but during the next delivery in one direction. Some of its bytes still arrive and can be read.
     LOCKSTEP_DECL bool cut_one_in_frame(node_id node);
     /// Blocks one direction of a connection for `time`, although both ends are alive and the link is open.

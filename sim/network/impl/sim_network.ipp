@@ -348,6 +348,11 @@ LOCKSTEP_DECL bool sim_network::reset_one(node_id node) {
     return true;
 }
 
+LOCKSTEP_DECL void sim_network::reset_all(const life& who) {
+    for (const auto& [number, c] : connections_)
+        if (c->ends[0].who == who || c->ends[1].who == who) reset(c);
+}
+
 LOCKSTEP_DECL bool sim_network::cut_one_in_frame(node_id node) {
     const connection_ptr c = one_of(node, faults_);
     if (c) c->ends[faults_.below(2)].out.cut_in_frame = true;

@@ -5,6 +5,7 @@
 #include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/counted_peers.hpp>
 #include <sim/checkers/one_change.hpp>
+#include <sim/checkers/running_node_wins.hpp>
 #include <sim/checkers/snapshot_members.hpp>
 #include <sim/checkers/sound_majority.hpp>
 
@@ -222,4 +223,14 @@ TEST_CASE("a joint configuration must not need a disk that was lost before the r
     lost = n2;
     b.write(n1, 1, n1, {entry_of(3, 1, voting({n1, n2}, {n1, n2, n3}))});
     CHECK(b.failed_checker() == (was_lost_before ? "sound_majority" : ""));
+}
+
+TEST_CASE("a peer must not admit the copy of a running node") {
+    world w(1);
+    const auto taps = running_node_wins(w);
+    taps.refused(n2, n1, {});
+    CHECK_FALSE(w.failed());
+    taps.connected(n2, n1, disk_of(n1));
+    REQUIRE(w.failed());
+    CHECK(w.failed()->checker == "running_node_wins");
 }

@@ -1,0 +1,30 @@
+// Reads the status of a simulated folder node, for the counters and the report of a run.
+#pragma once
+
+#include <lockstep/node/status.hpp>
+
+#include <algorithm>
+#include <string>
+
+namespace lockstep::sim {
+
+/// Whether the status lists `path`, or a path below it, as skipped or unwritable.
+inline bool names_path(const node_status& s, const std::string& path) {
+    const auto says = [&](const skipped_path& named) {
+        return named.path == path || named.path.starts_with(path + "/");
+    };
+    return std::ranges::any_of(s.skipped.first, says) || std::ranges::any_of(s.unwritable.first, says);
+}
+
+inline std::string status_in_words(const node_status& s, const std::string& out_of_reach) {
+    std::string text = s.role + " of node " + std::to_string(s.leader.value) + " " + s.state + " " + s.waiting_for +
+                       out_of_reach + " term " + std::to_string(s.term.value) + " commit " +
+                       std::to_string(s.commit.value) + " applied " + std::to_string(s.applied.value) + " synced " +
+                       std::to_string(s.synced.value) + " hints " + std::to_string(s.hints) + " proposals " +
+                       std::to_string(s.proposals) + " to write " + std::to_string(s.to_write) + " displaced " +
+                       std::to_string(s.displaced);
+    for (const auto& u : s.unwritable.first) text += " [" + u.path + ": " + u.why + "]";
+    return text;
+}
+
+}  // namespace lockstep::sim
