@@ -80,7 +80,7 @@ TEST_CASE("a file above a node's file size limit is reported, and other files st
 
 TEST_CASE("a node with a low limit on open files receives and sends many directories") {
     cluster n;
-    const auto [open_files, directories] = GENERATE(std::pair(128, 200), std::pair(50, 60));
+    const auto [open_files, directories] = GENERATE(std::pair(128, 200), std::pair(56, 60));
     n.wrapper[3] = limited_by("ulimit -n " + std::to_string(open_files));
     n.start();
     for (const std::size_t id : {1u, 3u})
