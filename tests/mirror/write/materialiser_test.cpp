@@ -446,6 +446,22 @@ TEST_CASE("a file is written into a read-only directory, which keeps its mode af
     }
 }
 
+TEST_CASE("a temporary mode is no edit if a user moves its directory after a crash") {
+    bool was_open = false;
+    for (std::uint64_t n = 1; !was_open; ++n) {
+        REQUIRE(n < 100);
+        batch_world w;
+        auto action = w.over(disk_action::kind::set_attributes, "locked");
+        action.expected = action.record;
+        action.record.mode = 0755;
+        w.box().crash_at_call(n, crash_kind::process);
+        (void)w.materialise({action});
+        was_open = w.picture().at("locked") == "directory 0755 ";
+        w.rename("locked", "moved");
+        if (was_open) CHECK(w.restart().state.synced.find(id(10))->disk.mode == 0755);
+    }
+}
+
 TEST_CASE("no step on a directory overwrites or hides a user's chmod") {
     using kind = disk_action::kind;
     for (const kind what : {kind::move, kind::park, kind::set_attributes, kind::confirm}) {

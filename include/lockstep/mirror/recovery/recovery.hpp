@@ -84,6 +84,8 @@ private:
     /// Restores the mode of a directory that the last run made writable temporarily (temporary_permissions.hpp). Does
     /// nothing if a user has changed the mode since.
     void restore_mode(const loosened_record& loosened) {
+        if (const auto there = disk_.status_of(loosened.path); !there || !same_inode(*there, loosened.disk))
+            return record_lent_mode(loosened.disk);
         auto opened = fs_.open_directory_at(*disk_.root, loosened.path);
         if (!opened) return;
         const auto now = fs_.status(*opened);
@@ -91,6 +93,16 @@ private:
             now && same_inode(*now, loosened.disk) && now->mode == (loosened.disk.mode | loosened_bits);
         sometimes(probe::lent_rights_taken_back, still_lent);
         if (still_lent) (void)fs_.set_mode(*opened, loosened.disk.mode);
+    }
+
+    /// A user has moved the directory. The scan that finds it must not take the temporary mode for an edit, and a later
+    /// batch sets the committed one.
+    void record_lent_mode(const file_status& before) {
+        known_record record = records_.find_inode(before);
+        if (!record || record->disk.mode != before.mode) return;
+        record->mode |= loosened_bits;
+        record->disk.mode |= loosened_bits;
+        disk_.put(*record);
     }
 
     /// Erases local records whose parent directory has no record. Records are written to the journal without fsync, so
