@@ -1,6 +1,7 @@
 // Checks, by counting frames, that a leader's unacknowledged appends to a follower stay within the configured number
 // and bytes. The count restarts if an append does not continue the previous one: the leader considers those in flight
-// lost. It also restarts after the transport refuses an append, which may have been such a retransmission.
+// lost. It also restarts after the transport refuses an append, which may have been such a retransmission,
+// and when a follower connects with a disk that is new to the leader.
 // Source: Ongaro's thesis 10.2.1; docs/traps.md 41 (scylla #31402).
 #pragma once
 
@@ -22,7 +23,12 @@ public:
     append_window(world& w, const raft::options& options) : witness(w), options_(options) {}
 
     void started(node_id node, log_position) override {
-        std::erase_if(ways_, [node](const auto& known) { return known.first.first == node; });
+        const auto is_own = [node](const auto& known) { return known.first.first == node; };
+        std::erase_if(ways_, is_own);
+        std::erase_if(disks_, is_own);
+    }
+    void connected(node_id node, node_id peer, disk_id disk) override {
+        if (std::exchange(disks_[{node, peer}], disk) != disk) ways_.erase({node, peer});
     }
 
     void said(const seen_message& m) override {
@@ -77,6 +83,7 @@ private:
 
     raft::options options_;
     std::map<std::pair<node_id, node_id>, way> ways_;  ///< by (leader, follower)
+    std::map<std::pair<node_id, node_id>, disk_id> disks_;
 };
 
 }  // namespace lockstep::sim
