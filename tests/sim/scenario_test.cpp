@@ -326,7 +326,7 @@ TEST_CASE("failures match if they differ only in numbers, but not if their cause
         REQUIRE(read.wrong == "");
         return simulate(read.what).outcome;
     };
-    const failure down = stuck("at 3900ms crash 2 power down 5s\n"), other = stuck("at 3s crash 3 power down 9s\n"),
+    const failure down = stuck("at 1s crash 2 power down 5s\n"), other = stuck("at 2s crash 3 power down 9s\n"),
                   edits = stuck("at 100ms edit 1 n1\n");
     CHECK(down.kind == "not settled: a node is starting");
     CHECK(is_alike(other, down));
