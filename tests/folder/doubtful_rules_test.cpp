@@ -16,5 +16,6 @@ TEST_CASE("a rule that does not mean what it seems to is named with its line") {
 
 TEST_CASE("usual rules raise no doubt") {
     CHECK(doubtful_rules("# a # b\n\n \t\n  # note\n/build/\n!keep.o\n\\#*#\n.#*\n.~lock.*#\n~$*\n[a-c]?\nmy file  \n"
-                         "space\\ \nback\\\\slash\ncl\u00E9\n\u65E5\u672C\n**/a/**") == std::vector<std::string>{});
+                         "space\\ \nback\\\\slash\ncl\u00E9\n\u65E5\u672C\n**/a/**")
+              .empty());
 }
