@@ -11,9 +11,17 @@
 
 using namespace lockstep;
 using namespace lockstep::sim;
-using Catch::Contains;
 
 namespace {
+
+/// Matches a string that has this part. Catch 2 and 3 name that matcher differently.
+auto has_part(const std::string& part) {
+#if CATCH_VERSION_MAJOR >= 3
+    return Catch::Matchers::ContainsSubstring(part);
+#else
+    return Catch::Matchers::Contains(part);
+#endif
+}
 
 disk_id disk_of(node_id id) { return disk_id::from(1, id.value); }
 
@@ -105,24 +113,24 @@ TEST_CASE("a configuration that is written too early or changes too much is caug
     SECTION("before the previous one is committed") {
         b.store({n1}, entry_of(3, 1, joint));
         b.store({n1}, entry_of(4, 1, swapped));
-        CHECK_THAT(b.verdict(), Contains("before the previous one is committed"));
+        CHECK_THAT(b.verdict(), has_part("before the previous one is committed"));
         CHECK(b.failed_checker() == "one_change");
     }
     SECTION("before an entry of the leader's term is committed") {
         b.elect(n1, 2);
         b.write(n1, 2, n1, {entry_at(3, 2), entry_of(4, 2, joint)});
-        CHECK_THAT(b.verdict(), Contains("before its leader has committed an entry"));
+        CHECK_THAT(b.verdict(), has_part("before its leader has committed an entry"));
     }
     SECTION("without a joint step") {
         b.store({n1}, entry_of(3, 1, swapped));
-        CHECK_THAT(b.verdict(), Contains("without a joint step"));
+        CHECK_THAT(b.verdict(), has_part("without a joint step"));
     }
     SECTION("with an id that was removed") {
         raft::configuration dropped = with_learner;
         dropped.members.erase(n4);
         b.store({n1, n2}, entry_of(3, 1, dropped));
         b.store({n1}, entry_of(4, 1, with_learner));
-        CHECK_THAT(b.verdict(), Contains("used up"));
+        CHECK_THAT(b.verdict(), has_part("used up"));
     }
 }
 
@@ -143,13 +151,13 @@ TEST_CASE("a stranger gets only a refusal, and a removed member nothing from a n
     CHECK(b.verdict().empty());
     SECTION("a stranger") {
         b.checker.wrote({n3, stranger, welcome});
-        CHECK_THAT(b.verdict(), Contains("no configuration lists"));
+        CHECK_THAT(b.verdict(), has_part("no configuration lists"));
         CHECK(b.failed_checker() == "admitted_keys");
     }
     SECTION("a removed member") {
         stored = {log_index(2), c};
         b.checker.wrote({n3, member, welcome});
-        CHECK_THAT(b.verdict(), Contains("knows of its removal"));
+        CHECK_THAT(b.verdict(), has_part("knows of its removal"));
     }
 }
 
@@ -161,7 +169,7 @@ TEST_CASE("a snapshot must carry the configuration at its own index") {
     b.say(n1, n4, 1, raft::snapshot_offer{at, raft::configuration_at{log_index(2), with_learner}});
     CHECK(b.verdict().empty());
     b.say(n1, n4, 1, raft::snapshot_offer{at, raft::configuration_at{log_index(3), joint}});
-    CHECK_THAT(b.verdict(), Contains("the configuration of index 3 instead of that of index 2"));
+    CHECK_THAT(b.verdict(), has_part("the configuration of index 3 instead of that of index 2"));
     CHECK(b.failed_checker() == "snapshot_members");
 }
 
@@ -210,7 +218,7 @@ TEST_CASE("a node must not count a voter that has shown it another disk") {
 
     b.seen.connected(n1, n2, disk_id::from(2, 2));
     b.write(n1, 2, n1);
-    CHECK_THAT(b.verdict(), Contains("counts node 2"));
+    CHECK_THAT(b.verdict(), has_part("counts node 2"));
     CHECK(b.failed_checker() == "counted_peers");
 }
 
