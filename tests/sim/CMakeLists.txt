@@ -24,7 +24,7 @@ foreach(scenario IN LISTS scenarios)
 endforeach()
 
 add_sim_test(long sim_repeats sim ${sim} --seeds 40..44 --swarm-seeds 210..214 --jobs 2 --check-determinism)
-add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds 0..39 --jobs 2 --check-determinism)
+add_sim_test(long sim_consensus sim ${sim} consensus --seeds ${LOCKSTEP_PLAIN_SEEDS} --swarm-seeds ${LOCKSTEP_PLAIN_SEEDS} --jobs 2 --check-determinism)
 add_sim_test("everyday;address" sim_machine_seeds sim ${sim} machine --seeds ${LOCKSTEP_PLAIN_SEEDS} --faulty 8 --jobs 2)
 # Tests the command line, including the messages for bad usage.
 add_sim_test(long sim_commands sim ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/commands)
