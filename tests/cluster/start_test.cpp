@@ -2,6 +2,7 @@
 #include <tests/cluster/nodes.hpp>
 #include <tests/skip.hpp>
 
+#include <csignal>
 #include <filesystem>
 #include <functional>
 
@@ -75,4 +76,24 @@ TEST_CASE("a node that runs alone needs neither a port nor founders") {
     CHECK(n.write(1, "line") == 1);
     n.destroy(1);
     CHECK(lines_of(n.start(options)).size() == 1);
+}
+
+TEST_CASE("the threads of a node block the program's signals, and the caller's thread does not") {
+    const auto blocks = [](int number) {
+        sigset_t mask;
+        ::pthread_sigmask(SIG_BLOCK, nullptr, &mask);
+        return sigismember(&mask, number) == 1;
+    };
+    const auto is_shielded = [&](const auto&) { return blocks(SIGTERM) && blocks(SIGRTMIN) && !blocks(SIGSEGV); };
+    nodes n(1);
+    auto& node = n.start(1);
+    CHECK(!blocks(SIGTERM));
+    CHECK(get(node.async_read_local(is_shielded, use_future)));
+    bool on_loop = false;
+    const auto look = [&](const cluster_status& s) {
+        on_loop = is_shielded(s);
+        return true;
+    };
+    get(node.async_wait_status(look, use_future));
+    CHECK(on_loop);
 }

@@ -3,6 +3,7 @@
 #include <lockstep/embed/node_host.hpp>
 
 #include <lockstep/os/asio_runtime.hpp>
+#include <lockstep/os/signal_free_thread.hpp>
 
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
@@ -42,7 +43,7 @@ LOCKSTEP_DECL std::shared_ptr<node_host> node_host::launch(boost::asio::executio
                                                            report_handler reports) {
     auto host = std::make_shared<node_host>(std::move(make), std::move(reports));
     boost::asio::use_service<host_service>(context).add(host);
-    host->thread_ = std::thread([host] { host->run(); });
+    host->thread_ = lockstep::detail::signal_free_thread([host] { host->run(); });
     return host;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <lockstep/os/asio_runtime.hpp>
+#include <lockstep/os/signal_free_thread.hpp>
 
 #include <boost/asio/post.hpp>
 
@@ -13,7 +14,8 @@
 namespace lockstep {
 namespace detail {
 
-LOCKSTEP_DECL lane_worker::lane_worker(boost::asio::io_context& loop) : loop_(loop), thread_([this] { run(); }) {}
+LOCKSTEP_DECL lane_worker::lane_worker(boost::asio::io_context& loop)
+    : loop_(loop), thread_(signal_free_thread([this] { run(); })) {}
 
 LOCKSTEP_DECL lane_worker::~lane_worker() {
     halt();

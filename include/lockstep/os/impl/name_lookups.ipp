@@ -2,6 +2,7 @@
 
 #include <lockstep/os/connect_to_any.hpp>
 #include <lockstep/os/name_lookups.hpp>
+#include <lockstep/os/signal_free_thread.hpp>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -10,7 +11,6 @@
 #include <mutex>
 #include <set>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 namespace lockstep {
@@ -74,7 +74,7 @@ LOCKSTEP_LAZY_DECL bool name_lookups::start_thread(const std::string& host) {
         if (box->loop) boost::asio::post(*box->loop, [to, host, found] { deliver(to, host, found); });
     };
     try {
-        std::thread(std::move(work)).detach();
+        detail::signal_free_thread(std::move(work)).detach();
         return true;
     } catch (const std::system_error&) {
         return false;
