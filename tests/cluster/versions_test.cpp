@@ -1,5 +1,6 @@
 // Users upgrade their machines node by node, and nodes whose answers differ are found.
 #include <tests/cluster/nodes.hpp>
+#include <tests/machine/versioned_page.hpp>
 
 using namespace cluster_test;
 
@@ -9,7 +10,36 @@ struct wrong_diary : diary<> {
     answer apply(const command& line) { return diary::apply(line) + 1; }
 };
 
+/// A new machine holds no page, so only a later snapshot shows the class version.
+template <std::uint32_t ClassVersion>
+struct paged_diary {
+    using command = std::uint32_t;
+    using answer = bool;
+    std::vector<versioned_page<ClassVersion>> pages;
+
+    answer apply(command count) {
+        pages.resize(count);
+        return true;
+    }
+    void serialize(auto& ar) { ar(pages); }
+};
+
+template <class Machine>
+bool warns_of_class_version() {
+    nodes n(1);
+    const auto node = n.started<Machine>(n.options(1));
+    get(node->async_apply(1U, use_future));
+    get(node->async_snapshot(use_future));
+    get(node->async_apply(2U, use_future));
+    return n.reported("CEREAL_CLASS_VERSION");
+}
+
 }  // namespace
+
+TEST_CASE("a node warns of a class version of cereal above 0") {
+    CHECK(warns_of_class_version<paged_diary<1>>());
+    CHECK_FALSE(warns_of_class_version<paged_diary<0>>());
+}
 
 TEST_CASE("a new command is refused until every member reads it, and then no dead member blocks it") {
     nodes n(3);

@@ -4,6 +4,7 @@
 #include <tests/catch.hpp>
 
 #include <cereal/types/array.hpp>
+#include <cereal/types/base_class.hpp>
 #include <cereal/types/deque.hpp>
 #include <cereal/types/forward_list.hpp>
 #include <cereal/types/list.hpp>
@@ -98,6 +99,32 @@ struct growing {
     }
 };
 
+/// Notes where its deferred field will be loaded.
+struct deferring {
+    int late = 0;
+    const int* target = nullptr;
+    void serialize(auto& ar) {
+        target = &late;
+        ar(cereal::defer(late));
+    }
+};
+struct deferring_items {
+    std::vector<deferring> items;
+    void serialize(auto& ar) {
+        ar(items);
+        for (const deferring& item : items) REQUIRE(item.target == &item.late);
+        ar.serializeDeferments();
+    }
+};
+
+struct shared_base {
+    int number = 0;
+    void serialize(auto& ar) { ar(number); }
+};
+struct with_virtual_base : virtual shared_base {
+    void serialize(auto& ar) { ar(cereal::virtual_base_class<shared_base>(this)); }
+};
+
 struct by_tens {
     bool operator()(int a, int b) const { return a / 10 < b / 10; }
     void serialize(auto&) {}
@@ -149,7 +176,7 @@ TEST_CASE("bytes that end early or late are refused") {
     CHECK_THROWS_AS(read_back<bool>(written(std::uint8_t{2})), unfitting_bytes);
 }
 
-TEST_CASE("a damaged length allocates no more than the bytes hold") {
+TEST_CASE("a damaged length creates no more items than the bytes hold") {
     const shared_bytes huge = written(std::uint64_t{1} << 40);
     CHECK_THROWS_AS(read_back<std::string>(huge), unfitting_bytes);
     CHECK_THROWS_AS(read_back<std::vector<bool>>(huge), unfitting_bytes);
@@ -170,6 +197,20 @@ TEST_CASE("a damaged length allocates no more than the bytes hold") {
 TEST_CASE("a sequence of items without fields keeps its length") {
     const std::tuple<std::vector<nothing>, std::uint8_t> value{std::vector<nothing>(100), 7};
     CHECK(read_back<std::remove_const_t<decltype(value)>>(written(value)) == value);
+}
+
+TEST_CASE("the items of a vector can defer a field") {
+    const auto loaded = read_back<deferring_items>(written(deferring_items{{{1}, {2}, {3}}}));
+    CHECK(loaded.items.at(0).late == 1);
+    CHECK(loaded.items.at(2).late == 3);
+}
+
+TEST_CASE("each item of a vector or multimap loads its virtual base") {
+    std::vector<std::vector<with_virtual_base>> rows(8, std::vector<with_virtual_base>(5));
+    rows[7][0].number = 7;
+    CHECK(read_back<decltype(rows)>(written(rows)).at(7).at(0).number == 7);
+    const std::multimap<int, with_virtual_base> map{{1, rows[0][0]}, {2, rows[7][0]}};
+    CHECK(read_back<std::multimap<int, with_virtual_base>>(written(map)).rbegin()->second.number == 7);
 }
 
 TEST_CASE("serialize() can ask which version wrote the bytes") {

@@ -35,6 +35,8 @@ struct machine_kind {
     std::function<std::unique_ptr<any_machine>()> make;
     std::uint32_t version = 1;
     bool takes_bytes = false;  ///< its command is shared_bytes, so it can apply the log of a `replicated`
+    /// May become true later, as more values are written. Any thread may call it.
+    bool (*has_class_versions)() = [] { return false; };
 };
 
 }  // namespace lockstep

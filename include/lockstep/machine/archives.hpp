@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <bit>
 #include <concepts>
 #include <cstdint>
@@ -20,6 +21,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <vector>
 
@@ -59,10 +61,14 @@ public:
         for (const std::byte zero{}; to_.size() < end_min_;) to_.write({&zero, 1});
     }
 
+    void note_class_version() noexcept { has_class_version_ = true; }
+    bool has_class_version() const noexcept { return has_class_version_; }
+
 private:
     byte_sink& to_;
     std::uint32_t version_;
     std::uint64_t end_min_ = 0;
+    bool has_class_version_ = false;
 };
 
 using writer = basic_writer<purpose::any>;
@@ -125,6 +131,8 @@ void load(reader& ar, cereal::SizeTag<T>& tag) {
 
 template <purpose For, class T>
 void serialize(basic_writer<For>& ar, cereal::NameValuePair<T>& named) {
+    if constexpr (std::same_as<T, const std::uint32_t&>)
+        if (named.value != 0 && std::string_view(named.name) == "cereal_class_version") ar.note_class_version();
     ar(named.value);
 }
 template <class T>
@@ -152,7 +160,8 @@ void prologue(answer_writer&, const T&) {
 }
 
 // --- sequences -------------------------------------------------------------------------------------------------------
-// cereal's own functions create all items before they read the first. These grow with the bytes that they have read.
+// cereal's own functions create all items before they read the first. These create each item as they read it.
+// An item must not move afterwards: cereal::defer and cereal::virtual_base_class keep its address.
 
 template <class Sequence>
 void load_sequence(reader& ar, Sequence& items) {
@@ -162,7 +171,9 @@ void load_sequence(reader& ar, Sequence& items) {
         items.resize(ar.read_length(sizeof(item)));
         ar.read(std::span(items));
     } else {
-        for (std::size_t left = ar.read_length(); left > 0; --left) ar(items.emplace_back());
+        const std::size_t count = ar.read_length();
+        if constexpr (requires { items.reserve(count); }) items.reserve(count);
+        for (std::size_t left = count; left > 0; --left) ar(items.emplace_back());
     }
 }
 
@@ -197,9 +208,9 @@ template <class Key, class T, class Compare, class Allocator>
 void load(reader& ar, std::multimap<Key, T, Compare, Allocator>& items) {
     items.clear();
     for (std::size_t left = ar.read_length(); left > 0; --left) {
-        std::pair<Key, T> item{};
-        ar(item.first, item.second);
-        items.emplace_hint(items.end(), std::move(item));
+        auto key = Key();
+        ar(key);
+        ar(items.emplace_hint(items.end(), std::move(key), T())->second);
     }
 }
 template <class Key, class Compare, class Allocator>
@@ -234,6 +245,15 @@ inline void load(reader& ar, shared_bytes& bytes) {
 
 // --- whole values ----------------------------------------------------------------------------------------------------
 
+template <class T>
+inline std::atomic<bool> has_written_class_version = false;
+
+/// Whether `T` has a CEREAL_CLASS_VERSION above 0. That of a part is known once this process has written such a part.
+template <class T>
+bool has_class_version() {
+    return cereal::detail::Version<T>::version != 0 || has_written_class_version<T>.load(std::memory_order_relaxed);
+}
+
 /// A shared_bytes is written as it is, like a command of `replicated`.
 template <class T>
 void write_value(byte_sink& to, const T& value, std::uint32_t version) {
@@ -243,6 +263,7 @@ void write_value(byte_sink& to, const T& value, std::uint32_t version) {
         writer ar(to, version);
         ar(value);
         ar.finish();
+        if (ar.has_class_version()) has_written_class_version<T>.store(true, std::memory_order_relaxed);
     }
 }
 

@@ -94,9 +94,18 @@ private:
 };
 
 template <replicable M>
+bool has_class_versions() {
+    using archives::has_class_version;
+    if constexpr (takes_snapshots<M>)
+        if (has_class_version<std::remove_cvref_t<decltype(std::declval<const M&>().snapshot())>>()) return true;
+    return has_class_version<M>() || has_class_version<typename M::command>() ||
+           has_class_version<typename M::answer>();
+}
+
+template <replicable M>
 machine_kind kind_of() {
     return {[] { return std::make_unique<machine_of<M>>(); }, version_of_machine<M>(),
-            std::same_as<typename M::command, shared_bytes>};
+            std::same_as<typename M::command, shared_bytes>, &has_class_versions<M>};
 }
 
 }  // namespace lockstep

@@ -6,6 +6,7 @@
 //                                                  snapshot_keeper
 #pragma once
 
+#include <lockstep/machine/class_version_warning.hpp>
 #include <lockstep/machine/command_calls.hpp>
 #include <lockstep/machine/machine_snapshots.hpp>
 #include <lockstep/machine/read_calls.hpp>
@@ -44,7 +45,8 @@ public:
 
     machine_node(cluster_options options, const machine_kind& kind, runtime_type& rt, file_system_type& fs,
                  typename P::byte_streams& streams, typename P::observer& observer, const machine_tuning& tuning = {})
-        : options_(std::move(options)), takes_bytes_(kind.takes_bytes), rt_(rt), fs_(fs), observer_(observer),
+        : options_(std::move(options)), takes_bytes_(kind.takes_bytes), class_versions_(kind), rt_(rt), fs_(fs),
+          observer_(observer),
           member_(member_options_of(options_, tuning), rt, fs, streams, observer, callbacks_for_member()),
           enrolment_(member_, rt, fs, streams, observer),
           machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
@@ -319,6 +321,7 @@ private:
     }
 
     void turn() {
+        if (class_versions_.take()) observer_.observe({report::level::warning, class_version_warning::text});
         keeper_.exchange().turn();
         if (can_read_ && machine_.is_idle()) {
             reads_.run_ready();
@@ -334,6 +337,7 @@ private:
 
     cluster_options options_;
     const bool takes_bytes_;
+    class_version_warning class_versions_;
     runtime_type& rt_;
     file_system_type& fs_;
     typename P::observer& observer_;
