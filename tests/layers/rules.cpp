@@ -16,6 +16,9 @@ const std::vector<std::string> foreign_roots = {
 
 const names pure_areas = {"base", "concepts", "raft", "content", "folder"};
 
+/// Lets real time pass between two runs of a user's machine, outside any simulation.
+constexpr std::string_view real_time_user = "sim/user_machine/later_replay.hpp";
+
 bool starts_with_any(std::string_view text, const names& beginnings) {
     return std::any_of(beginnings.begin(), beginnings.end(), [&](const auto& b) { return text.starts_with(b); });
 }
@@ -145,7 +148,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"embed", {with(below_node, {"node", "os"}), {"boost/asio"}, false}},
         {"http", {{"base", "concepts", "folder", "history", "node", "os"}, {"boost/"}, false}},
         {"testing", {{"base", "concepts"}, {}, false}},
-        {"sim", {simulated, {"cereal/"}}},
+        {"sim", {simulated, {"boost/preprocessor", "cereal/"}}},
         {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
         {"", {with(simulated, {"os", "embed", "http"}), {"boost/system", "boost/asio"}, false}},
     };
@@ -238,7 +241,7 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
                 complain(include, "this layer may not use it");
         } else if (is_operating_system(include)) {
             if (area != "os" && area != "commands") complain(include, "only os/ speaks to the operating system");
-        } else if (rule.deterministic && refused_headers.contains(include)) {
+        } else if (rule.deterministic && path != real_time_user && refused_headers.contains(include)) {
             complain(include, "runs in the simulator, which has one thread and one order");
         }
     }
@@ -248,7 +251,7 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
 std::vector<std::string> check_names(std::string_view path, std::string_view text) {
     std::vector<std::string> complaints;
     const auto it = layer_table().find(area_of(path));
-    if (it == layer_table().end() || !it->second.deterministic) return complaints;
+    if (it == layer_table().end() || !it->second.deterministic || path == real_time_user) return complaints;
     const std::string code = without_comments_and_literals(text);
     for (const auto& banned : banned_names()) {
         for (std::sregex_iterator match(code.begin(), code.end(), banned.pattern), end; match != end; ++match) {
