@@ -1,5 +1,5 @@
 // Runs the unchanged machine of a lockstep::cluster on simulated nodes, through crashes, partitions, failing disks,
-// snapshots and changes of members. See docs/simulating_your_code.md.
+// snapshots, changes of members and upgrades. See docs/simulating_your_code.md.
 //
 //     lockstep::sim::machine_test<kv> test;
 //     test.draw = [](lockstep::random_generator& r) { return kv::command{std::to_string(r.below(9)), "x"}; };
@@ -38,6 +38,21 @@ template <replicable Machine>
 machine_report check_machine(const machine_test<Machine>& test, const scenario& what, const run_hooks& hooks = {}) {
     if (!test.draw) return {false, what.seed, without_draw_text, what};
     return check_scenario(subject_of<Machine>(test.draw, test.holds), what, hooks);
+}
+
+/// As check_machine(), but the nodes of each seed begin with `Old`, and restart one by one with `New`.
+/// `test.draw` should make old and new commands. `Old` gets the bytes of the old ones.
+template <replicable Old, replicable New>
+machine_report check_upgrade(const machine_test<New>& test) {
+    if (!test.draw) return {false, test.first_seed, without_draw_text, {}};
+    return check_seeds(subject_of<New>(test.draw, test.holds, kind_of<Old>()), test.first_seed, test.seeds);
+}
+
+/// Runs the scenario of a report of check_upgrade().
+template <replicable Old, replicable New>
+machine_report check_upgrade(const machine_test<New>& test, const scenario& what, const run_hooks& hooks = {}) {
+    if (!test.draw) return {false, what.seed, without_draw_text, what};
+    return check_scenario(subject_of<New>(test.draw, test.holds, kind_of<Old>()), what, hooks);
 }
 
 }  // namespace lockstep::sim

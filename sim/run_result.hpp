@@ -76,6 +76,10 @@ struct run_result {
     std::uint64_t operations = 0;  ///< operations requested by clients
     std::uint64_t unanswered = 0;  ///< operations that timed out with an unknown outcome
     std::uint64_t undecided = 0;   ///< histories whose linearizability could not be decided within the limits
+
+    // Machine workload.
+    std::uint64_t upgrades = 0;        ///< nodes that got the newer version at their planned time
+    std::uint64_t commands_alone = 0;  ///< commands that a scenario with `alone` applied
 };
 
 /// Counts the hits of each probe since construction. A process may have only one instance at a time.

@@ -40,9 +40,12 @@ struct scenario {
     std::vector<expectation> expected;          ///< sorted by time
     /// The number of seeds after `seed` in the scenario's range (seed_range.hpp). A single run uses only `seed`.
     std::uint64_t more_seeds = 0;
+    /// If not 0, no cluster runs: the user's machine gets up to this many commands (user_machine/lone_run.hpp).
+    std::uint64_t alone = 0;
 };
 
 inline constexpr std::uint64_t scenario_seeds_max = 1'000'000;
+inline constexpr std::uint64_t scenario_alone_max = 1'000'000;
 
 /// Options for generating a scenario from a seed.
 struct drawing {

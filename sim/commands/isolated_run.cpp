@@ -102,7 +102,7 @@ void for_each_number(Result& r, F f) {
         f(r.compactions);
     f(r.installed), f(r.content_looks), f(r.collections), f(r.stops.stops_for_room), f(r.stops.stops_for_io);
     f(r.stops.stops_for_damage), f(r.wiped), f(r.refused_damage);
-    f(r.operations), f(r.unanswered), f(r.undecided);
+    f(r.operations), f(r.unanswered), f(r.undecided), f(r.upgrades), f(r.commands_alone);
     f(r.messages), f(r.elections), f(r.configurations), f(r.cost.allocations);
     f(r.denials_named), f(r.roots_missed), f(r.clocks_off), f(r.races), f(r.barriers), f(r.barriers_late),
         f(r.past_trees), f(r.past_contents), f(r.log_lines), f(r.log_states), f(r.logs_open);

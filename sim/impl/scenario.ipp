@@ -130,6 +130,7 @@ LOCKSTEP_DECL std::string to_text(const scenario& s) {
     if (!s.without.empty())
         text += "without" + detail::to_text(some_nodes{.ids = s.without}) + (s.without_power ? " down\n" : "\n");
     if (s.idle != duration::zero()) text += "idle " + to_text(s.idle) + "\n";
+    if (s.alone != 0) text += "alone " + std::to_string(s.alone) + "\n";
     const tunables usual;
     std::vector<std::string> before;
     for_each_tunable(

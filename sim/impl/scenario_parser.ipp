@@ -125,6 +125,11 @@ private:
             return without();
         } else if (what == "idle") {
             ok = parse_duration(next(), s.idle);
+        } else if (what == "alone") {
+            ok = parse_whole(next(), s.alone) && s.alone <= scenario_alone_max;
+            check_later([this] {
+                return out_.what.workload == workload_kind::machine ? "" : "alone: needs \"workload machine\"";
+            });
         } else if (what == "set") {
             return set();
         } else if (what == "quiet") {

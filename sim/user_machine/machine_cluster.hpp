@@ -5,6 +5,7 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/cluster.hpp>
+#include <sim/user_machine/lone_run.hpp>
 #include <sim/user_machine/machine_clients.hpp>
 #include <sim/user_machine/machine_operator.hpp>
 
@@ -110,6 +111,7 @@ private:
             upgrades_.insert(id);
             w_.after(draw(random, {}, last - duration(1)), trace_kind::fault, nullptr, id.value, [this, id] {
                 machine& m = site_.at(id);
+                upgraded_ += upgrades_.count(id);
                 if (upgrades_.erase(id) != 0 && m.running()) m.crash_loop(1, duration(1), crash_kind::process);
             });
         }
@@ -144,7 +146,7 @@ private:
             return std::ranges::none_of(present, [this](node_id id) { return promises_.has_pending(id); });
         };
         w_.run_until(is_read, w_.now() + what_.calm);
-        same_.go_on_alone();
+        lone_run(w_, subject_, same_).after_cluster();
     }
 
     std::string standings() override {
@@ -179,6 +181,7 @@ private:
         r.operations = promises_.calls();
         r.unanswered = promises_.unknown();
         r.installed = installed_;
+        r.upgrades = upgraded_;
         r.configurations = record().configurations().size();
     }
 
@@ -192,6 +195,7 @@ private:
     bounds bounds_{[this](std::vector<bounded_size>& sizes) { measure(sizes); }};
     std::set<node_id> upgrades_;  ///< the nodes that still run the older version
     std::uint64_t installed_ = 0;
+    std::uint64_t upgraded_ = 0;
 };
 
 }  // namespace lockstep::sim

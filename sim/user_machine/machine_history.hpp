@@ -2,10 +2,12 @@
 // once, in log order, and never loads a snapshot. Experiments with further machines tell why another one differs.
 #pragma once
 
+#include <sim/user_machine/causes.hpp>
 #include <sim/user_machine/machine_subject.hpp>
 
 #include <lockstep/machine/machine_state.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -41,6 +43,15 @@ public:
     std::size_t size() const noexcept { return steps_.size(); }
     const history_step& operator[](std::size_t position) const { return steps_.at(position); }
     const any_machine& reference() const noexcept { return *reference_; }
+    log_index last_index() const noexcept { return steps_.empty() ? log_index{} : steps_.back().index; }
+
+    /// `version` is that of the machine that gave the answer.
+    bool is_right(const history_step& step, const shared_bytes& answer, std::uint32_t version) const {
+        if (version == subject_.kind.version) return answer == step.answer;
+        bool agrees = false;
+        run_guarded([&] { agrees = subject_.agrees(answer, version, step.answer); });
+        return agrees;
+    }
 
     bool holds(const any_machine& m) const { return !subject_.holds || subject_.holds(m.get()); }
 
@@ -57,36 +68,47 @@ public:
         return has_equality_ ? "operator== tells the two apart" : "";
     }
 
-    std::unique_ptr<any_machine> reloaded(const any_machine& m) const {
-        const byte_buffer bytes = saved(m);
-        byte_source from(bytes);
-        auto loaded = subject_.kind.make();
-        loaded->load(from, subject_.kind.version);
-        return loaded;
-    }
+    /// Whether a new machine behaves as the reference did.
+    bool is_repeatable() { return !repeat(way::original); }
 
     /// Why a machine differs from the reference, as far as repeating the history shows it.
     std::string likely_cause(bool has_loaded) {
-        const std::string impure =
-            "apply() is not deterministic. It may use only the machine's fields and the command: no static or global "
-            "variable, random number, clock, address or uninitialised value.";
-        const std::string forgetful = "serialize() leaves out a field of the machine, or apply() or digest() depends "
-                                      "on the order of an unordered "
-                                      "container, which a load changes.";
-        if (repeat(way::original)) return impure;
-        if (const auto at = repeat(way::encoded))
-            return at == repeat(way::encoded) ? "serialize() leaves out a field of the command." : impure;
-        if (!has_loaded) return impure;
-        if (const auto at = repeat(way::reloaded)) return at == repeat(way::reloaded) ? forgetful : impure;
-        return forgetful + " Or " + impure;
+        using namespace causes;
+        if (!is_repeatable()) return impure;
+        if (const auto at = repeat(way::encoded)) {
+            if (at != repeat(way::encoded)) return impure;
+            return subject_.kind.version == 1 ? short_command : low_version;
+        }
+        if (const auto at = has_loaded ? repeat(way::reloaded) : std::nullopt)
+            return at == repeat(way::reloaded) ? forgetful : impure;
+        if (subject_.older) return cause_between_versions();
+        return has_loaded ? std::string(forgetful) + " Or " + impure : impure;
     }
 
 private:
+    /// A repetition loads only after this many first and last commands of a long history.
+    static constexpr std::size_t repeated_loads_max = 512;
+
     enum class way : std::uint8_t {
-        original,  ///< as the reference got the commands
-        encoded,   ///< the commands pass through serialize()
-        reloaded,  ///< the machine does too, after each command
+        original,    ///< as the reference got the commands
+        encoded,     ///< the commands pass through serialize()
+        reloaded,    ///< the machine does too, after each command
+        downgraded,  ///< the same with snapshots of the older version, until the first newer command
     };
+
+    const char* cause_between_versions() {
+        const machine_kind& older = *subject_.older;
+        const auto m = older.make();
+        for (const history_step& step : steps_) {
+            const machine_command& command = step.command.encoded;
+            if (command.version > older.version) break;
+            byte_sink answer;
+            if (run_guarded([&] { m->apply(step.index, command.bytes, command.version, answer); }).code)
+                return causes::changed_command;
+            if (!is_right(step, shared_bytes(std::move(answer.held())), older.version)) return causes::changed_answer;
+        }
+        return repeat(way::downgraded) ? causes::dropped_field : causes::changed_state;
+    }
 
     /// Gives the history to a new machine. Returns the position at which it first differs, if it does.
     std::optional<std::size_t> repeat(way how) {
@@ -94,12 +116,14 @@ private:
         bool is_equal = false;
         run_guarded([&] {
             auto m = subject_.kind.make();
+            std::uint32_t version = how == way::downgraded ? subject_.older->version : subject_.kind.version;
             for (; at < size(); ++at) {
                 const history_step& step = steps_[at];
                 byte_sink answer;
                 if (how == way::original) step.command.apply_original(*m, step.index, answer);
                 else m->apply(step.index, step.command.encoded.bytes, step.command.encoded.version, answer);
-                if (how == way::reloaded) m = reloaded(*m);
+                if (step.command.encoded.version > version) version = subject_.kind.version;
+                if (how >= way::reloaded && std::min(at, size() - at) < repeated_loads_max) m = reloaded(*m, version);
                 if (!std::ranges::equal(answer.held(), step.answer.view()) || m->digest() != step.digest || !holds(*m))
                     return;
             }
@@ -108,15 +132,23 @@ private:
         return is_equal ? std::nullopt : std::optional(at);
     }
 
-    byte_buffer saved(const any_machine& m) const {
+    std::unique_ptr<any_machine> reloaded(const any_machine& m) const { return reloaded(m, subject_.kind.version); }
+    std::unique_ptr<any_machine> reloaded(const any_machine& m, std::uint32_t version) const {
+        const byte_buffer bytes = saved(m, version);
+        byte_source from(bytes);
+        auto loaded = subject_.kind.make();
+        loaded->load(from, version);
+        return loaded;
+    }
+    static byte_buffer saved(const any_machine& m, std::uint32_t version) {
         byte_sink to;
-        m.freeze()(to, subject_.kind.version);
+        m.freeze()(to, version);
         return std::move(to.held());
     }
     /// Ignores the order of the bytes, since equal unordered containers write their items in different orders.
     std::uint64_t fingerprint(const any_machine& m) const {
         std::uint64_t sum = 0;
-        for (const std::byte b : saved(m)) sum += mix64(std::to_integer<std::uint64_t>(b) + 1);
+        for (const std::byte b : saved(m, subject_.kind.version)) sum += mix64(std::to_integer<std::uint64_t>(b) + 1);
         return sum;
     }
 

@@ -5,6 +5,7 @@
 #include <sim/run_result.hpp>
 #include <sim/scenario.hpp>
 #include <sim/user_machine/machine_subject.hpp>
+#include <sim/user_machine/test_counts.hpp>
 
 #include <cstdint>
 #include <string>
@@ -16,6 +17,7 @@ struct machine_report {
     std::uint64_t seed = 0;  ///< the seed that failed
     std::string text;        ///< what happened, for a person
     sim::scenario scenario;  ///< the smallest scenario found that fails in the same way
+    test_counts counts{};    ///< of all seeds, if they passed
 };
 
 /// A pure function of the scenario, if the machine is deterministic. Precondition: its workload is `machine`.
@@ -24,7 +26,8 @@ LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const 
 
 /// The scenario that check_seeds() runs for a seed.
 LOCKSTEP_DECL scenario draw_machine_scenario(std::uint64_t seed);
-/// Stops at the first seed that fails, and shrinks its scenario.
+/// Stops at the first seed that fails, and shrinks its scenario. Also makes one long run without a cluster.
+/// If the subject has an older version, each seed is an upgrade.
 LOCKSTEP_DECL machine_report check_seeds(const machine_subject& subject, std::uint64_t first, std::uint64_t count);
 LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, const scenario& what,
                                             const run_hooks& hooks);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sim/user_machine/field_printer.hpp>
+#include <sim/user_machine/value_comparison.hpp>
 
 #include <lockstep/base/random.hpp>
 #include <lockstep/machine/calls.hpp>
@@ -12,8 +13,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <tuple>
-#include <type_traits>
 #include <utility>
 
 namespace lockstep::sim {
@@ -32,19 +31,21 @@ struct machine_subject {
     /// If set, nodes run this version until the scenario upgrades them. It must give the same answers.
     std::optional<machine_kind> older{};
     std::function<drawn_command(random_generator&)> draw{};
-    std::function<std::string(const shared_bytes&)> answer_text{};
+    std::function<std::string(const shared_bytes&, std::uint32_t version)> answer_text{};
     std::function<bool(const void*)> holds{};               ///< may be empty
     std::function<bool(const void*, const void*)> equal{};  ///< empty if the machine has no operator==
+    /// Whether an answer that a machine of an older version wrote says the same as `expected`.
+    std::function<bool(const shared_bytes& old, std::uint32_t version, const shared_bytes& expected)> agrees{};
 };
 
 namespace detail {
 
-/// The containers of std claim to be comparable even if their items are not.
 template <class T>
-concept comparable_struct = std::is_aggregate_v<T> && std::equality_comparable<T> && !requires {
-    std::tuple_size<T>::value;
-};
-
+byte_buffer encoded(const T& value, std::uint32_t version) {
+    byte_sink to;
+    archives::write_value(to, value, version);
+    return std::move(to.held());
+}
 template <class T>
 T decoded(const shared_bytes& bytes, std::uint32_t version) {
     auto value = T();
@@ -58,14 +59,25 @@ bool apply_original(const typename M::command& command, any_machine& to, log_ind
     constexpr std::uint32_t version = version_of_machine<M>();
     const answer_type answer = apply_to(*const_cast<M*>(static_cast<const M*>(to.get())), command, index);
     archives::write_value(out, answer, version);
-    if constexpr (comparable_struct<answer_type>) {
-        const auto bytes = shared_bytes::copy_of(byte_view(out.held()));
+    const auto bytes = shared_bytes::copy_of(byte_view(out.held()));
+    try {
         const auto received = decoded<answer_type>(bytes, version);
-        // An answer with a pointer or a NaN never equals its copy.
-        return received == answer || received != decoded<answer_type>(bytes, version);
-    } else {
-        return true;
+        // An operator== that compares pointers tells all copies apart.
+        return seem_equal(answer, received) || !seem_equal(received, decoded<answer_type>(bytes, version));
+    } catch (const unfitting_bytes&) {
+        return false;
     }
+}
+
+/// Fields that the old version lacks do not count.
+template <replicable M>
+bool agrees(const shared_bytes& old, std::uint32_t version, const shared_bytes& expected) {
+    using answer_type = typename M::answer;
+    auto answer = decoded<answer_type>(expected, version_of_machine<M>());
+    const byte_buffer wanted = encoded(answer, version);
+    if (encoded(decoded<answer_type>(old, version), version) == wanted) return true;
+    archives::read_value(old, answer, version);  // save() may write the new fields at any version
+    return encoded(answer, version) == wanted;
 }
 
 template <replicable M>
@@ -86,11 +98,11 @@ drawn_command erased(typename M::command drawn) {
 /// `holds` may be empty.
 template <replicable M>
 machine_subject subject_of(std::function<typename M::command(random_generator&)> draw,
-                           std::function<bool(const M&)> holds) {
-    machine_subject s{kind_of<M>()};
+                           std::function<bool(const M&)> holds, std::optional<machine_kind> older = {}) {
+    machine_subject s{kind_of<M>(), std::move(older)};
     s.draw = [next = std::move(draw)](random_generator& random) { return detail::erased<M>(next(random)); };
-    s.answer_text = [](const shared_bytes& bytes) {
-        constexpr std::uint32_t version = version_of_machine<M>();
+    s.agrees = &detail::agrees<M>;
+    s.answer_text = [](const shared_bytes& bytes, std::uint32_t version) {
         return fields_of(detail::decoded<typename M::answer>(bytes, version), version);
     };
     if (holds) s.holds = [test = std::move(holds)](const void* m) { return test(*static_cast<const M*>(m)); };

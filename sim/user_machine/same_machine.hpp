@@ -16,8 +16,8 @@
 namespace lockstep::sim {
 
 struct machine_copy {
-    std::string name;  ///< the subject of a sentence, such as "node 2"
-    std::uint32_t version = 1;
+    std::string name;       ///< the subject of a sentence, such as "node 2"
+    bool is_older = false;  ///< it is a machine_subject::older
     std::unique_ptr<any_machine> machine;
     std::size_t commands = 0;                   ///< its state is that after this many commands of the history
     std::optional<std::size_t> loaded_after{};  ///< the same for the snapshot that it has loaded
@@ -31,6 +31,10 @@ public:
     same_machine(world& w, const machine_subject& subject) : world_(w), subject_(subject), history_(subject) {}
 
     const machine_history& history() const noexcept { return history_; }
+    /// Precondition: `kind` is a member of the subject. Both members may have the same version.
+    bool is_older(const machine_kind& kind) const noexcept { return &kind != &subject_.kind; }
+    /// Later failures are of other kinds, so that shrinking keeps the faults of a failure in a cluster.
+    void leave_cluster() noexcept { is_alone_ = true; }
 
     /// Call when a command is applied for the first time in the cluster.
     void commit(log_index index, std::uint64_t number, const drawn_command& command) {
@@ -58,11 +62,15 @@ public:
         if (const auto thrown =
                 attempt([&] { copy.machine->apply(step.index, command.bytes, command.version, answer); }))
             return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
-        if (!std::ranges::equal(answer.held(), step.answer.view()))
+        const auto given = shared_bytes::copy_of(byte_view(answer.held()));
+        const std::uint32_t version = version_of(copy);
+        if (!history_.is_right(step, given, version))
             return differs(copy, "answer differs",
-                           "answers " + command_text(copy.commands) + " with " +
-                               answer_text(shared_bytes::copy_of(byte_view(answer.held()))) +
-                               ", but the reference machine answers " + answer_text(step.answer));
+                           "answers " + command_text(copy.commands) + " with " + answer_text(given, version) +
+                               ", but the reference machine answers " +
+                               answer_text(step.answer, subject_.kind.version));
+        // The other checkers know one encoding of each answer.
+        if (copy.is_older) answer.held().assign(step.answer.view().begin(), step.answer.view().end());
         check_invariants(copy, "after ");
     }
 
@@ -71,7 +79,8 @@ public:
         copy.loaded_after = copy.commands;
         if (const auto thrown = attempt([&] { copy.machine->load(from, version); }))
             return fail("load throws", copy.name + " cannot load a snapshot: " + *thrown,
-                        "serialize() does not read the same fields as it, or snapshot(), writes.");
+                        subject_.older && version <= subject_.older->version ? causes::changed_snapshot
+                                                                             : causes::unreadable_snapshot);
         check_invariants(copy, "after loading a snapshot that ends with ");
     }
     void save(const std::string& who, const unique_function<void()>& step) {
@@ -82,7 +91,7 @@ public:
 
     /// Compares the whole state, if `copy` is as far as the reference.
     void compare(const machine_copy& copy) {
-        if (copy.commands != history_.size() || copy.version != subject_.kind.version) return;
+        if (copy.commands != history_.size() || copy.is_older) return;
         std::string how;
         if (const auto thrown = attempt([&] { how = history_.difference(*copy.machine); }))
             return fail("round trip throws", "the machine of " + copy.name + " cannot be saved and loaded: " + *thrown,
@@ -92,28 +101,12 @@ public:
                     "has another state than the reference machine after " + command_text(copy.commands) + ": " + how);
     }
 
-    /// Call at the end. Commands cost little without a cluster, and a lost field may show only much later.
-    void go_on_alone() {
-        is_alone_ = true;
-        machine_copy copy{"a copy of the machine", subject_.kind.version, subject_.kind.make(), history_.size()};
-        byte_sink saved;
-        save(copy.name, [&] { history_.reference().freeze()(saved, copy.version); });
-        byte_source from(saved.held());
-        load(copy, from, copy.version);
-        compare(copy);
-        random_generator random = world_.fork("commands without a cluster");
-        log_index index = history_.size() == 0 ? log_index{} : history_[history_.size() - 1].index;
-        for (std::size_t i = 0; i < commands_alone && !world_.failed(); ++i) {
-            commit(++index, 0, subject_.draw(random));
-            byte_sink answer;
-            apply(copy, answer);
-        }
-        compare(copy);
-    }
-
 private:
-    static constexpr std::size_t commands_alone = 256;
     static constexpr std::size_t commands_shown = 8;
+
+    std::uint32_t version_of(const machine_copy& copy) const {
+        return copy.is_older ? subject_.older->version : subject_.kind.version;
+    }
 
     /// Returns the text of the exception that the user's code throws. A failing disk is the node's business.
     std::optional<std::string> attempt(const unique_function<void()>& job) const {
@@ -125,10 +118,10 @@ private:
     }
 
     void check_invariants(const machine_copy& copy, const char* when) {
-        if (copy.commands == 0 || copy.version != subject_.kind.version) return;
+        if (copy.commands == 0 || version_of(copy) != subject_.kind.version) return;
         bool holds = true, has_digest = true;
         const auto thrown = attempt([&] {
-            holds = history_.holds(*copy.machine);
+            holds = copy.is_older || history_.holds(*copy.machine);
             has_digest = copy.machine->digest() == history_[copy.commands - 1].digest;
         });
         if (!thrown && holds && has_digest) return;
@@ -165,9 +158,9 @@ private:
         const std::string fields = history_[count - 1].command.text();
         return "command " + std::to_string(count) + " " + (fields.starts_with('{') ? fields : "{" + fields + "}");
     }
-    std::string answer_text(const shared_bytes& answer) const {
+    std::string answer_text(const shared_bytes& answer, std::uint32_t version) const {
         std::string text = "bytes that serialize() cannot read";
-        run_guarded([&] { text = subject_.answer_text(answer); });
+        run_guarded([&] { text = subject_.answer_text(answer, version); });
         return text;
     }
 

@@ -30,7 +30,7 @@ class watched_machine final : public any_machine {
 public:
     watched_machine(world& w, same_machine& same, call_promises& promises, node_id node, const machine_kind& kind)
         : world_(w), same_(same), promises_(promises),
-          node_(node), copy_{"node " + std::to_string(node.value), kind.version, kind.make()} {}
+          node_(node), copy_{"node " + std::to_string(node.value), same.is_older(kind), kind.make()} {}
 
     void apply(log_index index, const shared_bytes& command, std::uint32_t, byte_sink& answer) override {
         const auto number = byte_reader(command.view()).number<std::uint64_t>();

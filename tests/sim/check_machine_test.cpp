@@ -6,6 +6,7 @@
 #include <cereal/types/string.hpp>
 #include <cereal/types/unordered_map.hpp>
 
+#include <chrono>
 #include <memory>
 #include <set>
 #include <stdexcept>
@@ -24,6 +25,7 @@ enum class flaw {
     forgets_unasked,  ///< the field shows in no answer, but changes other fields
     forgets_amount,   ///< of the command
     forgets_serial,   ///< of the answer
+    forgets_pages,    ///< the field changes once in 3,000 commands
     static_counter,
     rare_chance,
     throws,
@@ -49,11 +51,11 @@ struct bank {
             ar(left);
             if (with != flaw::forgets_serial) ar(serial);
         }
-        friend bool operator==(const answer&, const answer&) = default;
     };
 
     std::unordered_map<std::string, std::int64_t> accounts;
     std::uint64_t count = 0, since_bonus = 800, unasked = 0, sum_of_unasked = 0;
+    std::int64_t pages = 0;
 
     answer apply(const command& c) {
         static std::uint64_t everywhere = 0;
@@ -62,8 +64,9 @@ struct bank {
         accounts[c.from] -= c.amount;
         if (with != flaw::loses_money || c.amount != 7) accounts[c.to] += c.amount;
         sum_of_unasked += ++unasked;
+        if (unasked % 3000 == 0) ++pages;
         const bool has_bonus = ++since_bonus % 1000 == 0 || (with == flaw::rare_chance && chance.one_in(20));
-        return {accounts[c.from] + (has_bonus ? 1 : 0), with == flaw::static_counter ? ++everywhere : ++count};
+        return {accounts[c.from] + pages + (has_bonus ? 1 : 0), with == flaw::static_counter ? ++everywhere : ++count};
     }
     template <class Archive>
     void serialize(Archive& ar) {
@@ -71,6 +74,7 @@ struct bank {
         if (with != flaw::forgets_count) ar(count);
         if (with != flaw::forgets_bonus) ar(since_bonus);
         if (with != flaw::forgets_unasked) ar(unasked);
+        if (with != flaw::forgets_pages) ar(pages);
         if (with != flaw::loads_less || Archive::is_saving::value) ar(sum_of_unasked);
     }
 };
@@ -140,19 +144,34 @@ struct last_value {
     friend bool operator==(const last_value&, const last_value&) = default;
 };
 
+/// Its clock first ticks a second after its first command.
+struct stopwatch {
+    using command = bool;
+    using answer = std::int64_t;
+    static answer apply(command) {
+        static const auto first = std::chrono::steady_clock::now();
+        return (std::chrono::steady_clock::now() - first) / std::chrono::seconds(1);
+    }
+    void serialize(auto&) {}
+};
+
 }  // namespace
 
-TEST_CASE("a correct machine with an unordered_map passes") {
+TEST_CASE("a correct machine with an unordered_map passes, and the report counts the faults") {
     const machine_report report = check_machine(test_of(flaw::none));
-    CHECK(report.text == "3 seeds passed");
+    const test_counts& c = report.counts;
+    CHECK(report.text == "3 seeds passed\n" + to_text(c));
     CHECK(report.passed);
+    for (const std::uint64_t count : {c.crashes, c.partitions, c.disk_faults, c.elections, c.calls}) CHECK(count > 0);
+    CHECK(c.faults > c.crashes + c.partitions + c.disk_faults);
+    CHECK(c.commands_alone == 12'000);
 }
 
 TEST_CASE("an operator== that compares pointers accuses nobody") {
     machine_test<shared_list> test;
     test.seeds = 1;
     test.draw = [](random_generator& r) { return std::to_string(r.below(100)); };
-    CHECK(check_machine(test).text == "1 seed passed");
+    CHECK(check_machine(test).text.starts_with("1 seed passed\n"));
 }
 
 TEST_CASE("a field that serialize() leaves out is found and named as the cause") {
@@ -163,6 +182,19 @@ TEST_CASE("a field that serialize() leaves out is found and named as the cause")
     check_says(first_failure(flaw::forgets_amount), {"leaves out a field of the command"});
     check_says(first_failure(flaw::forgets_serial), {"leaves out a field of the answer"});
     check_says(first_failure(flaw::loads_less), {"reads fewer bytes than were written"});
+}
+
+TEST_CASE("a lost field that seldom changes is found without a cluster, and its scenario repeats that") {
+    machine_test<bank> test = test_of(flaw::forgets_pages);
+    test.seeds = 1;
+    const machine_report report = check_machine(test);
+    check_says(report.text, {"a copy of the machine answers command 3", "leaves out a field of the machine"});
+    CHECK(check_machine(test, parse_scenario(to_text(report.scenario)).what).text == report.text);
+}
+
+TEST_CASE("a clock in seconds is found by a test that needs less than a second") {
+    const machine_test<stopwatch> test{.draw = [](random_generator&) { return true; }, .seeds = 0};
+    check_says(check_machine(test).text, {"apply() is not deterministic"});
 }
 
 TEST_CASE("operator== reveals a lost field that no answer shows") {

@@ -1,0 +1,111 @@
+// Gives commands to copies of the user's machine without a cluster, and moves the copies through snapshots.
+// Commands cost little that way, and a field may change only once in thousands of them.
+#pragma once
+
+#include <sim/user_machine/same_machine.hpp>
+
+#include <cstddef>
+#include <cstdint>
+
+namespace lockstep::sim {
+
+/// Continues the history of `same`, which judges the copies. Use an object for one run.
+class lone_run {
+public:
+    lone_run(world& w, const machine_subject& subject, same_machine& same)
+        : world_(w), subject_(subject), same_(same), commands_(w.fork("commands without a cluster")),
+          loads_(w.fork("loads without a cluster")) {
+        same.leave_cluster();
+    }
+
+    /// The end of a seed: a copy loads the reference's state once.
+    void after_cluster() {
+        machine_copy copy = loaded(same_.history().reference(), program::newest, subject_.kind.version);
+        same_.compare(copy);
+        for (std::size_t i = 0; i < commands_after_cluster && !world_.failed(); ++i)
+            give(subject_.draw(commands_), copy);
+        same_.compare(copy);
+    }
+
+    /// A copy loads its own snapshots.
+    void with_loads(std::uint64_t commands) {
+        machine_copy copy = loaded(same_.history().reference(), program::newest, subject_.kind.version);
+        for (std::uint64_t i = 0; i < commands && can_go_on(); ++i) {
+            give(subject_.draw(commands_), copy);
+            if (is_load_due()) reload(copy, program::newest, subject_.kind.version);
+        }
+        same_.compare(copy);
+    }
+
+    /// An upgrade that never ends: commands and snapshots have the old version. One copy changes its program at random.
+    /// Precondition: the history is empty, and the subject has an older version.
+    void during_upgrade(std::uint64_t commands) {
+        const std::uint32_t version = subject_.older->version;
+        machine_copy old = fresh(program::older), changing = fresh(program::newest);
+        for (std::uint64_t i = 0; i < commands && can_go_on(); ++i) {
+            const drawn_command command = subject_.draw(commands_);
+            if (command.encoded.version > version) continue;
+            give(command, old);
+            catch_up(changing);
+            if (is_load_due()) reload(changing, loads_.one_in(2) ? program::older : program::newest, version);
+        }
+        same_.compare(loaded(*old.machine, program::newest, version));
+        reload(changing, program::older, version);
+        same_.compare(loaded(*changing.machine, program::newest, version));
+    }
+
+private:
+    enum class program : std::uint8_t { older, newest };
+
+    static constexpr std::size_t commands_after_cluster = 256;
+    static constexpr std::uint64_t loaded_bytes_per_command = 32;  ///< on average, so a large state is loaded seldom
+    static constexpr std::uint64_t loads_per_comparison = 4;
+    static constexpr std::uint64_t history_bytes_max = 32 << 20;
+    /// The sum of the state's sizes at all commands: apply() and `holds` may read the whole state.
+    static constexpr std::uint64_t visited_bytes_max = 512 << 20;
+
+    bool can_go_on() const {
+        return !world_.failed() && history_bytes_ < history_bytes_max && visited_bytes_ < visited_bytes_max;
+    }
+    bool is_load_due() { return loads_.one_in(2 + state_bytes_ / loaded_bytes_per_command); }
+
+    void give(const drawn_command& command, machine_copy& copy) {
+        same_.commit(same_.history().last_index() + 1, 0, command);
+        history_bytes_ += command.encoded.bytes.size();
+        catch_up(copy);
+    }
+    void catch_up(machine_copy& copy) {
+        byte_sink answer;
+        same_.apply(copy, answer);
+        history_bytes_ += answer.size();
+        visited_bytes_ += state_bytes_;
+    }
+
+    machine_copy fresh(program which) const {
+        if (which == program::older) return {"the old machine", true, subject_.older->make()};
+        return {subject_.older ? "the new machine" : "a copy of the machine", false, subject_.kind.make()};
+    }
+    machine_copy loaded(const any_machine& source, program which, std::uint32_t version) {
+        byte_sink saved;
+        same_.save("a copy of the machine", [&] { source.freeze()(saved, version); });
+        state_bytes_ = saved.size();
+        machine_copy copy = fresh(which);
+        copy.commands = same_.history().size();
+        byte_source from(saved.held());
+        same_.load(copy, from, version);
+        return copy;
+    }
+    void reload(machine_copy& copy, program which, std::uint32_t version) {
+        copy = loaded(*copy.machine, which, version);
+        if (loads_.one_in(loads_per_comparison)) same_.compare(copy);
+    }
+
+    world& world_;
+    const machine_subject& subject_;
+    same_machine& same_;
+    random_generator commands_, loads_;
+    std::uint64_t state_bytes_ = 0;  ///< of the last snapshot
+    std::uint64_t history_bytes_ = 0, visited_bytes_ = 0;
+};
+
+}  // namespace lockstep::sim

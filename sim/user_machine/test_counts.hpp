@@ -1,0 +1,51 @@
+// What the runs of a test have put the user's machine through.
+#pragma once
+
+#include <sim/run_result.hpp>
+
+#include <cstdint>
+#include <string>
+
+namespace lockstep::sim {
+
+struct test_counts {
+    std::uint64_t faults = 0;   ///< all planned faults that took effect, the next three kinds among them
+    std::uint64_t crashes = 0;  ///< a crash loop counts once
+    std::uint64_t partitions = 0;
+    std::uint64_t disk_faults = 0;
+    std::uint64_t elections = 0;
+    std::uint64_t snapshots_installed = 0;
+    std::uint64_t upgrades = 0;  ///< of single nodes
+    std::uint64_t calls = 0;
+    std::uint64_t commands_alone = 0;  ///< in the long run without a cluster
+
+    void add(const run_result& r) {
+        using enum fault_kind;
+        for (std::size_t k = 0; k < fault_kind_count; ++k) {
+            const auto kind = static_cast<fault_kind>(k);
+            faults += r.faults[k];
+            if (kind == crash || kind == crash_loop || kind == crash_changing) crashes += r.faults[k];
+            if (kind == cut || kind == cut_changing) partitions += r.faults[k];
+            if (kind == full || is_of_disks(kind)) disk_faults += r.faults[k];
+        }
+        elections += r.elections;
+        snapshots_installed += r.installed;
+        upgrades += r.upgrades;
+        calls += r.operations;
+        commands_alone += r.commands_alone;
+    }
+};
+
+/// Two indented lines.
+inline std::string to_text(const test_counts& c) {
+    const auto counted = [](std::uint64_t count, const char* noun, const char* plural_ending = "s") {
+        return std::to_string(count) + " " + noun + (count == 1 ? "" : plural_ending);
+    };
+    return "  " + counted(c.faults, "fault") + ", with " + counted(c.crashes, "crash", "es") + ", " +
+           counted(c.partitions, "partition") + " and " + counted(c.disk_faults, "disk fault") + "\n  " +
+           (c.upgrades == 0 ? "" : counted(c.upgrades, "node") + " upgraded, ") + counted(c.elections, "election") +
+           ", " + counted(c.snapshots_installed, "snapshot") + " installed, " + counted(c.calls, "call") + ", " +
+           counted(c.commands_alone, "command") + " without a cluster";
+}
+
+}  // namespace lockstep::sim

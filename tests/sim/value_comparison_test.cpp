@@ -1,0 +1,150 @@
+// The comparison of an answer with its loaded copy: what it tells apart, and that it compiles for awkward types.
+#include <tests/catch.hpp>
+
+#include <sim/user_machine/value_comparison.hpp>
+
+#include <lockstep/base/ids.hpp>
+
+#include <any>
+#include <atomic>
+#include <chrono>
+#include <filesystem>
+#include <limits>
+#include <map>
+#include <queue>
+#include <string>
+#include <vector>
+
+namespace value_comparison_test {
+
+using lockstep::sim::detail::seem_equal;
+
+struct plain {
+    bool flag = false;
+    long number = 0;
+};
+template <class T>
+struct holder {
+    char before = 0;
+    T held{};
+};
+struct with_arrays {
+    plain cells[2][2];
+    unsigned bits : 3 = 0;
+};
+struct header {
+    long id = 0;
+};
+struct derived : header {
+    long number = 0;
+};
+struct with_nan {
+    double mean = std::numeric_limits<double>::quiet_NaN();
+    long number = 0;
+    bool operator==(const with_nan&) const = default;
+};
+struct with_cache {
+    std::string text;
+    long cache = 0;
+    bool operator==(const with_cache& other) const { return text == other.text; }
+};
+struct with_broken_equality {
+    std::vector<plain> items;
+    bool operator==(const with_broken_equality&) const = default;
+};
+struct tree {
+    std::vector<tree> children;
+    std::shared_ptr<tree> link;
+};
+
+struct padded_derived : plain {
+    std::string text;
+};
+class with_private_items {
+public:
+    bool operator==(const with_private_items&) const = default;
+
+private:
+    std::vector<plain> items_;
+};
+struct with_union {
+    bool is_real = false;
+    union {
+        int whole = 0;
+        float real;
+    };
+};
+struct needs_argument {
+    explicit needs_argument(int) {}
+};
+struct with_constructed_field {
+    int number = 0;
+    needs_argument field{1};
+};
+struct with_reference {
+    int number = 0;
+    int& alias = number;
+};
+
+template <class T>
+bool notices(auto change) {
+    const holder<T> before;
+    holder<T> after;
+    CHECK(seem_equal(before, after));
+    change(after.held);
+    return !seem_equal(before, after);
+}
+template <class T>
+bool tells_apart(T a, T b) {
+    const holder<T> first{0, std::move(a)}, second{0, std::move(b)};
+    return seem_equal(first, first) && !seem_equal(first, second);
+}
+template <class... T>
+bool equal_themselves() {
+    return ((seem_equal(T(), T()) && seem_equal(holder<T>(), holder<T>())) && ...);
+}
+
+TEST_CASE("a field that differs is found at any depth, without operator==") {
+    const plain one{true, 1}, two{true, 2};
+    CHECK(tells_apart(one, two));
+    CHECK(tells_apart<std::vector<plain>>({one}, {two}));
+    CHECK(tells_apart<std::array<plain, 1>>({one}, {two}));
+    CHECK(tells_apart<std::map<int, plain>>({{0, one}}, {{0, two}}));
+    CHECK(tells_apart<std::optional<plain>>(one, two));
+    CHECK(tells_apart<std::variant<int, plain>>(one, two));
+    CHECK(tells_apart(std::make_unique<plain>(one), std::make_unique<plain>(two)));
+    CHECK(tells_apart<with_broken_equality>({{one}}, {{two}}));
+    CHECK(tells_apart<std::vector<bool>>({true}, {false}));
+    CHECK(tells_apart(lockstep::log_index(1), {}));
+    CHECK(tells_apart(lockstep::shared_bytes::copy_of("a"), {}));
+    CHECK(tells_apart(std::chrono::seconds(1), {}));
+    CHECK(notices<with_arrays>([](auto& v) { v.cells[1][1].number = 1; }));
+    CHECK(notices<with_arrays>([](auto& v) { v.bits = 1; }));
+    CHECK(notices<derived>([](auto& v) { v.number = 1; }));
+    CHECK(notices<tree>([](auto& v) { v.children.emplace_back(); }));
+}
+
+TEST_CASE("a NaN equals a NaN, and hides no other field") {
+    CHECK(equal_themselves<with_nan>());
+    CHECK_FALSE(seem_equal(with_nan(), with_nan{.number = 1}));
+}
+
+TEST_CASE("a field that operator== ignores may differ") {
+    CHECK_FALSE(notices<with_cache>([](auto& v) { v.cache = 1; }));
+    CHECK(notices<with_cache>([](auto& v) { v.text = "other"; }));
+}
+
+TEST_CASE("types whose fields cannot be compared count as equal") {
+    CHECK(equal_themselves<padded_derived, with_private_items, with_union, with_constructed_field, with_reference,
+                           std::queue<plain>, std::atomic<int>, std::any, std::filesystem::path, std::monostate,
+                           std::shared_ptr<void>, std::unique_ptr<int[]>, std::tuple<>>());
+}
+
+TEST_CASE("the comparison of a cycle of pointers ends") {
+    const auto ring = std::make_shared<tree>();
+    ring->link = ring;
+    CHECK(seem_equal(ring, ring));
+    ring->link.reset();
+}
+
+}  // namespace value_comparison_test
