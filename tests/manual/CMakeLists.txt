@@ -7,6 +7,20 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${manual_pages})
 add_executable(manual_bank ${manual_dir}/main.cpp)
 target_link_libraries(manual_bank PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
 
+# Step 4 of the tutorial, with the change that the page asks for.
+file(READ ${PROJECT_SOURCE_DIR}/docs/library.md page)
+file(READ ${manual_dir}/bank.hpp bank)
+string(REGEX MATCH "Now remove `([a-z_]+)` from `serialize`" request "${page}")
+string(REGEX REPLACE "(, )?${CMAKE_MATCH_1}\\); }" "); }" bank "${bank}")
+file(CONFIGURE OUTPUT ${manual_dir}/changed/bank.hpp CONTENT "@bank@" @ONLY)
+file(COPY_FILE ${manual_dir}/simulate.cpp ${manual_dir}/changed/simulate.cpp ONLY_IF_DIFFERENT)
+add_executable(manual_changed_bank ${manual_dir}/changed/simulate.cpp)
+target_link_libraries(manual_changed_bank PRIVATE lockstep_sim_machine lockstep_warnings lockstep_quickest_build)
+add_test(NAME manual_changed_bank COMMAND manual_changed_bank)
+set_tests_properties(manual_changed_bank PROPERTIES LABELS manual
+    PASS_REGULAR_EXPRESSION "^seed [0-9]+: .*leaves out a field of the machine")
+add_to_suites(long manual_changed_bank NEEDS manual_changed_bank)
+
 target_include_directories(test_manual PRIVATE ${PROJECT_BINARY_DIR}/generated)
 target_compile_definitions(test_manual PRIVATE
     LOCKSTEP_PROGRAM="$<TARGET_FILE:lockstep-kv>" LOCKSTEP_BANK="$<TARGET_FILE:manual_bank>"
