@@ -242,6 +242,7 @@ void for_each_tunable(T& t, F f) {
     flag("erases", t.erases);
     flag("ignores", t.ignores);
     flag("feed", t.feed);
+    flag("on-loop", t.runtime.lends_loop);
 }
 
 /// Disables random faults.

@@ -21,6 +21,7 @@ struct runtime_options {
     std::uint64_t slowness = 1;       ///< factor applied to job times on a slow machine
     std::uint64_t disk_slowness = 1;  ///< additional factor for a slow disk
     time_point disk_stalled_until{};  ///< no job completes before this time
+    bool lends_loop = false;          ///< a brief job on an idle lane freezes the node, as with on_loop_policies
 };
 
 struct job_counts {
@@ -106,6 +107,14 @@ public:
         if (queue.size() == 1) start(l);
     }
 
+    void offload_brief(lane l, task job, task done) {
+        auto& queue = lanes_[static_cast<std::size_t>(l)].queue;
+        if (!options_.lends_loop || is_instant_ || !queue.empty() || !who_->alive)
+            return offload(l, std::move(job), std::move(done));
+        queue.push_back({std::move(job), std::move(done), /*is_on_loop=*/true});
+        post([this, l] { run(l); });
+    }
+
     std::optional<std::uint64_t> progress_of(lane l) const {
         const lane_state& here = lanes_[static_cast<std::size_t>(l)];
         return here.queue.empty() ? std::nullopt : std::optional(here.awaited);
@@ -115,6 +124,7 @@ private:
     struct work {
         task job;
         task done;
+        bool is_on_loop = false;
     };
     struct lane_state {
         std::deque<work> queue;  ///< the first job is in progress
@@ -174,6 +184,7 @@ private:
         auto& here = lanes_[static_cast<std::size_t>(l)];
         const time_point at = std::max({here.ends, options_.disk_stalled_until, world_.now()});
         here.held = at > here.ends;
+        if (here.queue.front().is_on_loop) who_->runs_from = std::max(who_->runs_from, at);
         here.end = world_.schedule(at, trace_kind::job_done, who_, static_cast<std::uint64_t>(l),
                                    [this, l, awaited = ++here.awaited] { finish(l, awaited); });
     }

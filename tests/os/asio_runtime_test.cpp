@@ -24,6 +24,9 @@ struct grave {
 
 struct loop_fixture {
     using runtime_type = asio_runtime;
+    explicit loop_fixture(bool lends_loop) {
+        if (lends_loop) loop.lend_loop_to(lane::files);
+    }
     runtime_type& rt() { return loop; }
     template <class Predicate>
     bool drive(Predicate holds, duration most) {
@@ -35,7 +38,25 @@ struct loop_fixture {
 }  // namespace
 
 TEST_CASE("asio_runtime passes the runtime conformance tests") {
-    for (const auto& failure : testing::check_runtime<loop_fixture>()) FAIL_CHECK(failure);
+    for (const auto& failure : testing::check_runtime<loop_fixture>(GENERATE(false, true))) FAIL_CHECK(failure);
+}
+
+TEST_CASE("asio_runtime: the loop runs a brief job only if it is lent to the lane, and that is idle") {
+    asio_runtime rt;
+    rt.lend_loop_to(lane::log);
+    std::string places = "???";
+    const auto add = [&](std::size_t job, lane l) {
+        offload(
+            rt, l, [] { return std::this_thread::get_id(); },
+            [&, job](std::thread::id id) { places[job] = id == std::this_thread::get_id() ? 'L' : 't'; },
+            job_length::brief);
+    };
+    add(0, lane::log);
+    add(1, lane::log);
+    add(2, lane::scan);
+    CHECK(testing::drive(
+        rt, [&] { return places.find('?') == std::string::npos; }, 20s));
+    CHECK(places == "Ltt");
 }
 
 TEST_CASE("asio_runtime: timers that are always due do not starve posted tasks") {

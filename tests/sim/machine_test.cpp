@@ -39,7 +39,8 @@ struct witness {
 
 struct runtime_fixture : bench {
     using runtime_type = sim_runtime;
-    runtime_fixture() {
+    explicit runtime_fixture(bool lends_loop = false) {
+        box.options().runtime.lends_loop = lends_loop;
         start([](node_system&) { return std::make_shared<int>(0); });
     }
     runtime_type& rt() { return box.system()->runtime; }
@@ -52,7 +53,7 @@ struct runtime_fixture : bench {
 }  // namespace
 
 TEST_CASE("the simulated runtime conforms to runtime") {
-    for (const auto& failure : testing::check_runtime<runtime_fixture>()) FAIL_CHECK(failure);
+    for (const auto& failure : testing::check_runtime<runtime_fixture>(GENERATE(false, true))) FAIL_CHECK(failure);
 }
 
 TEST_CASE("the jobs and completions of each lane run in order") {

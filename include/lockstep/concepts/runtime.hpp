@@ -51,16 +51,33 @@ concept watches_lanes = requires(R& r, lane l) {
     { r.progress_of(l) } -> std::same_as<std::optional<std::uint64_t>>;
 };
 
+/// A brief job usually takes little longer than waking a thread twice.
+enum class job_length : std::uint8_t { any, brief };
+
+/// Optional: a runtime may run a brief job on the event loop, if its lane is idle. The order of the lane holds.
+template <class R>
+concept takes_brief_jobs = requires(R& r, lane l, task f) {
+    {r.offload_brief(l, std::move(f), std::move(f))};
+};
+
+template <class Runtime>
+void offload_tasks(Runtime& rt, lane l, task job, task done, job_length length) {
+    if constexpr (takes_brief_jobs<Runtime>)
+        if (length == job_length::brief) return rt.offload_brief(l, std::move(job), std::move(done));
+    rt.offload(l, std::move(job), std::move(done));
+}
+
 /// Runs `job` on a lane, then passes its result to `done` on the event loop.
 template <class Runtime, class Job, class Done>
-void offload(Runtime& rt, lane l, Job job, Done done) {
+void offload(Runtime& rt, lane l, Job job, Done done, job_length length = job_length::any) {
     using value = std::invoke_result_t<Job&>;
     auto slot = std::make_shared<std::optional<value>>();
-    rt.offload(
-        l, [slot, job = std::move(job)]() mutable { slot->emplace(job()); },
+    offload_tasks(
+        rt, l, [slot, job = std::move(job)]() mutable { slot->emplace(job()); },
         [slot, done = std::move(done)]() mutable {
             if (slot->has_value()) done(std::move(**slot));
-        });
+        },
+        length);
 }
 
 }  // namespace lockstep

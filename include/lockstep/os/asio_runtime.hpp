@@ -31,7 +31,8 @@ public:
     lane_worker(const lane_worker&) = delete;
     lane_worker& operator=(const lane_worker&) = delete;
 
-    LOCKSTEP_DECL void add(task job, task done);
+    /// With `may_use_loop`, the event loop runs the job if the lane is idle.
+    LOCKSTEP_DECL void add(task job, task done, bool may_use_loop = false);
     LOCKSTEP_DECL std::optional<std::uint64_t> progress();
     /// Prevents further jobs from starting. Does not wait for the running one.
     LOCKSTEP_DECL void halt();
@@ -44,6 +45,7 @@ private:
         task done;
     };
     LOCKSTEP_DECL void run();
+    LOCKSTEP_DECL void run_first_on_loop();
 
     boost::asio::io_context& loop_;
     std::mutex mutex_;
@@ -51,6 +53,7 @@ private:
     std::deque<work> queue_;   ///< guarded by mutex_
     bool halted_ = false;      ///< guarded by mutex_
     bool running_ = false;     ///< guarded by mutex_
+    bool is_on_loop_ = false;  ///< the first job belongs to the event loop; guarded by mutex_
     std::uint64_t begun_ = 0;  ///< number of jobs; guarded by mutex_
     std::thread thread_;
 };
@@ -80,6 +83,9 @@ public:
     LOCKSTEP_DECL timer_id schedule(time_point at, task f);
     LOCKSTEP_DECL void cancel(timer_id id);
     LOCKSTEP_DECL void offload(lane l, task job, task done);
+    /// Like offload(), unless lend_loop_to() was called for the lane.
+    LOCKSTEP_DECL void offload_brief(lane l, task job, task done);
+    void lend_loop_to(lane l) noexcept { may_use_loop_[static_cast<std::size_t>(l)] = true; }
     LOCKSTEP_DECL std::uint64_t random();
     /// Follows the processor time of the lane's thread. That stands still while a system call hangs.
     LOCKSTEP_DECL std::optional<std::uint64_t> progress_of(lane l);
@@ -98,6 +104,7 @@ private:
     std::map<timer_id, time_point> due_;  ///< the due time of each pending timer, which is part of its key in timers_
     bool stopped_ = false;
     std::random_device random_;
+    std::array<bool, lane_count> may_use_loop_{};
     std::array<std::unique_ptr<detail::lane_worker>, lane_count> lanes_;
 };
 

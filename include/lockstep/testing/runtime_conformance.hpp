@@ -121,14 +121,14 @@ private:
         std::atomic<bool> together = false;
         std::vector<std::size_t> jobs, ends;
         for (std::size_t i = 0; i < count; ++i)
-            rt().offload(
-                lane::files,
+            offload_tasks(
+                rt(), lane::files,
                 [&, i] {
                     if (++at_work != 1) together = true;
                     jobs.push_back(i);
                     --at_work;
                 },
-                [&, i] { ends.push_back(i); });
+                [&, i] { ends.push_back(i); }, i % 3 == 0 ? job_length::brief : job_length::any);
         expect(ends.empty(), "`done` ran inside offload()");
         if (!wait([&] { return ends.size() == count; })) return;
         expect(!together, "two jobs ran at the same time");
@@ -151,6 +151,8 @@ private:
         rt().schedule(rt().now() + std::chrono::hours(1), callback);
         rt().offload(
             lane::log, [held] {}, callback);
+        offload_tasks(
+            rt(), lane::files, [held] {}, callback, job_length::brief);
         fixture_ = nullptr;
         expect(!ran, "a task ran after the runtime stopped");
         expect(held.use_count() == 2, "a task was not destroyed");  // only `held` and `callback` remain

@@ -22,13 +22,29 @@ LOCKSTEP_DECL lane_worker::~lane_worker() {
     join();
 }
 
-LOCKSTEP_DECL void lane_worker::add(task job, task done) {
-    {
-        const std::lock_guard<std::mutex> hold(mutex_);
-        if (halted_) return;
-        queue_.push_back({std::move(job), std::move(done)});
-    }
-    wake_.notify_one();
+LOCKSTEP_DECL void lane_worker::add(task job, task done, bool may_use_loop) {
+    std::unique_lock hold(mutex_);
+    if (halted_) return;
+    const bool uses_loop = may_use_loop && !running_ && !is_on_loop_ && queue_.empty();
+    is_on_loop_ |= uses_loop;
+    queue_.push_back({std::move(job), std::move(done)});
+    hold.unlock();
+    if (uses_loop) boost::asio::post(loop_, task([this] { run_first_on_loop(); }));
+    else wake_.notify_one();
+}
+
+LOCKSTEP_DECL void lane_worker::run_first_on_loop() {
+    std::unique_lock hold(mutex_);
+    if (halted_) return;
+    work next = std::move(queue_.front());
+    queue_.pop_front();
+    hold.unlock();
+    std::exchange(next.job, {})();
+    hold.lock();
+    is_on_loop_ = false;
+    if (!queue_.empty()) wake_.notify_one();
+    hold.unlock();
+    next.done();
 }
 
 LOCKSTEP_DECL std::optional<std::uint64_t> lane_worker::progress() {
@@ -58,7 +74,7 @@ LOCKSTEP_DECL void lane_worker::join() {
 LOCKSTEP_DECL void lane_worker::run() {
     std::unique_lock<std::mutex> hold(mutex_);
     for (;;) {
-        wake_.wait(hold, [this] { return halted_ || !queue_.empty(); });
+        wake_.wait(hold, [this] { return halted_ || (!queue_.empty() && !is_on_loop_); });
         if (halted_) return;
         work next = std::move(queue_.front());
         queue_.pop_front();
@@ -150,6 +166,11 @@ LOCKSTEP_DECL void asio_runtime::fire() {
 
 LOCKSTEP_DECL void asio_runtime::offload(lane l, task job, task done) {
     lanes_[static_cast<std::size_t>(l)]->add(std::move(job), std::move(done));
+}
+
+LOCKSTEP_DECL void asio_runtime::offload_brief(lane l, task job, task done) {
+    const auto place = static_cast<std::size_t>(l);
+    lanes_[place]->add(std::move(job), std::move(done), may_use_loop_[place]);
 }
 
 LOCKSTEP_DECL std::optional<std::uint64_t> asio_runtime::progress_of(lane l) {
