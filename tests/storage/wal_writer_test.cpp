@@ -4,6 +4,7 @@
 #include <tests/storage/storage_fixture.hpp>
 
 #include <array>
+#include <filesystem>
 #include <string>
 
 using namespace lockstep;
@@ -27,9 +28,14 @@ struct recording_files : os::posix_file_system {
         calls += 's';
         return posix_file_system::sync_data(f);
     }
+    result<> allocate(file& f, std::uint64_t size) {
+        if (refuses_allocation) return make_error_code(errc::unsupported);
+        return resize(f, size);
+    }
     result<> sync_file(file& f) { return sync_data(f); }
 
     bool refuses_direct_writes = false;
+    bool refuses_allocation = false;
     std::string calls;
     std::uint64_t write_end = 0;
 };
@@ -44,6 +50,41 @@ struct world {
 
     temporary_directory directory;
     recording_files fs;
+};
+
+/// A log that keeps about one segment of records, and writes over its dropped segments.
+struct reusing_log : wal_fixture {
+    reusing_log() {
+        REQUIRE_FALSE(open().code);
+        log().keep_for_reuse(1 << 20);
+    }
+    static std::string data_of(std::uint64_t index) {
+        return std::string(9000 + index * 700 % 5000, 'a') + std::to_string(index);
+    }
+
+    /// Ends at the first failure.
+    void append_up_to(std::uint64_t end) {
+        while (last < end && !append(one_record(last + 1, data_of(last + 1))).code)
+            if (++last > 6) log().drop_prefix({log_index(last - 6), term(1)});
+        drive([] { return false; });
+    }
+    void check_recovery() {
+        REQUIRE_FALSE(reopen_and_open().code);
+        CHECK(recovered.last_index.value >= last);
+        const auto records = read_all();
+        CHECK(records.size() == recovered.last_index - recovered.base.index);
+        CHECK(std::ranges::all_of(
+            records, [](const log_record& r) { return as_text(r.data.view()) == data_of(r.index.value); }));
+        CHECK(files_named("wal.spare").empty());
+    }
+    std::vector<std::string> files_named(std::string_view prefix) const {
+        std::vector<std::string> paths;
+        for (const auto& item : std::filesystem::directory_iterator(directory() + "/wal"))
+            if (item.path().filename().string().starts_with(prefix)) paths.push_back(item.path());
+        return paths;
+    }
+
+    std::uint64_t last = 0;
 };
 
 }  // namespace
@@ -84,4 +125,53 @@ TEST_CASE("a direct write stores its bytes or is unsupported, and leaves the fil
     REQUIRE(fs.write_at(file, 1, as_bytes("b")));
     REQUIRE(write_through(fs, file, 2, as_bytes("c")));
     CHECK(slurp(directory.path() + "/f") == "abc" + std::string(block.size() - 3, 'a'));
+}
+
+TEST_CASE("while writes are large, the next segment gets no zeros") {
+    world w;
+    const bool are_large = GENERATE(false, true);
+    w.fs.refuses_allocation = GENERATE(false, true);
+    auto writer = w.start(1 << 20);
+    for (std::uint64_t index = 1; index <= 20; ++index) {
+        const std::size_t size = index == 20 ? 500'000 : 100;
+        REQUIRE(writer.write({{one_record(index, std::string(are_large ? 40'000 : size + 2000, 'x')), {}}}).durable ==
+                1);
+    }
+    w.fs.calls.clear();
+    while (writer.wants_preparation()) REQUIRE_FALSE(writer.prepare().code);
+    CHECK(w.fs.calls == (are_large && !w.fs.refuses_allocation ? "ws" : "ddddsws"));
+}
+
+TEST_CASE("the old bytes in a reused segment are neither records nor an unfinished write") {
+    reusing_log l;
+    l.append_up_to(GENERATE(range(std::uint64_t{40}, std::uint64_t{46})));
+    for (const std::string& path : l.files_named("wal-"))
+        CHECK(storage::wal_format::decode_header(as_bytes(slurp(path)))->is_reused);
+    l.check_recovery();
+    CHECK(l.recovered.last_index.value == l.last);
+    CHECK(l.recovered.torn_bytes == 0);
+}
+
+TEST_CASE("a log that reuses segments recovers from a crash at each call") {
+    reusing_log l;
+    l.append_up_to(30);
+    l.files().crash_at(GENERATE(range(std::uint64_t{1}, std::uint64_t{60})), 100);
+    l.append_up_to(100);
+    REQUIRE(l.last < 100);
+    l.check_recovery();
+}
+
+TEST_CASE("a log goes on without its spare segments") {
+    reusing_log l;
+    while (l.last < 100 && l.files_named("wal.spare").empty()) l.append_up_to(l.last + 1);
+    const std::string spare = l.files_named("wal.spare").at(0);
+    SECTION("if another program has removed one") { std::filesystem::remove(spare); }
+    SECTION("if another program has cut one") { spit(spare, ""); }
+    SECTION("if the node needs their space") {
+        l.log().keep_for_reuse(0);
+        CHECK(l.drive([&] { return l.files_named("wal.spare").empty(); }));
+    }
+    l.append_up_to(50);
+    CHECK(l.last == 50);
+    l.check_recovery();
 }

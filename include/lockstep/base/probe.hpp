@@ -117,6 +117,7 @@ namespace lockstep {
     X(lent_rights_taken_back)                                                                                          \
     /* storage */                                                                                                      \
     X(log_tail_torn)                                                                                                   \
+    X(log_segment_reused)                                                                                              \
     X(log_refused_as_corrupt)                                                                                          \
     X(log_could_not_be_read)                                                                                           \
     X(failed_sync_ended_log)                                                                                           \
@@ -149,6 +150,7 @@ namespace lockstep {
     /* node */                                                                                                         \
     X(election_while_change_undecided)                                                                                 \
     X(commands_said_again)                                                                                             \
+    X(commands_split_into_batches)                                                                                     \
     X(command_written_for_older_program)                                                                               \
     X(snapshot_installed_while_append_waits)                                                                           \
     X(newer_snapshot_wanted_meanwhile)                                                                                 \

@@ -172,6 +172,13 @@ result<> write_through(F& fs, typename F::file& file, std::uint64_t at, byte_vie
     return fs.sync_data(file);
 }
 
+/// Optional: a `file_system` may give an empty file `size` zeros and the space for them, without writing them. Each
+/// later write then also changes the file's metadata. After an error the file may have any size up to `size`.
+template <class F>
+concept allocates_space = requires(F& fs, typename F::file& file, std::uint64_t size) {
+    { fs.allocate(file, size) } -> std::same_as<result<>>;
+};
+
 /// Optional: a `file_system` may say whether `name` no longer leads to an open file, because another program has
 /// removed, renamed or replaced the file. False if that cannot be determined.
 template <class F>

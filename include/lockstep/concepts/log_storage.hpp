@@ -109,4 +109,11 @@ concept erases_records = requires(L& l, const L& cl, unique_function<void(storag
     { cl.has_older_segments() } -> std::same_as<bool>;
 };
 
+/// Optional: a `log_storage` may keep about `bytes` of the space of dropped records, and write later records over them.
+/// A node that erases records never calls this.
+template <class L>
+concept reuses_space = requires(L& l, std::uint64_t bytes) {
+    {l.keep_for_reuse(bytes)};
+};
+
 }  // namespace lockstep

@@ -124,6 +124,7 @@ public:
     /// Fails with `unsupported` on file systems without reflinks, such as ext4 and tmpfs.
     LOCKSTEP_DECL result<> clone(const file& from, file& to);
     LOCKSTEP_DECL result<> resize(file& f, std::uint64_t size);
+    LOCKSTEP_DECL result<> allocate(file& f, std::uint64_t size);
     LOCKSTEP_DECL result<> write_direct(file& f, std::uint64_t at, byte_view in);
     LOCKSTEP_DECL result<> sync_data(file& f);
     LOCKSTEP_DECL result<> sync_file(file& f);

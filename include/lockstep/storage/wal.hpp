@@ -23,7 +23,7 @@
 namespace lockstep::storage {
 
 struct wal_options {
-    /// Size of a segment; at least 64 KiB. A larger batch gets a segment of its own size.
+    /// Size of a segment; at least 8 KiB. A larger batch gets a segment of its own size.
     std::uint64_t segment_size = std::uint64_t{16} << 20;
     /// The maximum number of bytes that are combined into one write and one fsync.
     std::size_t group_bytes_max = std::size_t{8} << 20;
@@ -40,7 +40,7 @@ public:
 
     wal(Runtime& rt, FileSystem& fs, std::string state_directory, wal_options options = {})
         : rt_(rt), fs_(fs), state_directory_(std::move(state_directory)), options_(options) {
-        LOCKSTEP_ASSERT(options_.segment_size >= 65536 && options_.segment_size <= wal_format::segment_size_max);
+        LOCKSTEP_ASSERT(options_.segment_size >= 8192 && options_.segment_size <= wal_format::segment_size_max);
     }
     wal(const wal&) = delete;
     wal& operator=(const wal&) = delete;
@@ -118,9 +118,17 @@ public:
         work();
     }
 
+    /// Dropped segments of about `bytes` in all stay on the disk, and later records are written over them.
+    /// Precondition: begin_segment() is never called, since it would not erase them.
+    void keep_for_reuse(std::uint64_t bytes) {
+        has_lower_limit_ |= std::exchange(reused_bytes_, bytes) > bytes;
+        if (writer_ != nullptr) work();
+    }
+
     /// Begins a new segment, so that drop_prefix() can remove every record that is in the log now from the disk. Fails
     /// if the disk is full. Preconditions: open() has succeeded, and no other call of it is pending.
     void begin_segment(appended_handler done) {
+        LOCKSTEP_ASSERT(reused_bytes_ == 0);
         if (closed_ || failed_.code) return answer(std::move(done));
         segment_begun_ = std::move(done);
         work();
@@ -167,6 +175,7 @@ public:
 private:
     using log_writer = wal_writer<FileSystem>;
     using log_reader = wal_reader<FileSystem>;
+    static constexpr std::uint64_t brief_bytes_max = 4096;
 
     struct opened_files {
         std::shared_ptr<log_writer> writer;
@@ -250,10 +259,18 @@ private:
         const bool may_drop = waiting_.empty() || wrote_last_;
         wrote_last_ = false;
         if (drop_ && may_drop) drop();
-        else if (remove_ && may_drop) run_maintenance([](log_writer& writer) { return writer.remove_first(); });
+        else if ((remove_ || has_lower_limit_) && may_drop) remove_one();
         else if (segment_begun_ && may_drop) step_to_next_segment();
         else if (!waiting_.empty()) write();
         else if (prepare_) run_maintenance([](log_writer& writer) { return writer.prepare(); });
+    }
+
+    void remove_one() {
+        has_lower_limit_ = false;
+        run_maintenance([kept = reused_bytes_](log_writer& writer) {
+            writer.keep_for_reuse(kept);
+            return writer.wants_removal() ? writer.remove_first() : storage_error{};
+        });
     }
 
     void write() {
@@ -277,7 +294,8 @@ private:
         offload(rt_, lane::log, std::move(job), alive_.guard([this](std::pair<wal_written, writer_state> result) {
             update_state(result.second);
             finish(std::move(result.first));
-        }));
+        }),
+                bytes <= brief_bytes_max ? job_length::brief : job_length::any);
     }
 
     void update_state(const writer_state& writer) {
@@ -428,6 +446,8 @@ private:
     bool wrote_last_ = false;  ///< the last job wrote appends
     bool prepare_ = false;     ///< the next segment should be preallocated
     bool remove_ = false;
+    std::uint64_t reused_bytes_ = 0;
+    bool has_lower_limit_ = false;     ///< the writer may have more spare segments than `reused_bytes_` allows
     std::uint64_t first_segment_ = 0;  ///< the oldest existing segment; the reader is told to close earlier ones
     bool closed_ = false;
     lifetime alive_;

@@ -32,6 +32,7 @@ struct segment_header {
     std::uint64_t sequence = 0;
     std::uint64_t salt = 0;
     std::uint32_t format = version;
+    bool is_reused = false;  ///< the bytes of an earlier segment may follow the last batch
 };
 
 /// Returns the seed for the checksums of a segment's batches and records. Together with the offset, it makes data from

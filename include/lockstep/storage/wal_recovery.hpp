@@ -45,6 +45,8 @@ struct recovered_wal {
 
 /// Name of a segment that is being created.
 inline constexpr std::string_view wal_unfinished_name = "wal.new";
+/// Begins the name of a dropped segment that waits to be used again.
+inline constexpr std::string_view wal_spare_prefix = "wal.spare.";
 
 template <file_system FileSystem>
 class wal_recovery {
@@ -100,7 +102,7 @@ private:
         if (!items) return {items.error(), "cannot list " + path_};
         std::vector<std::uint64_t> sequences;
         for (const auto& item : *items) {
-            if (item.name == wal_unfinished_name) {
+            if (item.name == wal_unfinished_name || item.name.starts_with(wal_spare_prefix)) {
                 if (auto removed = fs_.remove_file(dir_, item.name); !removed) {
                     return {removed.error(), "cannot remove " + path_ + "/" + item.name};
                 }
@@ -167,7 +169,12 @@ private:
         if (const auto found = find_batch(bytes, seed, unread, wal_.batches + 1)) {
             return corruption(stop_.segment, stop_.bad, damage(s, *found));
         }
-        if (const std::uint64_t end = end_of_data(bytes, unread); end > unread) torn_.push_back({s, unread, end});
+        const std::uint64_t end = end_of_data(bytes, unread);
+        if (end > unread) torn_.push_back({s, unread, end});
+        // In a reused segment, only the header of a batch tells an unfinished write from old bytes.
+        if (!header.is_reused) wal_.log.torn_bytes += end - unread;
+        else if (const auto begun = wal_format::read_batch_header(bytes, unread, seed))
+            wal_.log.torn_bytes += wal_format::batch_header_size + begun->body;
         return {};
     }
 
@@ -297,7 +304,7 @@ private:
 
     /// Overwrites unfinished writes with zeros, so that they cannot be mistaken for later batches.
     storage_error cut() {
-        sometimes(probe::log_tail_torn, !torn_.empty());
+        sometimes(probe::log_tail_torn, wal_.log.torn_bytes != 0);
         for (const extent& torn : torn_) {
             auto file = fs_.open_file(dir_, wal_format::segment_name(torn.segment), open_mode::read_write, 0);
             if (!file) return failure(file.error(), torn.segment, "cannot open to erase an unfinished write");
@@ -312,7 +319,6 @@ private:
             if (auto synced = fs_.sync_data(*file); !synced) {
                 return failure(synced.error(), torn.segment, "cannot sync after erasing an unfinished write");
             }
-            wal_.log.torn_bytes += torn.to - torn.from;
         }
         return {};
     }

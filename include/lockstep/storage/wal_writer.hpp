@@ -55,7 +55,7 @@ public:
     }
 
     std::uint64_t bytes() const noexcept {
-        std::uint64_t sum = 0;
+        std::uint64_t sum = spares_.size() * segment_size_;
         for (const auto& segment : segments_) sum += segment.size;
         return sum;
     }
@@ -106,14 +106,25 @@ public:
         return {};
     }
 
+    /// Lets dropped segments of about this size wait to be used again. That saves the zeros of new ones.
+    void keep_for_reuse(std::uint64_t bytes) noexcept { spares_max_ = bytes == 0 ? 0 : bytes / segment_size_ + 1; }
+
     bool wants_removal() const noexcept {
-        return !segments_.empty() && segments_.front().header.sequence < first_needed_;
+        return spares_.size() > spares_max_ || (!segments_.empty() && first_segment() < first_needed_);
     }
-    /// Removes one segment durably. Removing them one by one ensures that a crash leaves no gap in the sequence.
+    /// Removes one segment durably, or makes it a spare. Removing them one by one ensures that a crash leaves no gap in
+    /// the sequence.
     storage_error remove_first() {
-        const std::string name = wal_format::segment_name(segments_.front().header.sequence);
-        auto removed = fs_.remove_file(dir_, name);
-        if (!removed) return failure(removed.error(), name, "cannot remove");
+        if (spares_.size() > spares_max_) {
+            (void)fs_.remove_file(dir_, take_spare());  // or else the next start removes it
+            return {};
+        }
+        const std::string name = wal_format::segment_name(first_segment());
+        const std::string spare = std::string(wal_spare_prefix) + std::to_string(first_segment());
+        const bool is_wanted = spares_.size() < spares_max_ && segments_.front().size == segment_size_;
+        if (is_wanted && fs_.rename(dir_, name, dir_, spare, rename_mode::replace)) spares_.push_back(spare);
+        else if (auto removed = fs_.remove_file(dir_, name); !removed)
+            return failure(removed.error(), name, "cannot remove");
         if (auto synced = fs_.sync_directory(dir_); !synced) return {synced.error(), "cannot sync " + path_};
         segments_.erase(segments_.begin());
         return {};
@@ -123,7 +134,7 @@ public:
 
     /// Whether to preallocate the next segment, which is due once the last segment is half full.
     bool wants_preparation() const noexcept {
-        return current_ == last_segment() && !preparation_failed_ && offset_ > current().size / 2;
+        return current_ == last_segment() && spares_.empty() && !preparation_failed_ && offset_ > current().size / 2;
     }
 
     /// Performs one small step of preallocating the next segment. A full disk is an error only once the segment
@@ -143,6 +154,8 @@ public:
 private:
     /// Bytes of zeros written per preallocation step. The size is small, so that a step barely delays appends.
     static constexpr std::size_t step_size = std::size_t{1} << 18;
+    /// Zeros save each later sync a write of metadata. For syncs of this size, they cost more than they save.
+    static constexpr std::uint64_t large_write_bytes = 16 << 10;
     /// The write buffer is freed after use if it has grown beyond this size.
     static constexpr std::size_t buffer_kept_max = std::size_t{4} << 20;
 
@@ -207,6 +220,7 @@ private:
         // The next start would not find these appends, so they must not count as durable.
         if (has_lost_name(fs_, dir_, name, *file_))
             return failure(errc::not_found, name, "another program removed or replaced it");
+        usual_write_bytes_ = (15 * usual_write_bytes_ + std::min(end - offset_, 2 * large_write_bytes)) / 16;
         offset_ = end;
         durable_ = batches_;
         for (const auto& place : unsynced_) result.places.push_back({static_cast<std::uint32_t>(current_), place});
@@ -220,8 +234,9 @@ private:
 
     /// Switches to the next segment, and makes room for a batch of `size` bytes.
     storage_error advance(std::uint64_t size) {
+        if (auto error = erase_old_bytes(); error.code) return error;
         while (current_ == last_segment()) {
-            if (auto error = step(); error.code) return error;
+            if (auto error = spares_.empty() ? step() : reuse_spare(); error.code) return error;
         }
         ++current_;
         offset_ = wal_format::header_size;
@@ -235,6 +250,32 @@ private:
             if (auto error = extend(*file_, segment.size, offset_ + size, name); error.code) return error;
         }
         return {};
+    }
+
+    /// Recovery takes bytes behind the last batch for damage, if the log goes on in a later segment.
+    storage_error erase_old_bytes() {
+        if (current_ == 0 || !current().header.is_reused) return {};
+        const std::string name = wal_format::segment_name(current_);
+        for (std::uint64_t at = offset_; at < current().size;) {
+            if (auto error = extend(*file_, at, current().size, name); error.code) return error;
+        }
+        return {};
+    }
+
+    std::string take_spare() {
+        std::string name = std::move(spares_.back());
+        spares_.pop_back();
+        return name;
+    }
+    /// Precondition: the current segment is complete and durable. Recovery concludes that from the bytes in the next.
+    /// Skips a spare that another program has removed or cut.
+    storage_error reuse_spare() {
+        const std::string name = take_spare();
+        auto opened = fs_.open_file(dir_, name, open_mode::read_write, 0);
+        if (!opened) return {};
+        if (const auto found = fs_.status(*opened); !found || found->size != segment_size_) return {};
+        sometimes(probe::log_segment_reused);
+        return add_segment(*opened, name, /*is_reused=*/true);
     }
 
     /// Extends the file by step_size zero bytes, but not beyond `end`. Fsyncs the file once it reaches `end`.
@@ -259,25 +300,31 @@ private:
             auto made = fs_.open_file(dir_, wal_unfinished_name, open_mode::create_new, 0600);
             if (!made) return failure(made.error(), wal_unfinished_name, "cannot create");
             unfinished_.emplace(unfinished{std::move(*made), 0});
+            if constexpr (allocates_space<FileSystem>)
+                if (usual_write_bytes_ >= large_write_bytes && fs_.allocate(unfinished_->handle, segment_size_))
+                    unfinished_->size = segment_size_;
         }
         if (unfinished_->size < segment_size_) {
             return extend(unfinished_->handle, unfinished_->size, segment_size_, wal_unfinished_name);
         }
-        const std::uint64_t sequence = last_segment() + 1;
-        const wal_format::segment_header header{sequence, salt_};
-        if (auto written = fs_.write_at(unfinished_->handle, 0, wal_format::encode_header(header)); !written) {
-            return failure(written.error(), wal_unfinished_name, "cannot write");
+        const storage_error error = add_segment(unfinished_->handle, wal_unfinished_name, /*is_reused=*/false);
+        if (!error.code) unfinished_.reset();
+        return error;
+    }
+
+    /// Makes a file of segment_size_ bytes the last segment. Its new seed makes all old batches in it invalid.
+    storage_error add_segment(file& handle, std::string_view old_name, bool is_reused) {
+        const wal_format::segment_header header{.sequence = last_segment() + 1, .salt = salt_, .is_reused = is_reused};
+        if (auto written = fs_.write_at(handle, 0, wal_format::encode_header(header)); !written) {
+            return failure(written.error(), old_name, "cannot write");
         }
-        if (auto synced = fs_.sync_file(unfinished_->handle); !synced) {
-            return failure(synced.error(), wal_unfinished_name, "cannot sync");
-        }
-        const std::string name = wal_format::segment_name(sequence);
-        if (auto renamed = fs_.rename(dir_, wal_unfinished_name, dir_, name, rename_mode::replace); !renamed) {
+        if (auto synced = fs_.sync_file(handle); !synced) return failure(synced.error(), old_name, "cannot sync");
+        const std::string name = wal_format::segment_name(header.sequence);
+        if (auto renamed = fs_.rename(dir_, old_name, dir_, name, rename_mode::replace); !renamed) {
             return failure(renamed.error(), name, "cannot rename the new segment");
         }
         if (auto synced = fs_.sync_directory(dir_); !synced) return {synced.error(), "cannot sync " + path_};
-        segments_.push_back({header, unfinished_->size});
-        unfinished_.reset();
+        segments_.push_back({header, segment_size_});
         return {};
     }
 
@@ -297,7 +344,10 @@ private:
     std::vector<wal_segment> segments_;              ///< existing segments, with consecutive sequence numbers
     std::optional<file> file_;
     std::optional<unfinished> unfinished_;
-    bool preparation_failed_ = false;  ///< the disk was full; create the next segment only when it is needed
+    std::vector<std::string> spares_;  ///< the names of their files
+    std::uint64_t spares_max_ = 0;
+    std::uint64_t usual_write_bytes_ = 0;  ///< a moving average, which a few large writes do not raise much
+    bool preparation_failed_ = false;      ///< the disk was full; create the next segment only when it is needed
     byte_buffer buffer_;
     std::vector<wal_format::record_place> unsynced_;  ///< places of the records in the buffer
     std::size_t unsynced_appends_ = 0;

@@ -164,6 +164,11 @@ LOCKSTEP_DECL result<> posix_file_system::write_direct(file& f, std::uint64_t at
     return written.error() == errc::invalid_argument ? make_error_code(errc::unsupported) : written;
 }
 
+LOCKSTEP_DECL result<> posix_file_system::allocate(file& f, std::uint64_t size) {
+    const auto length = static_cast<off_t>(size);
+    return detail::done(detail::retry_interrupted([&] { return ::fallocate(f.native_handle(), 0, 0, length); }));
+}
+
 LOCKSTEP_DECL result<> posix_file_system::sync_data(file& f) {
     return detail::done(detail::retry_interrupted([&] { return ::fdatasync(f.native_handle()); }));
 }

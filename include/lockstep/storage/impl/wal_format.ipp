@@ -21,6 +21,7 @@ LOCKSTEP_DECL byte_buffer encode_header(const segment_header& header) {
     const byte_view text = as_bytes(magic);
     std::copy(text.begin(), text.end(), bytes.begin());
     store_le(bytes.data() + 16, version);
+    store_le(bytes.data() + 20, std::uint32_t{header.is_reused});
     store_le(bytes.data() + 24, header.sequence);
     store_le(bytes.data() + 32, header.salt);
     store_le(bytes.data() + 8, checksum(byte_view(bytes).subspan(16)));
@@ -35,7 +36,8 @@ LOCKSTEP_DECL result<segment_header> decode_header(byte_view bytes) {
     const auto format = load_le<std::uint32_t>(bytes.data() + 16);
     if (format > version) return make_error_code(errc::newer_format);
     if (format == 0) return make_error_code(errc::corrupt);
-    return segment_header{load_le<std::uint64_t>(bytes.data() + 24), load_le<std::uint64_t>(bytes.data() + 32), format};
+    return segment_header{load_le<std::uint64_t>(bytes.data() + 24), load_le<std::uint64_t>(bytes.data() + 32), format,
+                          load_le<std::uint32_t>(bytes.data() + 20) != 0};
 }
 
 LOCKSTEP_DECL std::string segment_name(std::uint64_t sequence) {
