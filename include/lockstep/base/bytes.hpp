@@ -43,8 +43,14 @@ public:
         view_ = byte_view(*owner);
         owner_ = std::move(owner);
     }
-    static shared_bytes copy_of(byte_view bytes) { return shared_bytes(byte_buffer(bytes.begin(), bytes.end())); }
+    static shared_bytes copy_of(byte_view bytes) { return joined(bytes, {}); }
     static shared_bytes copy_of(std::string_view text) { return copy_of(as_bytes(text)); }
+    /// A copy of `head`, followed by `rest`.
+    static shared_bytes joined(byte_view head, byte_view rest) {
+        shared_bytes whole;
+        fill(fill(whole.allocate(head.size() + rest.size()), head), rest);
+        return whole;
+    }
 
     byte_view view() const noexcept { return view_; }
     const std::byte* data() const noexcept { return view_.data(); }
@@ -63,6 +69,23 @@ public:
     friend bool operator==(const shared_bytes& a, const shared_bytes& b) noexcept { return equal(a.view_, b.view_); }
 
 private:
+    friend class byte_arena;
+
+    /// Replaces the bytes with `size` new ones, and returns them to be filled.
+    std::span<std::byte> allocate(std::size_t size) {
+        if (size == 0) return {};
+        auto block = std::make_shared_for_overwrite<std::byte[]>(size);
+        const std::span<std::byte> room(block.get(), size);
+        owner_ = std::move(block);
+        view_ = room;
+        return room;
+    }
+    /// Returns the room that is left.
+    static std::span<std::byte> fill(std::span<std::byte> room, byte_view bytes) noexcept {
+        if (!bytes.empty()) std::memcpy(room.data(), bytes.data(), bytes.size());
+        return room.subspan(bytes.size());
+    }
+
     std::shared_ptr<const void> owner_;
     byte_view view_;
 };

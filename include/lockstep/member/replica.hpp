@@ -7,9 +7,11 @@
 #include <lockstep/base/probe.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/notice_pause.hpp>
 #include <lockstep/member/undecided_commands.hpp>
 #include <lockstep/raft/core.hpp>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -69,7 +71,9 @@ public:
 
     void step(raft::input_value in) {
         if (stopped_ || !leave_out_repeated(in)) return;
-        core_.step(std::move(in), rt_.now());
+        const time_point now = rt_.now();
+        if (callbacks_.applies_later) pause_.see(in, now);
+        core_.step(std::move(in), now);
         kick();
     }
 
@@ -130,7 +134,9 @@ private:
     void pump() {
         if (stopped_) return;
         using enum raft::commit_notices;
-        raft::output out = core_.take_output(notices_held_ ? at_once : after_applying);
+        const bool pauses = rt_.now() < pause_.end();
+        const raft::commit_notices usual = notices_held_ ? at_once : after_applying;
+        raft::output out = core_.take_output(pauses ? later : usual);
         notices_held_ = out.notices_held;
         if (out.reconfigured && callbacks_.reconfigured) callbacks_.reconfigured();
         for (const auto& m : out.send) callbacks_.send(m);
@@ -147,8 +153,8 @@ private:
         if (out.fetch) fetch(*out.fetch);
         if (out.install && callbacks_.install) callbacks_.install(*out.install);
         for (const auto& e : out.events) callbacks_.event(e);
-        if (notices_held_) kick();
-        arm();
+        if (notices_held_ && !pauses) kick();
+        arm(std::min(core_.deadline(), notices_held_ && pauses ? pause_.end() : never));
     }
 
     void persist(raft::persist_request request) {
@@ -222,8 +228,7 @@ private:
         }
     }
 
-    void arm() {
-        const time_point at = core_.deadline();
+    void arm(time_point at) {
         if (at == armed_ && timer_ != 0) return;
         rt_.cancel(timer_);
         armed_ = at;
@@ -245,7 +250,8 @@ private:
     timer_id timer_ = 0;
     time_point armed_{};
     bool kicked_ = false;
-    bool notices_held_ = false;  // in the last output; they wait for one turn of the loop at most
+    bool notices_held_ = false;  // in the last output; they wait for one turn of the loop, or for `pause_`
+    notice_pause pause_;
     bool stopped_ = false;
     lifetime alive_;
 };

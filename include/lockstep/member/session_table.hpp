@@ -33,15 +33,8 @@ inline constexpr std::uint8_t numbered_command_version = 1;
 inline constexpr std::size_t numbered_command_header = 26;
 
 inline shared_bytes encode_numbered(const numbered_command& c) {
-    byte_buffer bytes;
-    bytes.reserve(numbered_command_header + c.payload.size());
-    append_le(bytes, c.version);
-    append_le(bytes, static_cast<std::uint8_t>(c.kind));
-    append_le(bytes, c.origin.value);
-    append_le(bytes, c.session.value);
-    append_le(bytes, c.number);
-    append_bytes(bytes, c.payload.view());
-    return shared_bytes(std::move(bytes));
+    const auto kind = static_cast<std::uint8_t>(c.kind);
+    return shared_bytes::joined(bytes_le(c.version, kind, c.origin.value, c.session.value, c.number), c.payload.view());
 }
 
 /// Decodes a command of a version up to `newest`. Its payload refers to `bytes` without copying them. Errors:

@@ -41,7 +41,7 @@ public:
     static constexpr std::size_t known_disks_max = 4 * members_max;
     /// The most bytes of entries that stay in memory although nobody waits for them. If this node becomes leader, it
     /// sends them to followers that are slightly behind. Older entries are read back from storage.
-    static constexpr std::size_t delivered_bytes_max = std::size_t{1} << 20;
+    static constexpr std::size_t delivered_bytes_max = std::size_t{64} << 10;
 
     /// Precondition: the snapshot is not before the base, and the configurations are valid. Fixed members are 1 to 9
     /// voters, among them `initial.self`, but not `no_node`.
@@ -191,7 +191,7 @@ private:
     LOCKSTEP_DECL void count_replicas();
     LOCKSTEP_DECL void start_round();
     LOCKSTEP_DECL void replicate_to(progress& p);
-    LOCKSTEP_DECL bool may_hold_notices() const;
+    LOCKSTEP_DECL bool may_hold(commit_notices notices) const;
     LOCKSTEP_DECL void tell_commit(progress& p, bool hold);
     LOCKSTEP_DECL bool send_append(progress& p);
 

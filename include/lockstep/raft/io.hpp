@@ -182,6 +182,7 @@ enum class commit_notices : std::uint8_t {
     at_once,
     /// Not in an output that has entries to apply. Applying them may cause proposals, whose appends tell the index too.
     after_applying,
+    later,  ///< not in this output, since a proposal is expected
 };
 
 /// Everything that the caller must do before the next step. Each item is returned once.

@@ -14,7 +14,7 @@ LOCKSTEP_DECL output core::take_output(commit_notices notices) {
     if (role_ == role::leader) {
         end_joint_configuration();
         if (leader_reads_.wants_round()) start_round();
-        const bool hold = notices == commit_notices::after_applying && may_hold_notices();
+        const bool hold = may_hold(notices);
         for (auto& p : peers_) {
             replicate_to(p);
             tell_commit(p, hold);

@@ -195,9 +195,10 @@ LOCKSTEP_DECL void core::replicate_to(progress& p) {
 }
 
 /// During a change of members or a transfer, this output may be the last one of this leader.
-LOCKSTEP_DECL bool core::may_hold_notices() const {
+LOCKSTEP_DECL bool core::may_hold(commit_notices notices) const {
     const bool stays = !out_.reconfigured && configuration_is_settled() && !transfer_;
-    return stays && handed_out_ < std::min(commit_, writes_.durable());
+    if (!stays || notices == commit_notices::at_once) return false;
+    return notices == commit_notices::later || handed_out_ < std::min(commit_, writes_.durable());
 }
 
 /// Tells the follower that the commit index advanced, so that it need not wait for the next heartbeat.
