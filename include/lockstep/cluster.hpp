@@ -1,8 +1,10 @@
 // Replicates a struct of your own on every node of a cluster. Start here to embed the library: docs/library.md.
 #pragma once
 
+#include <lockstep/base/byte_arena.hpp>
 #include <lockstep/embed/hosted_cluster.hpp>
 #include <lockstep/embed/node_handle.hpp>
+#include <lockstep/embed/on_loop.hpp>
 #include <lockstep/machine/replicable.hpp>
 
 #ifndef LOCKSTEP_COMPILED
@@ -13,6 +15,7 @@
 #include <concepts>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -110,17 +113,27 @@ private:
 
     static embed::node_factory factory_of(const cluster_options& options) {
         return [options](asio_runtime& rt, report_handler reports) {
-            return embed::make_cluster<Policies>(rt, std::move(reports), options, kind_of<Machine>());
+            using chosen = embed::unwrapped<Policies>;
+            auto made =
+                embed::make_cluster<typename chosen::policies>(rt, std::move(reports), options, kind_of<Machine>());
+            made.on_loop = chosen::on_loop;
+            return made;
         };
     }
     static const Machine& as_machine(const void* machine) { return *static_cast<const Machine*>(machine); }
 
-    static machine_command encode(const command& c) {
+    /// The node's thread frees these bytes. That is costly across threads, so small commands share a block.
+    shared_bytes to_node(byte_buffer bytes) {
+        if (bytes.size() > usual_command_bytes) return shared_bytes(std::move(bytes));
+        const std::lock_guard hold(commands_mutex_);
+        return commands_.copy_of(bytes);
+    }
+    machine_command encode(const command& c) {
         const std::uint32_t version = version_of<Machine>(c);
         byte_sink bytes;
         bytes.held().reserve(usual_command_bytes);
         archives::write_value(bytes, c, version);
-        return {.bytes = shared_bytes(std::move(bytes.held())), .version = version};
+        return {.bytes = to_node(std::move(bytes.held())), .version = version};
     }
     static answer to_answer(const machine_answer& encoded, error_code& error) {
         try {
@@ -182,6 +195,8 @@ private:
     }
 
     const within timeout_;
+    std::mutex commands_mutex_;
+    byte_arena commands_{32 * usual_command_bytes};
 };
 
 }  // namespace lockstep

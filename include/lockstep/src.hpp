@@ -16,6 +16,7 @@
 #include <lockstep/codec/impl/state.ipp>
 #include <lockstep/codec/impl/tree_snapshot.ipp>
 #include <lockstep/content/impl/manifest.ipp>
+#include <lockstep/embed/impl/delivery.ipp>
 #include <lockstep/embed/impl/node_host.ipp>
 #include <lockstep/folder/impl/apply.ipp>
 #include <lockstep/folder/impl/glob.ipp>

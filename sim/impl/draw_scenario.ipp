@@ -93,6 +93,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "state-apart",
                                           "invitation-lifetime",
                                           "sessions-max",
+                                          "on-loop",
                                           "history",
                                           "history-segment",
                                           "erases",
@@ -239,6 +240,8 @@ inline void keep_to_machine(const world& w, tunables& t, fault_rates& rates) {
     if (random.one_in(4)) t.members.reads_max = random.between(2, 8);
     if (random.one_in(4)) t.node.raft.lease_drift_ppm = 50'000;
     if (random.one_in(4)) t.upgraded_max = milliseconds(random.between(2000, 8000));
+    t.runtime.lends_loop = random.one_in(3);
+    if (random.one_in(2)) t.policies.log.segment_size = 8 << 10;  // so that segments are used again
 }
 
 /// Adds the changes of members to a run of a machine, and the spare machines that they need.

@@ -2,6 +2,7 @@
 #include <tests/cluster/nodes.hpp>
 
 #include <boost/asio/any_completion_handler.hpp>
+#include <boost/asio/bind_allocator.hpp>
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/cancellation_signal.hpp>
@@ -11,6 +12,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include <memory_resource>
 #include <set>
 
 using namespace cluster_test;
@@ -64,6 +66,34 @@ asio::awaitable<void> own_a_node(cluster_options options, asio::io_context& cont
     asio::post(context, [&context] { context.stop(); });
     co_await node.async_stopped(asio::use_awaitable);
 }
+
+struct counted_memory : std::pmr::memory_resource {
+    void* do_allocate(std::size_t bytes, std::size_t alignment) override {
+        count(1);
+        return std::pmr::new_delete_resource()->allocate(bytes, alignment);
+    }
+    void do_deallocate(void* block, std::size_t bytes, std::size_t alignment) override {
+        count(-1);
+        std::pmr::new_delete_resource()->deallocate(block, bytes, alignment);
+    }
+    bool do_is_equal(const memory_resource& other) const noexcept override { return this == &other; }
+    void count(int change) {
+        blocks += change;
+        threads.insert(std::this_thread::get_id());
+    }
+
+    int blocks = 0;
+    std::set<std::thread::id> threads;
+};
+
+/// Remembers where it has applied commands.
+struct thread_diary : diary<> {
+    answer apply(const command& line) {
+        threads.insert(std::this_thread::get_id());
+        return diary::apply(line);
+    }
+    std::set<std::thread::id> threads;
+};
 
 }  // namespace
 
@@ -259,4 +289,88 @@ TEST_CASE("a node that a waiting coroutine owns ends with its stopped context") 
         context.run();
     }
     CHECK(n.started(n.options(1)));
+}
+
+TEST_CASE("a total cancellation ends only a call that has no effect yet") {
+    nodes n(2);
+    auto& node = n.start(1);
+    const auto cancel_totally = [&](cancellable& call) {
+        call.signal.emit(asio::cancellation_type::total);
+        n.status(1);
+    };
+    cancellable unsent([&](auto token) { node.async_apply("never", token); });
+    cancel_totally(unsent);
+    CHECK(unsent.outcome() == asio::error::operation_aborted);
+    cancellable transfer([&](auto token) { node.async_transfer_leadership(node_id(1), token); });
+    cancel_totally(transfer);
+    n.start(2);
+    CHECK(transfer.outcome() != asio::error::operation_aborted);
+
+    apply_gate.close();
+    cancellable sent([&](auto token) { node.async_apply("wait", token); });
+    apply_gate.await_visitors(1);
+    cancel_totally(sent);
+    cancellable stop([&](auto token) { node.async_stop(token); });
+    stop.signal.emit(asio::cancellation_type::total);
+    apply_gate.open();
+    CHECK(!sent.outcome());
+    CHECK(!stop.outcome());
+}
+
+TEST_CASE("a call uses its handler's allocator, on no thread of the node, and frees the memory before the handler") {
+    nodes n(1);
+    asio::io_context context;
+    cluster<diary<>> node(context.get_executor(), n.options(1));
+    get(node.async_start(use_future));
+    counted_memory memory;
+    int blocks_in_handler = -1;
+    node.async_apply("line",
+                     asio::bind_allocator(std::pmr::polymorphic_allocator<char>(&memory),
+                                          [&](error_code, std::uint64_t) { blocks_in_handler = memory.blocks; }));
+    CHECK(memory.blocks == 1);
+    context.run();
+    CHECK(blocks_in_handler == 0);
+    CHECK(memory.threads == std::set{std::this_thread::get_id()});
+}
+
+TEST_CASE("handlers of one batch run in order, also after one that throws or waits for the others") {
+    constexpr std::uint64_t count = 500;
+    nodes n(1);
+    asio::io_context context;
+    cluster<diary<>> node(context.get_executor(), n.options(1));
+    get(node.async_start(use_future));
+    std::vector<std::uint64_t> answers;
+    for (std::uint64_t i = 0; i < count; ++i)
+        node.async_apply("line", [&](error_code, std::uint64_t answer) {
+            answers.push_back(answer);
+            if (answer == 100) throw std::runtime_error("as asked");
+            if (answer == 200)
+                std::thread([&] {
+                    while (answers.size() < count) context.run_one();
+                }).join();
+        });
+    get(node.async_apply("last", use_future));
+    CHECK_THROWS(context.run());
+    context.run();
+    CHECK(answers.size() == count);
+    CHECK(std::ranges::is_sorted(answers));
+}
+
+TEST_CASE("with on_loop_policies, the event loop applies lone commands") {
+    nodes n(2);
+    const auto usual = n.started<thread_diary>(n.options(1));
+    cluster<thread_diary, on_loop_policies<>> quick(n.pool.get_executor(), n.options(2));
+    get(quick.async_start(use_future));
+    for (std::uint64_t i = 1; i <= 20; ++i) CHECK(get(quick.async_apply("line", use_future)) == i);
+    const auto has_applied_on_loop = [](auto& node) {
+        std::thread::id loop;
+        const auto note_thread = [&](const cluster_status&) {
+            loop = std::this_thread::get_id();
+            return true;
+        };
+        get(node.async_wait_status(note_thread, use_future));
+        return get(node.async_read([&](const thread_diary& d) { return d.threads.contains(loop); }, use_future));
+    };
+    CHECK(has_applied_on_loop(quick));
+    CHECK_FALSE(has_applied_on_loop(*usual));
 }

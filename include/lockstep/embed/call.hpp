@@ -24,6 +24,8 @@ public:
     /// Optional. Runs when the user cancels the call. Unless it completes the call, operation_aborted follows.
     unique_function<void()> on_cancel;
     bool ends_itself = false;  ///< `on_cancel` completes the call, now or later, so no operation_aborted follows
+    /// Optional. Whether the call has begun to change something, so that a total cancellation must be ignored.
+    unique_function<bool()> has_effect;
 
 protected:
     /// Returns false if the call was completed before.

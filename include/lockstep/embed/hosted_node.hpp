@@ -44,9 +44,16 @@ public:
     virtual invite_result invite(node_id replaces) = 0;
 };
 
+/// The brief jobs that the event loop of a `cluster` runs itself.
+struct loop_work {
+    bool log = false;
+    bool apply = false;
+};
+
 struct made_node {
     std::unique_ptr<hosted_node> node;
     std::string wrong_option{};  ///< without a node: one line that begins with the option's name
+    loop_work on_loop{};
 };
 
 using node_factory = unique_function<made_node(asio_runtime&, report_handler)>;

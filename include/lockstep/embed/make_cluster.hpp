@@ -68,6 +68,7 @@ private:
     void let_cancel(call& pending, std::uint64_t ticket) {
         pending.on_cancel = [this, ticket] { node().give_up(ticket, boost::asio::error::operation_aborted); };
         pending.ends_itself = true;
+        pending.has_effect = [this, ticket] { return node().has_effect(ticket); };
     }
 };
 

@@ -133,7 +133,7 @@ protected:
     ~node_handle() { host_->close(); }
 
     /// Starts a call. If the node runs, `begin(host, node, call_ptr<Values...>)` runs on its thread. `finish` turns
-    /// `Values` into the arguments of `Signature`: see handler_call.
+    /// `Values` into the arguments of `Signature`: see handler_operation.
     template <class Signature, class... Values, class Begin, class Token, class Finish = pass_on>
     auto on_node(Begin begin, Token&& token, Finish finish = {}) {
         auto if_running = [run = std::move(begin)](node_host& host, call_ptr<Values...> c) mutable {

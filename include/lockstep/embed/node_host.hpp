@@ -3,6 +3,7 @@
 
 #include <lockstep/base/config.hpp>
 #include <lockstep/embed/call.hpp>
+#include <lockstep/embed/delivery.hpp>
 #include <lockstep/embed/hosted_node.hpp>
 
 #include <boost/asio/execution_context.hpp>
@@ -36,7 +37,7 @@ public:
     /// Runs the tasks in order on the node's thread. Once that has ended, a task runs inside this call; the functions
     /// below then change nothing.
     LOCKSTEP_DECL void post(task_type task);
-    LOCKSTEP_DECL void cancel(std::weak_ptr<call> which);
+    LOCKSTEP_DECL void cancel(std::weak_ptr<call> which, bool only_without_effect = false);
     /// Stops the node at once, and waits for its threads unless it is called on the node's own. Later calls do nothing.
     LOCKSTEP_DECL void close();
     LOCKSTEP_DECL std::string failure() const;
@@ -45,6 +46,12 @@ public:
 
     /// Null unless the node starts or runs.
     hosted_node* node() const noexcept { return phase_ == phase::running ? node_.get() : nullptr; }
+
+    /// Hands `d` over, together with the others of this turn of the loop. `to` is a part of `d`, and equals the executor
+    /// of the node's handle.
+    LOCKSTEP_DECL void deliver(const boost::asio::any_io_executor& to, delivery::ready d);
+    /// Hands them over now, so that they precede a handler on another executor.
+    LOCKSTEP_DECL void flush_deliveries();
 
     LOCKSTEP_DECL void start(call_ptr<> started);
     LOCKSTEP_DECL void stop(call_ptr<> stopped);
@@ -70,6 +77,9 @@ private:
     LOCKSTEP_DECL void free_node();
     LOCKSTEP_DECL void finish();
 
+    const std::shared_ptr<delivery_queue> deliveries_ = std::make_shared<delivery_queue>();
+    std::vector<delivery::ready> completed_;  ///< in this turn of the loop
+    const boost::asio::any_io_executor* completed_for_ = nullptr;
     node_factory make_;
     report_handler reports_;
     std::unique_ptr<hosted_node> node_;
@@ -78,7 +88,8 @@ private:
     call_ptr<> starter_;
     std::vector<call_ptr<>> stoppers_;
     std::vector<call_ptr<>> awaiting_end_;
-    std::vector<watcher> watchers_;  ///< a timer is pending exactly if this is not empty
+    std::vector<task_type> spare_inbox_;  ///< empty; it only keeps its memory
+    std::vector<watcher> watchers_;       ///< a timer is pending exactly if this is not empty
 
     mutable std::mutex mutex_;
     std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under mutex_

@@ -3,9 +3,11 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/machine/gathering.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/snapshot/kept_snapshot.hpp>
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <set>
@@ -77,24 +79,32 @@ public:
     void stop() {
         *stop_ = true;
         alive_.end();
+        gathering_.stop();
     }
 
     /// Call for each committed log entry, in order.
     void add(const raft::entry& e) { queued_.push_back(e); }
     bool is_idle() const noexcept { return jobs_ == 0; }
+    /// Whether the queued entries may wait for more. Ask only if no caller waits for them.
+    bool gathers() { return !queued_.empty() && gathering_.goes_on(); }
     /// Gives the queued entries to the lane.
     void flush() {
         if (queued_.empty()) return;
+        gathering_.batch_left();
+        const job_length length = length_of(queued_);
         auto job = [entries = std::exchange(queued_, {}), self = member_.id(),
                     stop = stop_](machine_state& state) mutable {
             applied_batch batch = state.apply(std::move(entries), self, *stop);
             if (batch.failure.code) *stop = true;
             return batch;
         };
-        run(std::move(job), [this](applied_batch batch) {
-            if (!batch.entries.empty()) this->set_applied({batch.entries.back().index, batch.entries.back().term});
-            batch_applied_(std::move(batch));
-        });
+        run(
+            std::move(job),
+            [this](applied_batch batch) {
+                if (!batch.entries.empty()) this->set_applied({batch.entries.back().index, batch.entries.back().term});
+                batch_applied_(std::move(batch));
+            },
+            length);
     }
 
     /// Replaces the state with the newest snapshot. `done` gets nothing if the log has brought the state that far.
@@ -115,7 +125,7 @@ public:
 
     /// Runs `job(machine_state&)` on the lane, and passes its result to `done`. The owner's next turn follows.
     template <class Job, class Done>
-    void run(Job job, Done done) {
+    void run(Job job, Done done, job_length length = job_length::any) {
         ++jobs_;
         auto unless_stopped = [state = state_, stop = stop_, work = std::move(job)]() mutable {
             return *stop ? std::nullopt : std::optional(std::tuple(work(*state)));
@@ -125,10 +135,21 @@ public:
                     --jobs_;
                     member_.turn_soon();
                     if (made) then(std::get<0>(std::move(*made)));
-                }));
+                }),
+                length);
     }
 
 private:
+    static constexpr std::size_t brief_entries_max = 16;
+    static constexpr std::size_t brief_bytes_max = 64 << 10;
+
+    static job_length length_of(const std::vector<raft::entry>& entries) {
+        if (entries.size() > brief_entries_max) return job_length::any;
+        std::size_t bytes = 0;
+        for (const raft::entry& e : entries) bytes += e.data.size();
+        return bytes <= brief_bytes_max ? job_length::brief : job_length::any;
+    }
+
     Member& member_;
     Runtime& rt_;
     machine_kind kind_;
@@ -139,6 +160,7 @@ private:
     installed_state at_start_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max
     std::size_t jobs_ = 0;
+    gathering<Member, Runtime> gathering_{member_, rt_};
     lifetime alive_;
 };
 

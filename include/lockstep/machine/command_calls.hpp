@@ -8,6 +8,7 @@
 
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/command_format.hpp>
+#include <lockstep/machine/gathering.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/member/command_origin.hpp>
 
@@ -43,9 +44,9 @@ public:
             return done(errc::would_block, {});
         bytes_ += bytes;
         calls_.push_back(
-            {ticket, encode_machine_command(command), bytes, command.version, 0, deadline, std::move(done)});
+            {ticket, encode_machine_command(command, payloads_), bytes, command.version, 0, deadline, std::move(done)});
         wake_by(deadline);
-        member_.turn_soon();
+        if (!gathers()) member_.turn_soon();
     }
 
     /// Ends a call with `why`, or with outcome_unknown if its command has left the node.
@@ -54,8 +55,17 @@ public:
         if (at != calls_.end() && at->ticket == ticket) give_up(at, why);
     }
 
+    bool is_empty() const noexcept { return calls_.empty(); }
+    bool has_left(std::uint64_t ticket) const {
+        const auto at = std::ranges::lower_bound(calls_, ticket, {}, &call::ticket);
+        return at != calls_.end() && at->ticket == ticket && at->number != 0;
+    }
+
     /// No callback follows, until abandon() ends all calls.
-    void stop() { rt_.cancel(std::exchange(timer_, 0)); }
+    void stop() {
+        rt_.cancel(std::exchange(timer_, 0));
+        gathering_.stop();
+    }
     void abandon() {
         while (!calls_.empty()) finish(calls_.begin(), numbered_ != 0 ? errc::outcome_unknown : errc::halted);
     }
@@ -91,8 +101,10 @@ public:
 
     /// Proposes what is due. Do not call while a snapshot is fetched: the node cannot see what is committed.
     void turn() {
-        if (origin_.is_open() && member_.leader() != no_node) number_waiting();
+        const bool may_send = origin_.is_open() && member_.leader() != no_node && numbered_ < calls_.size();
+        const bool has_more = may_send && !gathers() && number_waiting();
         for (auto& piece : origin_.take(rt_.now(), member_.are_settled())) member_.propose(std::move(piece));
+        if (has_more) member_.turn_soon();
     }
 
 private:
@@ -108,6 +120,8 @@ private:
     using place = typename std::deque<call>::iterator;
     /// Calls whose deadlines are closer than this share one run of the timer, which looks at all calls.
     static constexpr duration timer_grain = std::chrono::milliseconds(1);
+    static constexpr std::size_t batches_in_flight = 2;
+    static constexpr std::size_t batch_min = 16;
 
     /// The origin also counts withdrawn commands, so its limit of commands stays. Sizes are limited here.
     static command_origin_options of_origin(command_origin_options o, std::uint32_t machine_version) {
@@ -126,19 +140,36 @@ private:
         return is_alone;
     }
 
-    void number_waiting() {
+    /// Under load, commands leave in equal batches, so that the disks work on one while the processors work on another.
+    /// Batches that form by chance are often tiny, and each costs a sync on every node.
+    std::size_t batch_size() const { return std::max(load_, calls_.size()) / batches_in_flight; }
+    bool gathers() {
+        return batch_size() >= batch_min && calls_.size() - numbered_ < batch_size() * 3 / 4 && gathering_.goes_on();
+    }
+
+    /// Returns whether it has left commands for another batch.
+    bool number_waiting() {
+        const std::size_t size = batch_size(), waiting = calls_.size() - numbered_;
+        const bool splits = size >= batch_min && waiting > size * 3 / 2;
+        sometimes(probe::commands_split_into_batches, splits);
+        const std::size_t end = numbered_ + (splits ? size : waiting);
+        load_ = waiting < size / 2 ? calls_.size() : std::max(calls_.size(), load_ - load_ / 16);
+        gathering_.batch_left();
+        const time_point now = rt_.now();
         while (numbered_ < calls_.size()) {
+            if (numbered_ == end) return true;
             const auto at = calls_.begin() + static_cast<std::ptrdiff_t>(numbered_);
             if (at->version > version_reached_) {
-                if (rt_.now() < versions_due_by_) return;
+                if (rt_.now() < versions_due_by_) break;
                 finish(at, errc::newer_format);
                 continue;
             }
-            if (!origin_.add(at->payload, {}, rt_.now())) return;
+            if (!origin_.add(at->payload, {}, now)) break;
             at->payload = {};
             at->number = origin_.last_number();
             ++numbered_;
         }
+        return false;
     }
 
     void wake_by(time_point deadline) {
@@ -178,8 +209,11 @@ private:
     const command_origin_options limits_;
     const std::uint32_t machine_version_;
     command_origin origin_;
+    gathering<Member, Runtime> gathering_{member_, rt_};
+    byte_arena payloads_{16 << 10};
     std::deque<call> calls_;    ///< in the order of their tickets
     std::size_t numbered_ = 0;  ///< this many calls, from the front, have left the node
+    std::size_t load_ = 0;      ///< the most pending calls of late
     std::size_t bytes_ = 0;
     timer_id timer_ = 0;
     time_point wake_at_ = never;

@@ -1,6 +1,7 @@
 // The payloads of numbered commands of version 2. Format: docs/formats/machines.md.
 #pragma once
 
+#include <lockstep/base/byte_arena.hpp>
 #include <lockstep/base/byte_reader.hpp>
 #include <lockstep/base/result.hpp>
 #include <lockstep/machine/calls.hpp>
@@ -14,18 +15,17 @@ inline constexpr std::uint8_t machine_commands_version = 2;
 inline constexpr std::size_t machine_command_header_max = 21;
 
 /// The result is never empty, since an empty payload withdraws a command.
+inline shared_bytes encode_machine_command(const machine_command& c, byte_arena& in) {
+    const auto with = [&](auto... fields) {
+        return in.copy_of(bytes_le(static_cast<std::uint8_t>(c.kind), c.version, fields...), c.bytes.view());
+    };
+    if (c.kind == machine_command::what::open_session) return with(c.sessions_max);
+    if (c.kind == machine_command::what::request) return with(c.request.client.value, c.request.number);
+    return with();
+}
 inline shared_bytes encode_machine_command(const machine_command& c) {
-    byte_buffer bytes;
-    bytes.reserve(machine_command_header_max + c.bytes.size());
-    append_le(bytes, static_cast<std::uint8_t>(c.kind));
-    append_le(bytes, c.version);
-    if (c.kind == machine_command::what::open_session) append_le(bytes, c.sessions_max);
-    if (c.kind == machine_command::what::request) {
-        append_le(bytes, c.request.client.value);
-        append_le(bytes, c.request.number);
-    }
-    append_bytes(bytes, c.bytes.view());
-    return shared_bytes(std::move(bytes));
+    byte_arena unshared(0);
+    return encode_machine_command(c, unshared);
 }
 
 /// The command's bytes share ownership with `payload`. Errors: newer_format, corrupt.

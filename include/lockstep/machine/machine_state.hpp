@@ -2,6 +2,7 @@
 // versions. Does no I/O, and lets no exception of the user's code out. Used by one background job at a time.
 #pragma once
 
+#include <lockstep/base/byte_arena.hpp>
 #include <lockstep/base/config.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -98,6 +99,7 @@ private:
     /// The hash of the answers since the last digest. Empty if a snapshot covers some of them.
     std::optional<std::uint64_t> answers_ = 0;
     byte_sink answer_;
+    byte_arena passing_answers_{256};  ///< small, since a caller may keep an answer of raw bytes
 };
 
 }  // namespace lockstep

@@ -57,6 +57,7 @@ public:
         while (!calls_.empty()) finish(calls_.begin()->first, errc::halted);
     }
 
+    bool is_empty() const noexcept { return calls_.empty(); }
     void state_changed() { ready_.merge(asleep_); }
 
     /// Asks the leader to confirm the new reads. If none does, the next turn asks again.

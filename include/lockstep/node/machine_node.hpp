@@ -126,6 +126,10 @@ public:
         reads_.give_up(ticket, why);
         if (const auto ended = snapshot_calls_.extract(ticket)) ended.mapped().done(why, {});
     }
+    /// Whether a pending call would leave an effect if it were given up.
+    bool has_effect(std::uint64_t ticket) const {
+        return commands_.has_left(ticket) || snapshot_calls_.contains(ticket);
+    }
 
     // --- members: see `replicated` -----------------------------------------------------------------------------------
 
@@ -181,7 +185,7 @@ private:
         callbacks.applies_later = true;
         callbacks.apply = [this](const raft::entry& e) {
             machine_.add(e);
-            member_.turn_soon();
+            if (!puts_off_applying()) member_.turn_soon();
             return result<>();
         };
         callbacks.install = [this](const raft::install_request& wanted) { keeper_.fetch(wanted); };
@@ -212,6 +216,7 @@ private:
         callbacks.install = [this](log_position) { install(); };
         callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.room_changed = [this](bool has_room) {
+            keep_log_space(has_room ? options_.log_bytes_max : 0);
             if (!has_room) fail_snapshot_calls(errc::no_space);
             const std::string disk = "the disk of " + options_.directory;
             observer_.observe(has_room ? report{report::level::info, disk + " has room for snapshots again"}
@@ -259,7 +264,13 @@ private:
         member_.start(with);
     }
 
+    /// A cluster has no purge, so dropped entries may stay on its disk.
+    void keep_log_space(std::uint64_t bytes) {
+        if constexpr (reuses_space<typename P::log_storage>) member_.log_storage().keep_for_reuse(bytes);
+    }
+
     void begun() {
+        keep_log_space(options_.log_bytes_max);
         const installed_state state = machine_.found(member_.members().founders());
         commands_.set_version_reached(state.version_reached);
         commands_.open(state.nodes);
@@ -320,12 +331,14 @@ private:
         member_.turn_soon();
     }
 
+    bool puts_off_applying() { return commands_.is_empty() && reads_.is_empty() && machine_.gathers(); }
+
     void turn() {
         if (class_versions_.take()) observer_.observe({report::level::warning, class_version_warning::text});
         keeper_.exchange().turn();
         if (can_read_ && machine_.is_idle()) {
             reads_.run_ready();
-            machine_.flush();
+            if (!puts_off_applying()) machine_.flush();
         }
         if (!member_.core()) return;
         if (!keeper_.is_catching_up() && !is_installing_) commands_.turn();

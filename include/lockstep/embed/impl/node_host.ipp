@@ -62,10 +62,11 @@ LOCKSTEP_DECL void node_host::post(task_type task) {
     if (inbox_.size() == 1 && runtime_) boost::asio::post(runtime_->context(), [this] { run_inbox(); });
 }
 
-LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which) {
-    post([which = std::move(which)] {
+LOCKSTEP_DECL void node_host::cancel(std::weak_ptr<call> which, bool only_without_effect) {
+    post([which = std::move(which), only_without_effect] {
         const auto pending = which.lock();
         if (!pending || pending->is_done()) return;
+        if (only_without_effect && pending->has_effect && pending->has_effect()) return;
         if (const auto undo = std::move(pending->on_cancel)) undo();
         if (!pending->ends_itself) pending->fail(boost::asio::error::operation_aborted);
     });
@@ -87,14 +88,30 @@ LOCKSTEP_DECL std::string node_host::failure() const {
     return failure_;
 }
 
+LOCKSTEP_DECL void node_host::deliver(const boost::asio::any_io_executor& to, delivery::ready d) {
+    if (phase_ >= phase::ending) return deliveries_->add(to, {&d, 1});
+    if (completed_.empty()) runtime_->post([this] { flush_deliveries(); });
+    completed_for_ = &to;
+    completed_.push_back(std::move(d));
+}
+
+LOCKSTEP_DECL void node_host::flush_deliveries() {
+    if (completed_.empty()) return;
+    deliveries_->add(*completed_for_, completed_);
+    completed_.clear();
+}
+
 LOCKSTEP_DECL void node_host::start(call_ptr<> started) {
     if (phase_ == phase::running) return started->fail(boost::asio::error::already_started);
     if (phase_ != phase::idle) return started->fail(errc::halted);
     starter_ = std::move(started);
     starter_->on_cancel = [this] { end(boost::asio::error::operation_aborted); };
     starter_->ends_itself = true;
+    starter_->has_effect = [] { return true; };
     made_node made = make_(*runtime_, [this](const report& r) { observe(r); });
     if (!made.node) return end(errc::invalid_argument, std::move(made.wrong_option));
+    if (made.on_loop.log) runtime_->lend_loop_to(lane::log);
+    if (made.on_loop.apply) runtime_->lend_loop_to(lane::scan);  // the lane of an applied_machine
     node_ = std::move(made.node);
     phase_ = phase::running;
     node_->start([this](error_code error, std::string text) {
@@ -106,6 +123,7 @@ LOCKSTEP_DECL void node_host::start(call_ptr<> started) {
 
 LOCKSTEP_DECL void node_host::stop(call_ptr<> stopped) {
     if (phase_ == phase::ended) return stopped->complete({});
+    stopped->has_effect = [] { return true; };
     stoppers_.push_back(std::move(stopped));
     if (phase_ == phase::idle) return end();
     if (phase_ != phase::running) return;
@@ -121,6 +139,7 @@ LOCKSTEP_DECL void node_host::await_end(call_ptr<> ended) {
 
 LOCKSTEP_DECL void node_host::change_members(const member_change& change, call_ptr<> changed) {
     call& pending = *changed;
+    pending.has_effect = [] { return true; };
     const auto number = node_->change_members(change, [this, changed = std::move(changed)](const change_result& r) {
         if (r.outcome == change_result::what::done) return changed->complete({});
         observe({report::level::warning, "a change of members is refused: " + r.text});
@@ -162,6 +181,7 @@ LOCKSTEP_DECL void node_host::observe(const report& r) {
 
 LOCKSTEP_DECL void node_host::end(error_code cause, std::string text) {
     if (phase_ >= phase::ending) return;
+    flush_deliveries();
     phase_ = phase::ending;
     cause_ = cause;
     runtime_->context().stop();
@@ -171,9 +191,11 @@ LOCKSTEP_DECL void node_host::end(error_code cause, std::string text) {
 
 LOCKSTEP_DECL void node_host::run_inbox() {
     std::unique_lock hold(mutex_);
-    const std::vector<task_type> tasks = std::exchange(inbox_, {});
+    std::vector<task_type> tasks = std::exchange(inbox_, std::exchange(spare_inbox_, {}));
     hold.unlock();
     for (const task_type& task : tasks) task();
+    tasks.clear();
+    spare_inbox_ = std::move(tasks);
 }
 
 LOCKSTEP_DECL void node_host::run() {

@@ -73,6 +73,7 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
                                                  const stop_flag& stop) {
     applied_batch out;
     std::erase_if(entries, [this](const raft::entry& e) { return e.index <= at_.index; });
+    out.own.reserve(entries.size());
     std::size_t count = 0;
     result<> read;
     out.failure = run_guarded([&] {
@@ -161,7 +162,9 @@ LOCKSTEP_DECL void machine_state::run_machine(const machine_command& command, ma
     machine_->apply(answer.index, command.bytes, command.version, answer_);
     if (answers_) answers_ = checksum(answer_.held(), *answers_ + answer.index.value);
     if (!is_wanted) return;
-    answer.bytes = shared_bytes::copy_of(byte_view(answer_.held()));
+    const byte_view bytes(answer_.held());
+    const bool is_kept = command.kind == machine_command::what::request;
+    answer.bytes = is_kept ? shared_bytes::copy_of(bytes) : passing_answers_.copy_of(bytes);
     answer.version = kind_.version;
 }
 
