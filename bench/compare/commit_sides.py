@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from etcd_client import EtcdClient, is_leader
 from processes import NODES, Failure, Processes, free_addresses
@@ -25,7 +26,9 @@ class Commits:
 CommitSide = Callable[[Processes, int, float], Commits]
 
 
-def embedded(program: Sequence[str | Path], processes: Processes, in_flight: int, seconds: float) -> Commits:
+def embedded(
+    program: Sequence[str | Path], processes: Processes, in_flight: int, seconds: float, verb: str = "run"
+) -> Commits:
     """For nodes that are their own client, and take orders as ../replication_latency/commit_node.cpp does."""
     addresses = free_addresses(NODES)
     for node in range(NODES):
@@ -33,15 +36,36 @@ def embedded(program: Sequence[str | Path], processes: Processes, in_flight: int
         directory.mkdir()
         peers = [f"{peer + 1}={address}" for peer, address in enumerate(addresses) if peer != node]
         processes.start([*program, str(node + 1), directory, addresses[node], *peers], takes_orders=True)
+    return _order_load(processes, verb, in_flight, seconds)
 
+
+def embedded_with_keys(program: Sequence[str | Path], processes: Processes, in_flight: int, seconds: float) -> Commits:
+    """The first node founds the cluster, and invites the others."""
+
+    def ask_founder(order: str) -> dict[str, Any]:
+        if (result := _ask(processes, 0, order, 0)) is None:
+            raise Failure(f"the founder refused the order {order}")
+        return result
+
+    for node, address in enumerate(free_addresses(NODES)):
+        invitation = [ask_founder("invite")["invitation"]] if node > 0 else []
+        directory = processes.directory / f"node{node + 1}"
+        processes.start([*program, "0", directory, address, *invitation], takes_orders=True)
+    ask_founder("voters")
+    return _order_load(processes, "run", in_flight, seconds)
+
+
+def _ask(processes: Processes, node: int, order: str, seconds: float) -> dict[str, Any] | None:
+    processes.tell(node, order)
+    while (said := processes.read_line(node, seconds)) in ("ready", "leader"):
+        pass
+    return dict(json.loads(said.removeprefix("result "))) if said.startswith("result ") else None
+
+
+def _order_load(processes: Processes, verb: str, in_flight: int, seconds: float) -> Commits:
     def run_on(node: int) -> Commits | None:
-        processes.tell(node, f"run {in_flight} {max(round(seconds * 1000), 1)}")
-        while (said := processes.read_line(node, seconds)) in ("ready", "leader"):
-            pass
-        if not said.startswith("result "):
-            return None
-        result = json.loads(said.removeprefix("result "))
-        return Commits(result["p50_us"] / 1e6, result["p99_us"] / 1e6, result["per_second"])
+        result = _ask(processes, node, f"{verb} {in_flight} {max(round(seconds * 1000), 1)}", seconds)
+        return Commits(result["p50_us"] / 1e6, result["p99_us"] / 1e6, result["per_second"]) if result else None
 
     return _on_leader(processes, run_on)
 
@@ -56,7 +80,7 @@ def build_libraft_node(directory: Path) -> Path:
     return program
 
 
-def etcd(processes: Processes, in_flight: int, seconds: float) -> Commits:
+def etcd(processes: Processes, in_flight: int, seconds: float, reads: bool = False) -> Commits:
     addresses = free_addresses(2 * NODES)
     for_clients, for_peers = addresses[:NODES], addresses[NODES:]
     members = ",".join(f"node{node + 1}=http://{address}" for node, address in enumerate(for_peers))
@@ -71,19 +95,25 @@ def etcd(processes: Processes, in_flight: int, seconds: float) -> Commits:
         if not is_leader(for_clients[node]):
             return None
         with EtcdClient(for_clients[node], processes.patience_seconds) as client:
-            return _keep_in_flight(client, in_flight, seconds)
+            if not reads:
+                return _keep_in_flight(client, lambda: client.put(bytes(ENTRY_BYTES)), in_flight, seconds)
+            key = client.put(bytes(ENTRY_BYTES))
+            while not client.exchange():
+                pass
+        with EtcdClient(for_clients[node], processes.patience_seconds, b"Range") as reader:
+            return _keep_in_flight(reader, lambda: reader.get(key), in_flight, seconds)
 
     return _on_leader(processes, run_on)
 
 
-def _keep_in_flight(client: EtcdClient, in_flight: int, seconds: float) -> Commits:
+def _keep_in_flight(client: EtcdClient, send: Callable[[], int], in_flight: int, seconds: float) -> Commits:
     now = time.monotonic()
     counts_from, until = now + WARM_UP_SHARE * seconds, now + seconds
     sent_at: dict[int, float] = {}
     times: list[float] = []
     while now < until or sent_at:
         while now < until and len(sent_at) < in_flight:
-            sent_at[client.put(bytes(ENTRY_BYTES))] = now
+            sent_at[send()] = now
         answered = client.exchange()
         now = time.monotonic()
         latencies = [now - sent_at.pop(request) for request in answered]

@@ -1,4 +1,4 @@
-"""Just enough gRPC to keep many Put requests in flight on one connection. etcd's JSON gateway would slow it down."""
+"""Just enough gRPC to keep many requests in flight on one connection. etcd's JSON gateway would slow it down."""
 
 import http.client
 import socket
@@ -18,13 +18,12 @@ INITIAL_WINDOW, MAX_WINDOW = 65535, 2**31 - 1
 FIELDS = {
     b":method": b"POST",
     b":scheme": b"http",
-    b":path": b"/etcdserverpb.KV/Put",
+    b":path": b"/etcdserverpb.KV/",
     b":authority": b"etcd",
     b"content-type": b"application/grpc",
     b"te": b"trailers",
 }
 # HPACK, RFC 7541: the first request adds the fields to the dynamic table, and later ones refer to them.
-FIRST_HEADERS = b"".join(b"\x40%c%b%c%b" % (len(name), name, len(value), value) for name, value in FIELDS.items())
 LATER_HEADERS = bytes(0x80 | index for index in reversed(range(62, 62 + len(FIELDS))))
 
 
@@ -35,6 +34,11 @@ def is_leader(address: str) -> bool:
             return b"\netcd_server_is_leader 1" in connection.getresponse().read()
     except (OSError, http.client.HTTPException):
         return False
+
+
+def _first_headers(method: bytes) -> bytes:
+    fields = FIELDS | {b":path": FIELDS[b":path"] + method}
+    return b"".join(b"\x40%c%b%c%b" % (len(name), name, len(value), value) for name, value in fields.items())
 
 
 def _frame(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
@@ -48,7 +52,9 @@ def _protobuf_field(number: int, value: bytes) -> bytes:
 
 
 class EtcdClient:
-    def __init__(self, address: str, patience_seconds: float) -> None:
+    def __init__(self, address: str, patience_seconds: float, method: bytes = b"Put") -> None:
+        """The method Put serves put(), and Range serves get()."""
+        self._headers = _first_headers(method)
         host, _, port = address.partition(":")
         self._socket = socket.create_connection((host, int(port)), patience_seconds)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -68,9 +74,15 @@ class EtcdClient:
 
     def put(self, value: bytes) -> int:
         """Queues a request under a new key, and returns its number."""
+        return self._queue(_protobuf_field(1, struct.pack(">Q", self._next_stream)) + _protobuf_field(2, value))
+
+    def get(self, put: int) -> int:
+        """Queues a linearizable read of the value of an earlier request, and returns its number."""
+        return self._queue(_protobuf_field(1, struct.pack(">Q", put)))
+
+    def _queue(self, request: bytes) -> int:
         stream = self._next_stream
         self._next_stream += 2
-        request = _protobuf_field(1, struct.pack(">Q", stream)) + _protobuf_field(2, value)
         self._waiting.append((stream, struct.pack(">BI", 0, len(request)) + request))
         return stream
 
@@ -79,7 +91,7 @@ class EtcdClient:
         while self._waiting and len(self._waiting[0][1]) <= self._window:
             stream, message = self._waiting.popleft()
             self._window -= len(message)
-            self._output += _frame(HEADERS, END_HEADERS, stream, FIRST_HEADERS if stream == 1 else LATER_HEADERS)
+            self._output += _frame(HEADERS, END_HEADERS, stream, self._headers if stream == 1 else LATER_HEADERS)
             self._output += _frame(DATA, END_STREAM, stream, message)
         if self._output:
             self._socket.sendall(self._output)

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
 
-ROWS = ("commit", "load", "small", "large", "tmpfs", "append", "cpu")
+LIBRARY_ROWS = ("commit", "load", "read", "reads")
+ROWS = (*LIBRARY_ROWS, "small", "large", "tmpfs", "append", "cpu")
 PEERS = ("libraft", "etcd", "lsyncd", "syncthing")
 UNITS = {"G": 1 << 30, "M": 1 << 20, "K": 1 << 10, "": 1}
 MAX_BYTES, MAX_TURNS, MAX_SECONDS = 64 << 30, 100, 3600
@@ -123,8 +124,8 @@ def parse(arguments: Sequence[str]) -> Options:
     options = Options(**vars(_parser().parse_args(arguments)))
     rows = set(options.rows)
     programs = {
-        "--latency": options.latency if rows & {"commit", "load"} else None,
-        "--lockstep": options.lockstep if rows - {"commit", "load"} else None,
+        "--latency": options.latency if rows & set(LIBRARY_ROWS) else None,
+        "--lockstep": options.lockstep if rows - set(LIBRARY_ROWS) else None,
         "--baseline": options.baseline,
     }
     for name, program in programs.items():

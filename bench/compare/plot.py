@@ -26,7 +26,7 @@ def _label(results: Results, measure: Measure, side: str) -> str:
 
 
 def _panel(results: Results, measure: Measure, left: int, top: int) -> Iterator[str]:
-    hint = " (more is better)" if measure is Measure.RATE else ""
+    hint = " (more is better)" if measure.is_rate else ""
     yield _text(left, top + 12, results.titles[measure] + hint, 'font-weight="bold"')
     medians = {side: results.median(measure, side) or 0 for side in results.sides(measure)}
     scale = BAR_WIDTH / (max(medians.values()) or 1)

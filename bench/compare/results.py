@@ -8,10 +8,13 @@ from enum import Enum
 
 LOCKSTEP = "Lockstep"
 CLUSTER = "Lockstep, cluster"
+ON_LOOP = "Lockstep, cluster on the loop"
+TLS = "Lockstep, cluster with TLS"
 KEYS = "Lockstep, keys"
-OWN_SIDES = (LOCKSTEP, CLUSTER, KEYS)
+OWN_SIDES = (LOCKSTEP, CLUSTER, ON_LOOP, TLS, KEYS)
 BASELINE = "Lockstep, baseline"
 LIBRAFT = "libraft"
+TUNED = "libraft, tuned"
 SYNCTHING = "Syncthing"
 FLOOR = "six bare copies"
 
@@ -22,6 +25,8 @@ class Measure(Enum):
     COMMIT = "one client's commit, p50"
     RATE = "256 commits in flight, a second"
     TAIL = "256 commits in flight, p99"
+    READ = "one client's linearizable read, p50"
+    READ_RATE = "256 linearizable reads in flight, a second"
     SMALL = "a new file of {small}, p50"
     OVERWRITE = "a quick overwrite of {small}, p50"
     LARGE = "a file of {large}"
@@ -29,6 +34,10 @@ class Measure(Enum):
     FIRST_COPY = "the first copy of {base}"
     APPEND = "{appended} appended to {base}"
     CPU = "processor time for a file of {small}, tmpfs"
+
+    @property
+    def is_rate(self) -> bool:
+        return self in (Measure.RATE, Measure.READ_RATE)
 
 
 @dataclass(frozen=True)
@@ -67,7 +76,7 @@ class Results:
     def speedups(self, measure: Measure, side: str, peer: str) -> list[float]:
         """Returns how many times as quick as `peer` the side was, in each turn in which both have a figure."""
         own, other = ({each.turn: each.value for each in self.samples[measure][name]} for name in (side, peer))
-        dividends, divisors = (own, other) if measure is Measure.RATE else (other, own)
+        dividends, divisors = (own, other) if measure.is_rate else (other, own)
         ratios = (ratio(value, divisors.get(turn)) for turn, value in dividends.items())
         return [each for each in ratios if each is not None]
 
@@ -88,7 +97,7 @@ def rounded(value: float, digits: int = 3) -> str:
 
 
 def with_unit(measure: Measure, value: float) -> str:
-    if measure is Measure.RATE:
+    if measure.is_rate:
         return rounded(value)
     factor, unit = (1e6, "µs") if value < 1e-3 else (1e3, "ms") if value < 1 else (1, "s")
     return f"{rounded(value * factor)} {unit}"

@@ -10,7 +10,7 @@ import commit_sides
 import file_sides
 from options import Options
 from processes import Failure
-from results import BASELINE, CLUSTER, KEYS, LIBRAFT, LOCKSTEP, SYNCTHING, Results
+from results import BASELINE, CLUSTER, KEYS, LIBRAFT, LOCKSTEP, ON_LOOP, SYNCTHING, TLS, TUNED, Results
 
 # The Debian packages of each peer. The first gives its version.
 PACKAGES = {
@@ -25,6 +25,7 @@ PACKAGES = {
 class Sides:
     commits: dict[str, commit_sides.CommitSide] = field(default_factory=dict)
     files: dict[str, file_sides.FileSide] = field(default_factory=dict)
+    reads: dict[str, commit_sides.CommitSide] = field(default_factory=dict)
 
 
 def installed_version(package: str) -> str | None:
@@ -40,6 +41,9 @@ def find(options: Options, directory: Path, results: Results) -> Sides:
     sides = Sides()
     sides.commits[LOCKSTEP] = partial(commit_sides.embedded, [options.latency, "--node", "commit"])
     sides.commits[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"])
+    sides.commits[ON_LOOP] = partial(commit_sides.embedded, [options.latency, "--node", "cluster-on-loop"])
+    sides.commits[TLS] = partial(commit_sides.embedded_with_keys, [options.latency, "--node", "cluster-tls"])
+    sides.reads[CLUSTER] = partial(commit_sides.embedded, [options.latency, "--node", "cluster"], verb="read")
     sides.files[LOCKSTEP] = partial(file_sides.lockstep, options.lockstep)
     if file_sides.lacks_invitations(options.lockstep):
         results.notes.append(f"{KEYS}: left out, because this build of lockstep has no --join")
@@ -66,9 +70,10 @@ def _add(peer: str, sides: Sides, directory: Path) -> None:
         case "libraft":
             node = commit_sides.build_libraft_node(directory)
             sides.commits[LIBRAFT] = partial(commit_sides.embedded, [node, "plain"])
-            sides.commits[f"{LIBRAFT}, tuned"] = partial(commit_sides.embedded, [node, "tuned"])
+            sides.commits[TUNED] = partial(commit_sides.embedded, [node, "tuned"])
         case "etcd":
             sides.commits["etcd"] = commit_sides.etcd
+            sides.reads["etcd"] = partial(commit_sides.etcd, reads=True)
         case "lsyncd":
             sides.files["lsyncd, cp"] = partial(file_sides.lsyncd, file_sides.LSYNCD_CP)
             sides.files["lsyncd, rsync"] = partial(file_sides.lsyncd, file_sides.LSYNCD_RSYNC)

@@ -25,7 +25,7 @@ from arrivals import Arrival, Arrivals
 from commit_sides import Commits
 from file_work import summary
 from processes import Failure, Processes
-from results import CLUSTER, FLOOR, KEYS, LIBRAFT, LOCKSTEP, Measure, Results, Sample
+from results import CLUSTER, FLOOR, KEYS, LOCKSTEP, TUNED, Measure, Results, Sample
 
 PROGRAM, PARENT, *LATENCY = sys.argv[1:]
 SKIPPED = 77
@@ -125,12 +125,12 @@ class Judging(InDirectory):
         results.add(LOCKSTEP, summary(Measure.SMALL, [Arrival(0.002, True)]))
         results.add("peer", summary(Measure.SMALL, [Arrival(0.008, True), None, Arrival(0.008, False)]))
         for measure, own, peer in ((Measure.COMMIT, 3e-4, 2e-4), (Measure.RATE, 6e4, 1e4)):
-            results.add(LOCKSTEP, Sample(measure, own))
-            results.add(LIBRAFT, Sample(measure, peer))
+            results.add(CLUSTER, Sample(measure, own))
+            results.add(TUNED, Sample(measure, peer))
         text = table.to_text(results)
         self.assertEqual(cells(text)[0], ["SMALL", LOCKSTEP, "2.00 ms", "", "", "yes", "0 of 1"])
         self.assertEqual(cells(text)[1], ["", "peer", "8.00 ms", "", "0.25", "no", "1 of 3"])
-        self.assertEqual([goal[2:] for goal in cells(text, 1)], [["1.50 ×", "no"], ["6.00 ×", "yes"]])
+        self.assertEqual([goal[2:] for goal in cells(text, 1)[::2]], [["1.50 ×", "no"], ["6.00 ×", "yes"]])
 
     def test_headlines_compare_the_figures_of_the_same_turn(self) -> None:
         given = options.parse([f"--latency={PROGRAM}", f"--directory={self.directory}", "--rows=commit,load"])
@@ -149,7 +149,7 @@ class Judging(InDirectory):
         given = options.parse([f"--lockstep={PROGRAM}", f"--directory={self.directory}", "--rows=small"])
         results = Results({})
         with mock.patch.dict(sides.PACKAGES, {"etcd": ["no-such-package"]}, clear=True):
-            self.assertEqual(list(sides.find(given, self.directory, results).commits), [LOCKSTEP, CLUSTER])
+            self.assertNotIn("etcd", sides.find(given, self.directory, results).commits)
         self.assertEqual(results.notes, ["etcd: not installed; run apt-get install no-such-package"])
 
 
@@ -158,7 +158,7 @@ class Peers(InDirectory):
         done = self.compare(f"--latency={LATENCY[0]}", "--seconds=0.5")
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         medians = [row[2] for row in cells(done.stdout)]
-        self.assertEqual(len(medians), len(Measure) * 5 + 2)
+        self.assertEqual(len(medians), 3 * 7 + 2 * 2 + 7 * 5 + 2)  # commits, reads, files, floors
         self.assertNotIn("none arrived", medians)
 
 

@@ -4,28 +4,31 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from results import BASELINE, CLUSTER, FLOOR, KEYS, LIBRAFT, LOCKSTEP, OWN_SIDES, SYNCTHING
+from results import BASELINE, CLUSTER, FLOOR, KEYS, LOCKSTEP, ON_LOOP, OWN_SIDES, SYNCTHING, TLS, TUNED
 from results import Measure, Results, Sample, ratio, rounded, with_unit
 
 COMMITS = (Measure.COMMIT, Measure.RATE, Measure.TAIL)
-HEADLINE_MEASURES = (Measure.COMMIT, Measure.RATE, Measure.SMALL, Measure.LARGE)
+HEADLINE_MEASURES = (Measure.COMMIT, Measure.RATE, Measure.READ_RATE, Measure.SMALL, Measure.LARGE)
 HEADLINE_SIDES = {CLUSTER: "`cluster`, without TLS", KEYS: "a directory with keys"}
 
 
 @dataclass(frozen=True)
 class Goal:
-    """A bound on Lockstep's figure, as a multiple of another figure, or in seconds if there is none."""
+    """A bound on Lockstep's figure, as a multiple of another figure."""
 
     text: str
     measure: Measure
     bound: float
-    beside: tuple[Measure, str] | None = None
+    beside: tuple[Measure, str]
+    side: str = LOCKSTEP
 
 
 GOALS = (
-    Goal("below libraft", Measure.COMMIT, 1, (Measure.COMMIT, LIBRAFT)),
-    Goal("at least 5 × libraft", Measure.RATE, 5, (Measure.RATE, LIBRAFT)),
-    Goal("under 5 ms", Measure.TAIL, 0.005),
+    Goal("cluster: at most 1.25 × tuned libraft", Measure.COMMIT, 1.25, (Measure.COMMIT, TUNED), CLUSTER),
+    Goal("on the loop: below tuned libraft", Measure.COMMIT, 1, (Measure.COMMIT, TUNED), ON_LOOP),
+    Goal("cluster: at least 1.5 × tuned libraft", Measure.RATE, 1.5, (Measure.RATE, TUNED), CLUSTER),
+    Goal("with TLS: ahead of tuned libraft", Measure.RATE, 1, (Measure.RATE, TUNED), TLS),
+    Goal("cluster: a third of tuned libraft", Measure.TAIL, 1 / 3, (Measure.TAIL, TUNED), CLUSTER),
     Goal("at most 1.1 × the bare copies", Measure.LARGE, 1.1, (Measure.LARGE, FLOOR)),
     Goal("below Syncthing", Measure.LARGE, 1, (Measure.LARGE, SYNCTHING)),
     Goal("at most 2 × the bare copies", Measure.TMPFS, 2, (Measure.TMPFS, FLOOR)),
@@ -37,7 +40,7 @@ GOALS = (
 def durability(measure: Measure, samples: Sequence[Sample]) -> str:
     if measure in COMMITS:
         return "by design"
-    if measure in (Measure.TMPFS, Measure.CPU):
+    if measure in (Measure.READ, Measure.READ_RATE, Measure.TMPFS, Measure.CPU):
         return ""
     inspected, durable = sum(each.inspected for each in samples), sum(each.durable for each in samples)
     if inspected == 0:
@@ -47,16 +50,17 @@ def durability(measure: Measure, samples: Sequence[Sample]) -> str:
 
 def _figures(results: Results) -> Iterator[list[str]]:
     for measure, by_side in results.samples.items():
+        own = CLUSTER if CLUSTER in by_side else LOCKSTEP
         for number, (side, samples) in enumerate(by_side.items()):
             median, values = results.median(measure, side), results.values(measure, side)
-            relative = ratio(results.median(measure, LOCKSTEP), median)
+            relative = ratio(results.median(measure, own), median)
             edits, lost = sum(each.edits for each in samples), sum(each.lost for each in samples)
             yield [
                 results.titles[measure] if number == 0 else "",
                 side,
                 "none arrived" if median is None else with_unit(measure, median),
                 f"{with_unit(measure, min(values))} to {with_unit(measure, max(values))}" if len(values) > 1 else "",
-                "" if relative is None or side == LOCKSTEP else rounded(relative, 2),
+                "" if relative is None or side == own else rounded(relative, 2),
                 durability(measure, samples),
                 f"{lost:,} of {edits:,}" if edits and side != FLOOR else "",
             ]
@@ -64,12 +68,12 @@ def _figures(results: Results) -> Iterator[list[str]]:
 
 def _goals(results: Results) -> Iterator[list[str]]:
     for goal in (goal for goal in GOALS if goal.measure in results.samples):
-        value = ratio(results.median(goal.measure, LOCKSTEP), results.median(*goal.beside) if goal.beside else 1)
+        value = ratio(results.median(goal.measure, goal.side), results.median(*goal.beside))
         if value is None:
             yield [results.titles[goal.measure], goal.text, "not measured", ""]
             continue
-        is_met = value >= goal.bound if goal.measure is Measure.RATE else value <= goal.bound
-        shown = f"{rounded(value)} ×" if goal.beside else with_unit(goal.measure, value)
+        is_met = value >= goal.bound if goal.measure.is_rate else value <= goal.bound
+        shown = f"{rounded(value)} ×"
         yield [results.titles[goal.measure], goal.text, shown, "yes" if is_met else "no"]
 
 

@@ -58,6 +58,11 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
         commits = side(processes, 256, options.seconds)
         return [Sample(Measure.RATE, commits.per_second), Sample(Measure.TAIL, commits.p99_seconds)]
 
+    def reads(side: CommitSide, processes: Processes) -> list[Sample]:
+        if row == "read":
+            return [Sample(Measure.READ, side(processes, 1, options.seconds).p50_seconds)]
+        return [Sample(Measure.READ_RATE, side(processes, 256, options.seconds).per_second)]
+
     def files(side: FileSide, processes: Processes) -> list[Sample]:
         with file_work.started(side, processes) as folders:
             return FILE_WORK[row](folders, options)
@@ -65,6 +70,8 @@ def _turns_of(row: str, sides: Sides, options: Options) -> dict[str, Turn]:
     def floor(processes: Processes) -> list[Sample]:
         return [file_work.bare_copies(FLOORS[row], processes.directory, options.large)]
 
+    if row in ("read", "reads"):
+        return {name: partial(reads, side) for name, side in sides.reads.items()}
     if row not in FILE_WORK:
         work = one_client if row == "commit" else many_clients
         return {name: partial(work, side) for name, side in sides.commits.items()}

@@ -3,12 +3,14 @@
 #include "node_loop.hpp"
 
 #include <lockstep/cluster.hpp>
+#include <lockstep/tls_policies.hpp>
 
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <cereal/types/map.hpp>
 #include <cereal/types/string.hpp>
 
+#include <algorithm>
 #include <cstring>
 #include <fstream>
 #include <map>
@@ -47,6 +49,7 @@ std::uint64_t own_memory(const std::string& field) {
     return 0;
 }
 
+template <class Policies>
 class cluster_node {
 public:
     cluster_node(lockstep::asio_runtime& rt, const node_arguments& arguments)
@@ -54,7 +57,8 @@ public:
         node_.async_start([this](error_code error) { say(error ? "failed " + node_.failure() : "ready"); });
     }
 
-    /// "run IN_FLIGHT MILLISECONDS" is the order of a commit_node.
+    /// "run IN_FLIGHT MILLISECONDS" is the order of a commit_node. "read" does the same with linearizable reads.
+    /// "invite" gives an invitation. "voters" waits for three voters.
     /// "fill IN_FLIGHT COMMANDS KEYS BYTES" sends that many commands, to the keys in turn.
     /// "save" saves a snapshot while commands are sent. "look" makes a linearizable read.
     void order(const std::string& line) {
@@ -62,8 +66,11 @@ public:
         std::string verb;
         words >> verb;
         if (verb == "look") return look();
+        if (verb == "invite") return with_voters(1, [this] { invite(); });
+        if (verb == "voters") return with_voters(3, [] { tell({}); });
         load wanted;
-        if (verb == "run") {
+        wanted.reads = verb == "read";
+        if (verb == "run" || wanted.reads) {
             long milliseconds = 0;
             words >> wanted.in_flight >> milliseconds;
             wanted.time = std::chrono::milliseconds(milliseconds);
@@ -84,14 +91,33 @@ private:
         std::uint64_t commands = ~std::uint64_t{0};
         std::uint64_t keys = 256;
         std::size_t bytes = entry_bytes;
+        bool reads = false;
     };
 
     static lockstep::cluster_options options_of(const node_arguments& arguments) {
         lockstep::cluster_options o{.id = arguments.id, .directory = arguments.directory, .listen = arguments.listen};
         o.founders = arguments.peers;
-        o.founders.push_back({arguments.id, arguments.listen});
+        o.join = arguments.invitation;
+        if (arguments.id != lockstep::no_node) o.founders.push_back({arguments.id, arguments.listen});
         o.timeout = std::chrono::seconds(120);
         return o;
+    }
+
+    void with_voters(std::ptrdiff_t count, std::function<void()> then) {
+        const auto has_them = [count](const lockstep::cluster_status& s) {
+            return s.leader != lockstep::no_node &&
+                   std::ranges::count_if(s.members, &lockstep::member_info::votes) >= count;
+        };
+        node_.async_wait_status(has_them, [go_on = std::move(then)](error_code error, const lockstep::cluster_status&) {
+            if (error) say("failed " + error.message());
+            else go_on();
+        });
+    }
+    void invite() {
+        node_.async_invite([](error_code error, const std::string& invitation) {
+            if (error) say("failed " + error.message());
+            else tell({{"invitation", invitation}});
+        });
     }
 
     void begin(const load& wanted, lockstep::term term) {
@@ -120,7 +146,11 @@ private:
             std::memcpy(command_.value.data() + at, &salt_, sizeof salt_);
         }
         ++pending_;
-        node_.async_apply(command_, [this, now](error_code error, std::uint64_t) { answered(error, now); });
+        const auto done = [this, now](error_code error, const auto&) { answered(error, now); };
+        const bool has_value = sent_ > 1;
+        if (!load_.reads || !has_value) return node_.async_apply(command_, done);
+        node_.async_read([](const table& t) { return t.values.empty() ? std::string() : t.values.begin()->second; },
+                         done);
     }
 
     void answered(error_code error, clock::time_point sent_at) {
@@ -168,17 +198,25 @@ private:
     clock::time_point counts_from_, until_;
     samples times_;
     error_code error_;
-    lockstep::cluster<table> node_;
+    lockstep::cluster<table, Policies> node_;
 };
 
-}  // namespace
-
-int run_cluster_node(const std::vector<std::string>& arguments) {
+template <class Policies>
+int run(const node_arguments& arguments) {
     lockstep::asio_runtime rt;
-    cluster_node node(rt, read_node_arguments(arguments));
+    cluster_node<Policies> node(rt, arguments);
     const orders input(rt, [&](const std::string& line) { node.order(line); });
     rt.run();
     return 0;
+}
+
+}  // namespace
+
+int run_cluster_node(const std::string& role, const std::vector<std::string>& arguments) {
+    const node_arguments given = read_node_arguments(arguments);
+    if (role == "cluster-on-loop") return run<lockstep::on_loop_policies<>>(given);
+    if (role == "cluster-tls") return run<lockstep::tls_policies>(given);
+    return run<lockstep::standard_policies>(given);
 }
 
 }  // namespace bench

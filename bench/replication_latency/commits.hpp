@@ -30,6 +30,7 @@ tls_cost measure_tls_commit(std::string name, std::size_t turns, clock::duration
 
 /// Runs a node process. Arguments: ID DIRECTORY LISTEN PEER..., where PEER is ID=HOST:PORT.
 int run_commit_node(const std::vector<std::string>& arguments);
-int run_cluster_node(const std::vector<std::string>& arguments);
+/// `role` is "cluster", "cluster-on-loop" or "cluster-tls".
+int run_cluster_node(const std::string& role, const std::vector<std::string>& arguments);
 
 }  // namespace bench

@@ -194,7 +194,7 @@ int run_node(std::vector<std::string> given) {
     if (!given.empty()) given.erase(given.begin());
     if (role == "echo" && given.size() == 1) return run_echo(std::stoi(given.front()));
     if (role == "commit" && given.size() >= 3) return run_commit_node(given);
-    if (role == "cluster" && given.size() >= 3) return run_cluster_node(given);
+    if (role.starts_with("cluster") && given.size() >= 3) return run_cluster_node(role, given);
     if (role == "file" && given.size() >= 3) return run_file_node(given);
     return complain("--node is for internal use", 2);
 }
