@@ -64,9 +64,10 @@ struct reusing_log : wal_fixture {
 
     /// Ends at the first failure.
     void append_up_to(std::uint64_t end) {
-        while (last < end && !append(one_record(last + 1, data_of(last + 1))).code)
+        while (last < end && !append(one_record(last + 1, data_of(last + 1))).code) {
             if (++last > 6) log().drop_prefix({log_index(last - 6), term(1)});
-        drive([] { return false; });
+            drive([] { return false; });
+        }
     }
     void check_recovery() {
         REQUIRE_FALSE(reopen_and_open().code);
