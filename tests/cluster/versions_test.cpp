@@ -2,6 +2,8 @@
 #include <tests/cluster/nodes.hpp>
 #include <tests/machine/versioned_page.hpp>
 
+#include <cereal/types/utility.hpp>
+
 using namespace cluster_test;
 
 namespace {
@@ -33,6 +35,44 @@ bool warns_of_class_version() {
     get(node->async_apply(2U, use_future));
     return n.reported("CEREAL_CLASS_VERSION");
 }
+
+/// Makes the mistakes that its commands name.
+struct careless_diary : diary<> {
+    static inline std::atomic<std::uint64_t> clock = 0;
+    std::uint64_t counted = 0;  ///< serialize() leaves it out
+    answer apply(const command& line) { return line == "clock" ? ++clock : ++counted; }
+};
+
+/// Has one more field in its command than diary<>, under the same version.
+struct changed_diary : diary<> {
+    using command = std::pair<std::string, std::uint32_t>;
+    answer apply(const command& c) { return diary::apply(c.first); }
+};
+
+template <class Machine>
+using node_map = std::map<std::uint64_t, std::unique_ptr<cluster<Machine>>>;
+
+/// Returns once the log has a mark.
+node_map<careless_diary> start_careless(nodes& n) {
+    node_map<careless_diary> all;
+    for (std::uint64_t id = 1; id <= 3; ++id) all[id] = n.started<careless_diary>(n.options(id));
+    for (const auto& [id, node] : all) get(node->async_apply("count", use_future));
+    return all;
+}
+
+template <class Machine>
+void fill_window(cluster<Machine>& node) {
+    for (int i = 0; i < 1023; ++i) node.async_apply("count", [](error_code, std::uint64_t) {});
+    get(node.async_apply("count", use_future));
+}
+
+template <class Machine>
+void save_all(cluster<Machine>& node) {
+    lines_of(node);
+    get(node.async_snapshot(use_future));
+}
+
+bool has_diverged(const cluster_status& s) { return s.diverged != log_index{}; }
 
 }  // namespace
 
@@ -83,14 +123,70 @@ TEST_CASE("the newest command in a new cluster waits for the members' versions")
     CHECK((!error || has_waited_in_vain));
 }
 
-TEST_CASE("a node whose answers differ from those of the majority stops") {
+TEST_CASE("a node whose answers differ from those of the majority stops, even if its load is the oldest") {
     nodes n(3);
     n.start(1);
     n.start(2);
     const auto wrong = n.started<wrong_diary>(n.options(3));
     lines_of(*wrong);
-    for (int i = 0; i < 1024; ++i) n[1].async_apply("line", [](error_code, std::uint64_t) {});
+    if (GENERATE(false, true)) {
+        save_all(n[2]);
+        n.destroy(2);
+        lines_of(n.start(2));
+    }
+    for (int window = 0; window < 10 && wrong->failure().empty(); ++window) fill_window(n[1]);
     CHECK(error_of(wrong->async_stopped(use_future)));
     CHECK_THAT(wrong->failure(), Catch::Matchers::StartsWith("this node's state differs"));
-    CHECK(n.write(1, "line") == 1025);
+    get(n[1].async_wait_status(&has_diverged, use_future));
+    CHECK(n.write(1, "line") % 1024 == 1);
+}
+
+TEST_CASE("if one command has another answer on each node, all tell so and go on") {
+    nodes n(3);
+    const auto all = start_careless(n);
+    CHECK(!has_diverged(get(all.at(1)->async_status(use_future))));
+    get(all.at(1)->async_apply("clock", use_future));
+    for (const auto& [id, node] : all) get(node->async_wait_status(&has_diverged, use_future));
+    for (const auto& [id, node] : all) CHECK(get(node->async_apply("count", use_future)) == 3 + id);
+    CHECK(n.reported("differ at log index"));
+}
+
+TEST_CASE("a majority that has lost a field neither stops the sound node nor passes its state on") {
+    nodes n(3);
+    auto all = start_careless(n);
+    for (const std::uint64_t id : {2U, 3U}) {
+        save_all(*all[id]);
+        all.erase(id);
+        all[id] = n.started<careless_diary>(n.options(id));
+        lines_of(*all[id]);
+    }
+    for (int window = 0; window < 10 && !n.reported("reloaded copy"); ++window) fill_window(*all[1]);
+    CHECK(n.reported("reloaded copy of the machine behaves differently"));
+    fill_window(*all[1]);
+
+    get(all[2]->async_wait_status(&has_diverged, use_future));
+    get(all[2]->async_transfer_leadership(node_id(2), use_future));
+    save_all(*all[2]);
+    all[4] = n.started<careless_diary>(n.options(4));
+    get(all[1]->async_add_member({node_id(4), n.address(4)}, use_future));
+    CHECK(get(all[4]->async_status(use_future)).installs == 0);
+    CHECK(get(all[4]->async_apply("count", use_future)) % 1024 == 4);
+    CHECK(all[1]->failure().empty());
+}
+
+TEST_CASE("a command that has changed under its version is refused until all members have the change") {
+    nodes n(3);
+    n.start_all();
+    for (std::uint64_t id = 1; id <= 3; ++id) n.write(id, "old");
+    node_map<changed_diary> changed;
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+        save_all(n[id]);
+        n.destroy(id);
+        changed[id] = n.started<changed_diary>(n.options(id));
+        if (id < 3) CHECK(error_of(changed[id]->async_apply({"new", 7}, use_future)) == errc::newer_format);
+    }
+    for (int attempt = 0; attempt < 10; ++attempt)
+        if (!error_of(changed[3]->async_apply({"new", 7}, use_future))) break;
+    CHECK(lines_of(*changed[1]).size() == 4);
+    CHECK(n.reported("raise `version`"));
 }

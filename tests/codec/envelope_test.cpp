@@ -101,6 +101,7 @@ std::vector<golden> one_of_each() {
          "04"},
         {member_message{readiness_query{log_index(7), true, false}}, "10 03 0700000000000000 01 00 00", "04"},
         {member_message{join_answer{join_verdict::expired}}, "10 06 03 00000000", "04"},
+        {machine_digest{log_index(4), 9, log_index(2)}, "11 0400000000000000 0900000000000000 0200000000000000", "05"},
     };
 }
 
@@ -159,7 +160,7 @@ TEST_CASE("decoding a message does not copy its entries and commands") {
 }
 
 TEST_CASE("truncated, damaged and newer messages are rejected") {
-    for (const auto& g : one_of_each()) torture(encode_envelope(group_id(1), g.body), decode_envelope, encode, 4);
+    for (const auto& g : one_of_each()) torture(encode_envelope(group_id(1), g.body), decode_envelope, encode, 5);
 }
 
 TEST_CASE("the message decoder survives random bytes") {
@@ -167,13 +168,13 @@ TEST_CASE("the message decoder survives random bytes") {
     for (std::size_t kind = 0; kind < values::kinds; ++kind) {
         for (int round = 0; round < 4; ++round) {
             const auto good = encode_envelope(group_id(1), v.body(kind));
-            fuzz(v.random(), good, 2000, decode_envelope, encode, 4);
+            fuzz(v.random(), good, 2000, decode_envelope, encode, 5);
         }
     }
 }
 
 TEST_CASE("unknown messages are rejected as corrupt") {
-    CHECK(decode_envelope(from_hex("04 0100000000000000 11")).error() == errc::corrupt);
+    CHECK(decode_envelope(from_hex("05 0100000000000000 12")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("04 0100000000000000 10 7f")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("01 0100000000000000 ff")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("04 0100000000000000" LOCKSTEP_TEST_RAFT "0d")).error() == errc::corrupt);
@@ -183,7 +184,7 @@ TEST_CASE("a message is accepted only in the lowest version that supports it") {
     const std::string offer = " 0100000000000000" LOCKSTEP_TEST_RAFT "09 0700000000000000 0200000000000000";
     CHECK(decode_envelope(from_hex("02" + offer)).has_value());
     CHECK(decode_envelope(from_hex("01" + offer)).error() == errc::corrupt);
-    CHECK(decode_envelope(from_hex("05" + offer)).error() == errc::newer_format);
+    CHECK(decode_envelope(from_hex("06" + offer)).error() == errc::newer_format);
     CHECK(decode_envelope(from_hex("02 0100000000000000 01")).error() == errc::corrupt);
     CHECK(decode_envelope(from_hex("01 0100000000000000 0d 0700000000000000 0200000000000000")).error() ==
           errc::corrupt);

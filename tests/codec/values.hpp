@@ -180,6 +180,7 @@ public:
             case 12: return snapshot_query{position()};
             case 13: return snapshot_answer{position(), bytes(40)};
             case 14: return barrier_verdict{number(), static_cast<barrier_state>(random_.below(3)), text(30)};
+            case 16: return machine_digest{strong<log_index>(), number(), strong<log_index>()};
             default: return member_message{member_body()};
         }
     }

@@ -20,6 +20,27 @@ struct adder {
     void serialize(auto& ar) { ar(sum); }
 };
 
+struct forgetful_adder : adder<1> {
+    void serialize(auto&) {}
+};
+/// Answers with the float that has the bits of the command.
+struct float_caster : adder<1> {
+    using answer = float;
+    static float apply(int bits) { return std::bit_cast<float>(bits); }
+};
+/// Version 2 of adder, with one more field in its answer.
+struct telling_adder : adder<2> {
+    struct answer {
+        int sum = 0;
+        bool is_large = false;
+        void serialize(auto& ar) {
+            ar(sum);
+            if (ar.version() >= 2) ar(is_large);
+        }
+    };
+    answer apply(int number) { return {adder::apply(number), number > 9}; }
+};
+
 constexpr node_id self{1}, other{2};
 
 machine_command add(int number, std::uint32_t version = 1) {
@@ -47,8 +68,10 @@ struct logged {
         open(self, kind.version);
     }
 
-    applied_batch append(const numbered_command& c) {
-        log.push_back({log_index(log.size() + 1), term(1), raft::entry_kind::command, encode_numbered(c)});
+    applied_batch append(const numbered_command& c) { return append_entry(encode_numbered(c)); }
+    applied_batch mark(const log_mark& m = {}) { return append_entry(encode_mark(m)); }
+    applied_batch append_entry(shared_bytes data) {
+        log.push_back({log_index(log.size() + 1), term(1), raft::entry_kind::command, std::move(data)});
         return state.apply({log.back()}, self, stop_flag(false));
     }
     void open(node_id node, std::uint32_t version) {
@@ -164,6 +187,56 @@ TEST_CASE("digests tell different answers apart, and skip a window that a snapsh
     CHECK(digests(1, true) == std::vector{usual.at(1)});
 }
 
+TEST_CASE("a mark ends a window, and a snapshot behind it keeps the shapes and the open window") {
+    const command_shapes shapes{{1, {{0, 7}}}};
+    const auto digest = [&](bool reloads) {
+        logged l;
+        CHECK(!l.state.marks().shapes);
+        for (const node_id member : {self, other, no_node}) CHECK(l.mark({member, shapes}).windows.size() == 1);
+        CHECK(!l.state.marks().unchecked_after);
+        CHECK(l.send(add(1)).marks.unchecked_after == log_index(4));
+        if (reloads) REQUIRE(!l.reload().code);
+        CHECK(l.state.marks().shapes->agreed() == shapes);
+        return l.mark().windows.at(0).digest;
+    };
+    CHECK(digest(true) == machine_digest{log_index(6), digest(false).digest, log_index(5)});
+}
+
+TEST_CASE("from the first mark on, all NaNs of answers have one pattern") {
+    constexpr int negative_nan = -0x3fffff, infinity = 0x7f800000, usual_nan = 0x7fc00000;
+    logged l(kind_of<float_caster>());
+    CHECK(sum_in(l.answer(add(negative_nan))) == negative_nan);
+    l.mark();
+    if (GENERATE(false, true)) REQUIRE(!l.reload(kind_of<float_caster>()).code);
+    CHECK(sum_in(l.answer(add(negative_nan))) == usual_nan);
+    CHECK(sum_in(l.answer(add(infinity + 1))) == usual_nan);
+    CHECK(sum_in(l.answer(add(infinity))) == infinity);
+}
+
+TEST_CASE("a reloaded copy vouches for the machine only after a whole window with commands") {
+    const bool forgets = GENERATE(false, true);
+    logged l(forgets ? kind_of<forgetful_adder>() : kind_of<adder<1>>());
+    l.mark();
+    l.send(add(1));
+    l.state.begin_trial();
+    CHECK(l.send(add(1)).windows.at(0).trial != trial_result::alike);
+    CHECK(l.mark().windows.at(0).trial != trial_result::alike);
+    l.send(add(1));
+    CHECK(l.mark().windows.at(0).trial == (forgets ? trial_result::differs : trial_result::alike));
+}
+
+TEST_CASE("an old node repeats the kept answer of an upgraded one only if it can read all of it") {
+    logged l(kind_of<telling_adder>());
+    l.open(other, 1);
+    const machine_command small = request(l.open_session(), 1, 5), large = request(l.open_session(), 1, 50);
+    l.send(small);
+    l.send(large);
+    REQUIRE(!l.reload().code);
+    CHECK(!l.answer(small).error);
+    CHECK(sum_in(l.answer(small)) == 5);
+    CHECK(l.answer(large).error == errc::outcome_unknown);
+}
+
 TEST_CASE("entries that the state has already are skipped") {
     logged l;
     l.send(add(1));
@@ -178,6 +251,9 @@ TEST_CASE("the bytes of commands and snapshots are as documented") {
     CHECK(decode_machine_command(encode_machine_command(once)).value() == once);
     CHECK(decode_machine_command(shared_bytes::copy_of("\3")).error() == errc::newer_format);
     CHECK(decode_machine_command(shared_bytes::copy_of("\1\1")).error() == errc::corrupt);
+    const shared_bytes mark = encode_mark({other, {{4, {{5, 6}}}}});
+    CHECK(as_text(mark.view()) == "\3\2\0\0\0\0\0\0\0\1\0\0\0\4\0\0\0\1\0\0\0\5\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0"sv);
+    for (std::size_t size = 0; size < mark.size(); ++size) CHECK(!decode_mark(mark.view().first(size)));
 
     logged l;
     l.send(add(3));

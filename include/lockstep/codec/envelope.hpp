@@ -16,7 +16,7 @@ namespace lockstep {
 using envelope_body =
     std::variant<raft::message, founding_query, founding_state, synced_query, synced_report, barrier_query,
                  barrier_answer, digest_report, problem_report, chunk_query, chunk_answer, prepare_query,
-                 prepare_answer, snapshot_query, snapshot_answer, barrier_verdict, member_message>;
+                 prepare_answer, snapshot_query, snapshot_answer, barrier_verdict, member_message, machine_digest>;
 
 struct envelope {
     group_id group;

@@ -105,6 +105,14 @@ struct digest_report {
     friend bool operator==(const digest_report&, const digest_report&) = default;
 };
 
+/// Takes the place of digest_report in a `cluster` whose log has a mark.
+struct machine_digest {
+    log_index index;
+    std::uint64_t digest = 0;
+    log_index loaded{};  ///< the index of the snapshot that the sender's state comes from; 0 if it has loaded none
+    friend bool operator==(const machine_digest&, const machine_digest&) = default;
+};
+
 /// Requests chunks. The answer is sent on the bulk channel.
 struct chunk_query {
     std::uint64_t id = 0;

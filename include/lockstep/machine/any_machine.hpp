@@ -3,10 +3,12 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/machine/byte_pipes.hpp>
+#include <lockstep/machine/command_shape.hpp>
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 namespace lockstep {
 
@@ -37,6 +39,11 @@ struct machine_kind {
     bool takes_bytes = false;  ///< its command is shared_bytes, so it can apply the log of a `replicated`
     /// May become true later, as more values are written. Any thread may call it.
     bool (*has_class_versions)() = [] { return false; };
+    /// Both are from shape_archive, for the command. If they are null, no command is refused for its shape.
+    command_shape (*shape)(std::uint32_t version) = nullptr;
+    bool (*keeps_to)(const command_shape&, const shared_bytes& command, std::uint32_t version) = nullptr;
+    /// Converts an answer to an older version, unless that loses a field. May be null.
+    std::optional<shared_bytes> (*older_answer)(const shared_bytes&, std::uint32_t from, std::uint32_t to) = nullptr;
 };
 
 }  // namespace lockstep

@@ -30,6 +30,7 @@ struct machine_snapshot {
 struct installed_state {
     session_table nodes;
     std::uint32_t version_reached = 1;
+    mark_state marks{};
 };
 
 /// `Member` is a lockstep::member. Runs on the event loop.
@@ -56,7 +57,7 @@ public:
     /// A node without a snapshot passes an empty one at position 0, and calls create() next.
     void begin(machine_snapshot snapshot, snapshot_record_writer write) {
         state_ = std::move(snapshot.loaded);
-        if (state_) at_start_ = {state_->nodes(), state_->version_reached()};
+        if (state_) at_start_ = {state_->nodes(), state_->version_reached(), state_->marks()};
         this->begin_with(std::move(snapshot), std::move(write));
     }
     bool has_state() const noexcept { return state_ != nullptr; }
@@ -115,7 +116,7 @@ public:
             machine_state other = std::move(*loaded);  // a large machine takes long to destroy, so that happens here
             if (other.position().index <= state.position().index) return std::nullopt;
             std::swap(state, other);
-            return installed_state{state.nodes(), state.version_reached()};
+            return installed_state{state.nodes(), state.version_reached(), state.marks()};
         };
         run(std::move(job), [this, snapshot, then = std::move(done)](std::optional<installed_state> installed) {
             if (installed) this->set_applied(snapshot.at);

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <forward_list>
+#include <limits>
 #include <list>
 #include <map>
 #include <queue>
@@ -44,6 +45,8 @@ public:
 
     template <class T>
     void write(std::span<const T> items) {
+        if constexpr (std::same_as<T, float> || std::same_as<T, double>)
+            if (to_.unifies_nans()) return write_unified(items);
         if constexpr (std::endian::native == std::endian::little || sizeof(T) == 1) to_.write(std::as_bytes(items));
         else
             for (const T& item : items) {
@@ -65,6 +68,19 @@ public:
     bool has_class_version() const noexcept { return has_class_version_; }
 
 private:
+    /// Tests the bits, since -ffast-math removes std::isnan().
+    template <class T>
+    void write_unified(std::span<const T> items) {
+        using bits = std::conditional_t<sizeof(T) == 4, std::uint32_t, std::uint64_t>;
+        constexpr bits unsigned_part = ~bits{0} >> 1, quiet = bits{1} << (std::numeric_limits<T>::digits - 2);
+        constexpr bits infinity = unsigned_part & ~(2 * quiet - 1);
+        for (const T& item : items) {
+            const auto raw = std::bit_cast<bits>(item);
+            const bits unified = (raw & unsigned_part) > infinity ? infinity | quiet : raw;
+            write(std::span(&unified, 1));
+        }
+    }
+
     byte_sink& to_;
     std::uint32_t version_;
     std::uint64_t end_min_ = 0;

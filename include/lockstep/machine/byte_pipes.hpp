@@ -67,6 +67,10 @@ public:
     std::uint64_t size() const noexcept { return spilled_ + held_.size(); }
     byte_buffer& held() noexcept { return held_; }
 
+    /// Whether an archive writes all NaNs as one pattern. Processors give a new NaN different signs.
+    bool unifies_nans() const noexcept { return unifies_nans_; }
+    void set_unifies_nans(bool unifies) noexcept { unifies_nans_ = unifies; }
+
 private:
     void append(byte_view bytes) { held_.insert(held_.end(), bytes.begin(), bytes.end()); }
 
@@ -74,6 +78,7 @@ private:
     unique_function<void(byte_view)> spill_;
     byte_buffer held_;
     std::uint64_t spilled_ = 0;
+    bool unifies_nans_ = false;
 };
 
 class byte_source : public stoppable {

@@ -43,6 +43,15 @@ public:
     }
     const machine_answer& last_answer(client_id client) const { return sessions_.at(client).answer; }
 
+    /// Gives each newer answer this version, if `convert(bytes, from, to)` returns bytes for it.
+    void lower_answers(std::uint32_t version, const auto& convert) {
+        for (auto& [client, s] : sessions_) {
+            if (s.answer.version <= version) continue;
+            if (auto bytes = convert(s.answer.bytes, s.answer.version, version))
+                s.answer = {std::move(*bytes), version, s.answer.index};
+        }
+    }
+
     std::size_t size() const noexcept { return sessions_.size(); }
 
     template <class Archive>

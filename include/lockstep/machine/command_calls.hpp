@@ -10,6 +10,7 @@
 #include <lockstep/machine/command_format.hpp>
 #include <lockstep/machine/gathering.hpp>
 #include <lockstep/machine/machine_state.hpp>
+#include <lockstep/machine/shape_gate.hpp>
 #include <lockstep/member/command_origin.hpp>
 
 #include <algorithm>
@@ -100,9 +101,9 @@ public:
     void leader_came() { origin_.leader_came(rt_.now()); }
 
     /// Proposes what is due. Do not call while a snapshot is fetched: the node cannot see what is committed.
-    void turn() {
+    void turn(shape_gate& shapes) {
         const bool may_send = origin_.is_open() && member_.leader() != no_node && numbered_ < calls_.size();
-        const bool has_more = may_send && !gathers() && number_waiting();
+        const bool has_more = may_send && !gathers() && number_waiting(shapes);
         for (auto& piece : origin_.take(rt_.now(), member_.are_settled())) member_.propose(std::move(piece));
         if (has_more) member_.turn_soon();
     }
@@ -147,8 +148,13 @@ private:
         return batch_size() >= batch_min && calls_.size() - numbered_ < batch_size() * 3 / 4 && gathering_.goes_on();
     }
 
+    shape_gate::verdict judge(const call& c, shape_gate& shapes, bool may_wait) const {
+        if (c.version > version_reached_) return may_wait ? shape_gate::verdict::wait : shape_gate::verdict::refuse;
+        return shapes.is_open() ? shape_gate::verdict::send : shapes.judge(c.payload, may_wait);
+    }
+
     /// Returns whether it has left commands for another batch.
-    bool number_waiting() {
+    bool number_waiting(shape_gate& shapes) {
         const std::size_t size = batch_size(), waiting = calls_.size() - numbered_;
         const bool splits = size >= batch_min && waiting > size * 3 / 2;
         sometimes(probe::commands_split_into_batches, splits);
@@ -159,8 +165,9 @@ private:
         while (numbered_ < calls_.size()) {
             if (numbered_ == end) return true;
             const auto at = calls_.begin() + static_cast<std::ptrdiff_t>(numbered_);
-            if (at->version > version_reached_) {
-                if (rt_.now() < versions_due_by_) break;
+            const shape_gate::verdict verdict = judge(*at, shapes, now < versions_due_by_);
+            if (verdict == shape_gate::verdict::wait) break;
+            if (verdict == shape_gate::verdict::refuse) {
                 finish(at, errc::newer_format);
                 continue;
             }

@@ -1,5 +1,7 @@
 // All that the log of a `cluster` decides: the user's machine, the sessions of nodes and clients, and the members'
-// versions. Does no I/O, and lets no exception of the user's code out. Used by one background job at a time.
+// versions and shapes. Does no I/O, and lets no exception of the user's code out. Used by one background job at a time.
+//
+// Until the first mark, snapshots, digests and answers are those that nodes of log format 4 expect.
 #pragma once
 
 #include <lockstep/base/byte_arena.hpp>
@@ -9,6 +11,8 @@
 #include <lockstep/machine/any_machine.hpp>
 #include <lockstep/machine/calls.hpp>
 #include <lockstep/machine/client_table.hpp>
+#include <lockstep/machine/reload_trial.hpp>
+#include <lockstep/machine/shape_table.hpp>
 #include <lockstep/machine/version_table.hpp>
 #include <lockstep/member/session_table.hpp>
 #include <lockstep/raft/entry.hpp>
@@ -31,12 +35,26 @@ struct own_command {
     machine_answer answer{};  ///< its index is always set
 };
 
+/// A window is the log entries between two digests.
+struct ended_window {
+    machine_digest digest;
+    trial_result trial = trial_result::none;
+};
+
+/// What a node needs to know of the state to propose marks.
+struct mark_state {
+    std::shared_ptr<const shape_table> shapes{};  ///< null before the first mark
+    std::optional<log_index> unchecked_after{};   ///< where the open window began, if it has commands
+};
+
 struct applied_batch {
     std::vector<raft::entry> entries;  ///< without those that the state had already, and those from a failure on
     std::vector<own_command> own;
-    std::vector<digest_report> digests;
+    std::vector<digest_report> digests;  ///< of the windows before the first mark
     std::uint32_t version_reached = 1;
-    storage_error failure;  ///< `detail` is the message with which the node stops
+    storage_error failure;              ///< `detail` is the message with which the node stops
+    std::vector<ended_window> windows;  ///< from the first mark on
+    mark_state marks;
 };
 
 struct frozen_state {
@@ -50,9 +68,10 @@ LOCKSTEP_DECL storage_error run_guarded(const unique_function<void()>& job);
 
 class machine_state {
 public:
-    static constexpr std::uint8_t snapshot_format = 1;
+    static constexpr std::uint8_t snapshot_format = 2;
+    static constexpr std::uint8_t unmarked_snapshot_format = 1;
 
-    /// Digests are taken every `digest_interval` log entries.
+    /// Digests are taken every `digest_interval` log entries, and at each mark.
     machine_state(machine_kind kind, std::uint64_t digest_interval)
         : kind_(std::move(kind)), digest_interval_(digest_interval) {}
 
@@ -66,11 +85,13 @@ public:
     /// Applies consecutive entries. After a failure, the state must not be used any more.
     LOCKSTEP_DECL applied_batch apply(std::vector<raft::entry> entries, node_id self, const stop_flag& stop);
     LOCKSTEP_LAZY_DECL frozen_state freeze() const;
+    void begin_trial() { trial_.begin(*machine_, kind_, is_window_empty()); }
 
     log_position position() const noexcept { return at_; }
     const session_table& nodes() const noexcept { return tables_.nodes; }
     std::uint32_t version_reached() const noexcept { return tables_.versions.reached(); }
     const void* machine() const noexcept { return machine_->get(); }
+    mark_state marks() const { return {shapes_, is_window_empty() ? std::nullopt : std::optional(window_begin_)}; }
 
 private:
     struct tables {
@@ -86,20 +107,29 @@ private:
 
     LOCKSTEP_DECL result<> apply_entry(const raft::entry& e, node_id self, applied_batch& out);
     LOCKSTEP_DECL result<> apply_configuration(const raft::entry& e);
+    LOCKSTEP_DECL void apply_mark(const log_mark& mark);
+    LOCKSTEP_DECL void set_shapes(shape_table shapes);
     LOCKSTEP_DECL result<> apply_numbered(own_command& c, bool is_own);
     LOCKSTEP_DECL void apply_request(const machine_command& command, own_command& c);
     LOCKSTEP_DECL void run_machine(const machine_command& command, machine_answer& answer, bool is_wanted);
     LOCKSTEP_DECL void end_window(applied_batch& out);
+    LOCKSTEP_DECL shared_bytes encode_marks() const;
+    LOCKSTEP_DECL void load_marks(const shared_bytes& bytes);
+    bool is_window_empty() const noexcept { return answers_ == std::uint64_t{0}; }
 
     machine_kind kind_;
     std::uint64_t digest_interval_;
     std::unique_ptr<any_machine> machine_;
     tables tables_;
     log_position at_;
-    /// The hash of the answers since the last digest. Empty if a snapshot covers some of them.
+    /// The hash of the answers since the last digest. Empty if a snapshot covers some of them, and lacks their hash.
     std::optional<std::uint64_t> answers_ = 0;
     byte_sink answer_;
-    byte_arena passing_answers_{256};  ///< small, since a caller may keep an answer of raw bytes
+    byte_arena passing_answers_{256};            ///< small, since a caller may keep an answer of raw bytes
+    std::shared_ptr<const shape_table> shapes_;  ///< null before the first mark
+    log_index window_begin_;
+    log_index loaded_;  ///< the index of the snapshot that this state comes from
+    reload_trial trial_;
 };
 
 }  // namespace lockstep

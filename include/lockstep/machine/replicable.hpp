@@ -4,6 +4,8 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/machine/any_machine.hpp>
 #include <lockstep/machine/archives.hpp>
+#include <lockstep/machine/lowest_version.hpp>
+#include <lockstep/machine/shape_archive.hpp>
 
 #include <concepts>
 #include <cstdint>
@@ -49,10 +51,18 @@ constexpr std::uint32_t version_of_machine() {
     else return 1;
 }
 
+/// False also if the version is not a constant.
+template <class M>
+concept has_one_version = requires {
+    typename std::enable_if_t<version_of_machine<M>() == 1>;
+};
+
+/// The version in which a command is sent.
 template <replicable M>
 std::uint32_t version_of(const typename M::command& command) {
     if constexpr (requires { M::version_of(command); }) return static_cast<std::uint32_t>(M::version_of(command));
-    else return 1;
+    else if constexpr (has_one_version<M>) return 1;
+    else return archives::lowest_version(command, version_of_machine<M>());
 }
 
 template <replicable M>
@@ -104,8 +114,13 @@ bool has_class_versions() {
 
 template <replicable M>
 machine_kind kind_of() {
-    return {[] { return std::make_unique<machine_of<M>>(); }, version_of_machine<M>(),
-            std::same_as<typename M::command, shared_bytes>, &has_class_versions<M>};
+    using command = typename M::command;
+    machine_kind kind{[] { return std::make_unique<machine_of<M>>(); }, version_of_machine<M>(),
+                      std::same_as<command, shared_bytes>, &has_class_versions<M>};
+    kind.shape = &archives::shape_archive::shape_of<command>;
+    kind.keeps_to = &archives::shape_archive::keeps_to<command>;
+    if constexpr (!has_one_version<M>) kind.older_answer = &archives::without_loss<typename M::answer>;
+    return kind;
 }
 
 }  // namespace lockstep

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace lockstep {
@@ -26,6 +27,11 @@ public:
         return std::max(lowest, reached_);
     }
 
+    std::set<node_id> members() const {
+        std::set<node_id> ids;
+        for (const auto& [member, version] : versions_) ids.insert(member);
+        return ids;
+    }
     void set_members(const auto& ids) {
         std::map<node_id, std::uint32_t> kept;
         for (const node_id member : ids) kept[member] = versions_[member];

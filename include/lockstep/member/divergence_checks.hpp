@@ -2,11 +2,15 @@
 #pragma once
 
 #include <lockstep/concepts/observer.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/digest_watch.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/rollback_watch.hpp>
 #include <lockstep/member/start_checks.hpp>
 
+#include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -18,15 +22,52 @@ class divergence_checks {
 public:
     explicit divergence_checks(Member& member) : member_(member) {}
 
+    /// Both are for digests that name no snapshot. A node that a majority contradicts stops.
     void share(const digest_report& mine) {
-        digests_.say(member_.id(), mine);
         for (const node_id peer : member_.peers()) member_.send(peer, mine);
-        compare_digests();
+        handle(member_.id(), mine);
     }
-    void handle(node_id from, const digest_report& digest) {
-        if (!member_.members().known().newest().voters.contains(from)) return;
-        digests_.say(from, digest);
-        compare_digests();
+    void handle(node_id from, const digest_report& said) {
+        const auto found = compare(from, {said.index, said.digest});
+        if (found && found->verdict == digest_verdict::outvoted) stop_outvoted(said.index);
+    }
+
+    /// Takes the digest of a member, which may be this one, and reports each peer that begins to differ. Returns
+    /// nothing if the digest is known, or if all agree at its index.
+    std::optional<digest_finding> compare(node_id from, const machine_digest& said) {
+        if (!is_member(from) || !digests_.say(from, said)) return std::nullopt;
+        if (from == member_.id()) loaded_ = said.loaded;
+        else if (peers_[from].differing_load != said.loaded) peers_[from].differing_load.reset();
+        auto found = digests_.compare(said.index, member_.id(), member_.members().voters());
+        if (!found) return found;
+        if (first_difference_ == log_index{}) first_difference_ = said.index;
+        for (const auto& [peer, loaded] : found->differing) {
+            if (!peers_[peer].differing_load) report_difference(peer, loaded, found->mine);
+            peers_[peer].differing_load = loaded;
+        }
+        return found;
+    }
+    void stop_outvoted(log_index at) {
+        member_.fail("this node's state differs from that of the majority of nodes at log index " +
+                     std::to_string(at.value) + ": this node stops");
+    }
+    /// 0 if this run has seen none.
+    log_index first_difference() const noexcept { return first_difference_; }
+
+    /// A connected peer that differs, and whose state comes from an older snapshot than this node's; or no_node.
+    /// It is `last_choice` only if there is no other.
+    node_id peer_with_older_load(node_id last_choice) const {
+        node_id chosen = no_node;
+        for (const auto& [id, peer] : peers_) {
+            const bool is_older = peer.differing_load && *peer.differing_load < loaded_ && member_.is_connected(id);
+            if (is_older && (chosen == no_node || chosen == last_choice)) chosen = id;
+        }
+        return chosen;
+    }
+    /// A restarted peer has lost the state that differed.
+    void connected(const hello& peer) {
+        std::erase_if(peers_, [this](const auto& known) { return !is_member(known.first); });
+        if (peers_[peer.node].run != peer.run) peers_[peer.node] = {peer.run, std::nullopt};
     }
 
     /// Call before the core gets a message. Returns false if the member has failed because of it.
@@ -45,10 +86,20 @@ public:
     bool lost_entries(node_id peer) const { return rollbacks_.lost_entries(peer); }
 
 private:
-    void compare_digests() {
-        if (auto index = digests_.outvoted(member_.id(), member_.members().voter_count()))
-            member_.fail("this node's state differs from that of the majority of nodes at log index " +
-                         std::to_string(index->value) + ": this node stops");
+    struct peer_state {
+        std::uint64_t run = 0;
+        std::optional<log_index> differing_load{};  ///< machine_digest::loaded of its state, if that has differed
+    };
+
+    bool is_member(node_id node) const { return member_.members().known().newest().members.contains(node); }
+
+    void report_difference(node_id peer, log_index loaded, const machine_digest& mine) {
+        std::string text = "the states of this node and " + node_text(peer) + " differ at log index " +
+                           std::to_string(mine.index.value) + ". Likely cause: ";
+        if (loaded != mine.loaded)
+            text += "serialize() leaves out a field, which " + node_text(loaded > mine.loaded ? peer : member_.id()) +
+                    " lost when it loaded a snapshot. Or ";
+        member_.observe(report::level::error, text + "the nodes do not apply commands deterministically");
     }
 
     void watch_for_rollback(node_id from, term at, const raft::append_reply& answer) {
@@ -61,6 +112,9 @@ private:
 
     Member& member_;
     digest_watch digests_;
+    std::map<node_id, peer_state> peers_;
+    log_index loaded_;  ///< of this node's newest digest
+    log_index first_difference_;
     rollback_watch rollbacks_;
 };
 

@@ -190,6 +190,8 @@ public:
     void confirm_applied(log_index index) { step(raft::input::applied{index}); }
     /// Compares the digest of this node's state with those of the other members.
     void share_digest(const digest_report& mine) { divergence_.share(mine); }
+    divergence_checks<member>& divergence() noexcept { return divergence_; }
+    log_index diverged() const noexcept { return divergence_.first_difference(); }
 
     // --- the log ----------------------------------------------------------------------------------------------------
 
@@ -383,6 +385,7 @@ private:
             changes_.forget(peer.node);
             membership_.connected(peer);
             standings_.connected(peer);
+            divergence_.connected(peer);
         });
         callbacks.disconnected = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_down) callbacks_.peer_down(peer);

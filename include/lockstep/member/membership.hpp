@@ -186,6 +186,12 @@ public:
         return own;
     }
 
+    /// Whether each peer has reported this log format, or a newer one, since this node started.
+    bool all_peers_read(std::uint8_t format) const {
+        return std::ranges::all_of(
+            peers(), [&](node_id peer) { return log_formats_.contains(peer) && log_formats_.at(peer) >= format; });
+    }
+
     /// Whether a node's program knows configurations. Assumed of this node, and once older programs are refused.
     bool reads_configurations(node_id node) const {
         if (node == self_ || known_.has_changed() || known_.is_keyed()) return true;

@@ -32,6 +32,7 @@ struct cluster_status {
     /// The last entry of the log, committed or not. The node with the highest term there, and then the highest index,
     /// has the most.
     log_position log_end;
+    log_index diverged{};  ///< where this run first saw that another member's state differs; 0 if it has not
     friend bool operator==(const cluster_status&, const cluster_status&) = default;
 };
 

@@ -8,7 +8,9 @@
 
 #include <lockstep/machine/class_version_warning.hpp>
 #include <lockstep/machine/command_calls.hpp>
+#include <lockstep/machine/digest_judge.hpp>
 #include <lockstep/machine/machine_snapshots.hpp>
+#include <lockstep/machine/mark_proposer.hpp>
 #include <lockstep/machine/read_calls.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/cluster_status.hpp>
@@ -54,6 +56,8 @@ public:
                   {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes,
                    [this](error_code why) { fail_snapshot_calls(why); }},
                   callbacks_for_keeper()),
+          marks_(member_, kind, tuning.window_time_max, tuning.resend_after),
+          digests_(member_, machine_, rt, tuning.withhold_time_max),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
           reads_(member_, machine_, rt, options_.reads_max) {}
     machine_node(const machine_node&) = delete;
@@ -153,6 +157,7 @@ public:
         s.commit = std::max(member_.commit_index(), s.applied);
         s.snapshot = machine_.newest_snapshot().at.index;
         s.log_base = member_.log_base();
+        s.diverged = member_.diverged();
         s.installs = keeper_.count().installs;
         for (const member_status& m : member_.status_of_members().list) {
             const bool is_reachable = m.id == s.id || member_.transport().is_connected(m.id, channel::control);
@@ -168,6 +173,7 @@ public:
     // For tests and the simulator's invariant checks.
     const raft::core* core() const noexcept { return member_.core(); }
     const typename P::transport& transport() const noexcept { return member_.transport(); }
+    bool has_marks_to_propose() const { return !marks_.is_settled(); }
     /// Test hook: called on the event loop for each log entry, once it is applied.
     std::function<void(const raft::entry&)> on_applied;
     /// Test hook: called after another node's snapshot has replaced the machine.
@@ -203,6 +209,7 @@ private:
         callbacks.peer_interrupted = [this](node_id peer) { keeper_.exchange().interrupted(peer); };
         callbacks.leader_elected = [this] {
             commands_.leader_came();
+            marks_.leader_came();
             member_.turn_soon();
         };
         callbacks.proposals_lost = [this] { commands_.lost(); };
@@ -228,6 +235,10 @@ private:
     template <class Message>
     void handle(node_id from, const Message& m) {
         if constexpr (requires { keeper_.handle(from, m); }) keeper_.handle(from, m);
+    }
+    void handle(node_id from, const machine_digest& digest) { digests_.handle(from, digest); }
+    void handle(node_id from, const snapshot_query& query) {
+        if (digests_.may_offer_snapshot(from)) keeper_.handle(from, query);
     }
 
     // --- starting ----------------------------------------------------------------------------------------------------
@@ -273,6 +284,7 @@ private:
         keep_log_space(options_.log_bytes_max);
         const installed_state state = machine_.found(member_.members().founders());
         commands_.set_version_reached(state.version_reached);
+        marks_.follow(state.marks);
         commands_.open(state.nodes);
         member_.turn_soon();
     }
@@ -286,11 +298,13 @@ private:
         }
         member_.confirm_applied(machine_.applied().index);
         commands_.set_version_reached(batch.version_reached);
+        marks_.follow(std::move(batch.marks));
         reads_.state_changed();
         for (own_command& own : batch.own)
             if (!commands_.applied(std::move(own))) return superseded();
-        if (batch.failure.code) return member_.fail(std::move(batch.failure.detail), batch.failure.code);
+        if (batch.failure.code) return member_.fail(marks_.explained(batch.failure), batch.failure.code);
         for (const digest_report& digest : batch.digests) member_.share_digest(digest);
+        for (const ended_window& window : batch.windows) digests_.share(window);
     }
 
     void install() {
@@ -303,6 +317,7 @@ private:
             observer_.observe(
                 {report::level::info, "installed snapshot at index " + std::to_string(snapshot.at.index.value)});
             commands_.set_version_reached(state->version_reached);
+            marks_.follow(state->marks);
             reads_.state_changed();
             if (!commands_.installed(state->nodes)) superseded();
         });
@@ -341,11 +356,15 @@ private:
             if (!puts_off_applying()) machine_.flush();
         }
         if (!member_.core()) return;
-        if (!keeper_.is_catching_up() && !is_installing_) commands_.turn();
+        if (!keeper_.is_catching_up() && !is_installing_) {
+            marks_.turn(rt_.now());
+            commands_.turn(marks_.gate());
+        }
         reads_.confirm();
         const std::uint64_t needed = keeper_.snapshots().newest_bytes();
         if (std::exchange(saved_, keeper_.count().compactions) != keeper_.count().compactions) keeper_.released(needed);
         keeper_.turn(needed);
+        digests_.turn();
     }
 
     cluster_options options_;
@@ -358,6 +377,8 @@ private:
     enrolment<P> enrolment_;
     machine_type machine_;
     keeper_type keeper_;
+    mark_proposer<member_type> marks_;
+    digest_judge<member_type, runtime_type> digests_;
     command_calls<member_type, runtime_type> commands_;
     read_calls<member_type, machine_type, runtime_type> reads_;
     std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket

@@ -1,6 +1,7 @@
 // Turns the options of a machine_node into those of its parts.
 #pragma once
 
+#include <lockstep/machine/mark_format.hpp>
 #include <lockstep/member/command_origin.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/node/cluster_options.hpp>
@@ -23,6 +24,9 @@ struct machine_tuning {
         o.compaction.retry_after = std::chrono::seconds(10);
         return o;
     }();
+    duration window_time_max = std::chrono::seconds(10);    ///< the longest that a command waits for a digest
+    duration withhold_time_max = std::chrono::seconds(60);  ///< the longest that a doubtful snapshot is held back
+    std::uint8_t log_format = marks_log_format;
 };
 
 /// Not the group of a `replicated`, so that the two kinds of node never share a log.
@@ -37,6 +41,7 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.founders = o.founders;
     m.found_anew = o.found_anew;
     m.group = machine_group;
+    m.log_format = tuning.log_format;
     m.raft = o.raft;
     m.turn_interval = tuning.turn_interval;
     m.state_moved_option = "state_moved";

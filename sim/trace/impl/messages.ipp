@@ -88,6 +88,7 @@ struct message_speaker {
         return of(types[m.body.index()], answer ? answer->text : std::string());
     }
     std::string operator()(const digest_report& m) { return of("digest report", "at " + text_of(m.index)); }
+    std::string operator()(const machine_digest& m) { return of("machine digest", "at " + text_of(m.index)); }
     std::string operator()(const problem_report& m) { return of("problem report", m.text); }
     std::string operator()(const chunk_query& m) {
         return of("chunk query", std::to_string(m.chunks.size()) + " chunks");

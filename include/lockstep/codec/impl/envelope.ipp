@@ -62,7 +62,7 @@ void serialize(Archive&, timeout_now&) {}
 
 namespace codec {
 
-inline constexpr std::uint8_t envelope_version = 4;
+inline constexpr std::uint8_t envelope_version = 5;
 
 /// The bodies of Raft messages that have more fields than those of `raft::message_body` with the same type.
 inline constexpr std::uint8_t transfer_vote_request_body = 11;
@@ -78,6 +78,7 @@ inline std::uint8_t version_of(const raft::message& m) {
 
 /// Returns the lowest format version that can represent the message. Receivers reject the message in any other version.
 inline std::uint8_t version_of(const envelope_body& body) {
+    if (std::holds_alternative<machine_digest>(body)) return 5;
     if (std::holds_alternative<member_message>(body)) return 4;
     if (std::holds_alternative<barrier_verdict>(body)) return 3;
     if (std::holds_alternative<snapshot_query>(body) || std::holds_alternative<snapshot_answer>(body)) return 2;

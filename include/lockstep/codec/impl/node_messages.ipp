@@ -87,6 +87,10 @@ template <class Archive>
 void serialize(Archive& ar, digest_report& d) {
     ar(d.index, d.digest);
 }
+template <class Archive>
+void serialize(Archive& ar, machine_digest& d) {
+    ar(d.index, d.digest, d.loaded);
+}
 namespace content {
 template <class Archive>
 void serialize(Archive& ar, chunk_ref& c) {

@@ -44,8 +44,13 @@ LOCKSTEP_LAZY_DECL frozen_state machine_state::freeze() const {
     const std::uint32_t version = std::min(kind_.version, tables_.versions.oldest_in_use());
     frozen_state frozen{at_, {}};
     frozen.failure = run_guarded([&] {
-        frozen.write = [kept = tables_, version, machine = machine_->freeze()](byte_sink& to) {
-            archives::writer(to, version)(snapshot_format, version, kept);
+        tables copy = tables_;
+        if (kind_.older_answer) copy.clients.lower_answers(version, kind_.older_answer);
+        frozen.write = [kept = std::move(copy), marks = encode_marks(), version,
+                        machine = machine_->freeze()](byte_sink& to) {
+            archives::writer ar(to, version);
+            ar(marks.empty() ? unmarked_snapshot_format : snapshot_format, version, kept);
+            if (!marks.empty()) ar(marks);
             machine(to, version);
         };
     });
@@ -54,6 +59,7 @@ LOCKSTEP_LAZY_DECL frozen_state machine_state::freeze() const {
 
 LOCKSTEP_LAZY_DECL storage_error machine_state::load(log_position at, byte_source& from) {
     at_ = at;
+    loaded_ = window_begin_ = at.index;
     if (at.index.value % digest_interval_ != 0) answers_.reset();
     return run_guarded([&] {
         archives::reader ar(from, 0);
@@ -62,9 +68,33 @@ LOCKSTEP_LAZY_DECL storage_error machine_state::load(log_position at, byte_sourc
         ar(format, version);
         if (format > snapshot_format || version > kind_.version) throw broken_pipe{errc::newer_format};
         ar(tables_);
+        if (format != unmarked_snapshot_format) {
+            shared_bytes marks;
+            ar(marks);
+            load_marks(marks);
+        }
         machine_ = kind_.make();
         machine_->load(from, version);
     });
+}
+
+/// Empty before the first mark.
+LOCKSTEP_DECL shared_bytes machine_state::encode_marks() const {
+    if (!shapes_) return {};
+    byte_buffer bytes;
+    append_le(bytes, answers_ ? kind_.version : std::uint32_t{0});
+    append_le(bytes, answers_.value_or(0));
+    shapes_->append_to(bytes);
+    return shared_bytes(std::move(bytes));
+}
+
+LOCKSTEP_DECL void machine_state::load_marks(const shared_bytes& bytes) {
+    byte_reader from(bytes.view());
+    const auto hashed_by = from.number<std::uint32_t>();
+    answers_ = from.number<std::uint64_t>();
+    if (hashed_by == 0 || (hashed_by != kind_.version && !is_window_empty())) answers_.reset();
+    set_shapes(shape_table::read(from));
+    if (from.failed()) throw broken_pipe{errc::corrupt};
 }
 
 // --- log entries -----------------------------------------------------------------------------------------------------
@@ -89,6 +119,7 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
     entries.resize(count);
     out.entries = std::move(entries);
     out.version_reached = version_reached();
+    out.marks = marks();
     return out;
 }
 
@@ -96,7 +127,10 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
 LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id self, applied_batch& out) {
     LOCKSTEP_ASSERT(e.index == at_.index + 1);
     if (e.kind == raft::entry_kind::configuration) LOCKSTEP_TRY(apply_configuration(e));
-    if (e.kind == raft::entry_kind::command) {
+    const bool has_mark = e.kind == raft::entry_kind::command && is_mark(e.data.view());
+    if (has_mark) {
+        apply_mark(decode_mark(e.data.view()).value_or(log_mark{}));
+    } else if (e.kind == raft::entry_kind::command) {
         auto command = decode_numbered(e.data, machine_commands_version);
         if (command.error() == errc::newer_format) return command.error();
         if (command) {
@@ -109,7 +143,7 @@ LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id 
             }
         }
     }
-    if (e.index.value % digest_interval_ == 0) end_window(out);
+    if (has_mark || e.index.value % digest_interval_ == 0) end_window(out);
     at_ = {e.index, e.term};
     return {};
 }
@@ -121,7 +155,21 @@ LOCKSTEP_DECL result<> machine_state::apply_configuration(const raft::entry& e) 
     std::set<node_id> ids;
     for (const auto& [id, record] : members->members) ids.insert(id);
     tables_.versions.set_members(ids);
+    if (shapes_) apply_mark({});
     return {};
+}
+
+/// Also gives the table the present members.
+LOCKSTEP_DECL void machine_state::apply_mark(const log_mark& mark) {
+    shape_table shapes = shapes_ ? *shapes_ : shape_table();
+    shapes.set_members(tables_.versions.members());
+    shapes.take(mark);
+    set_shapes(std::move(shapes));
+}
+
+LOCKSTEP_DECL void machine_state::set_shapes(shape_table shapes) {
+    shapes_ = std::make_shared<const shape_table>(std::move(shapes));
+    answer_.set_unifies_nans(true);
 }
 
 LOCKSTEP_DECL result<> machine_state::apply_numbered(own_command& c, bool is_own) {
@@ -151,7 +199,11 @@ LOCKSTEP_DECL void machine_state::apply_request(const machine_command& command, 
         case client_table::standing::next:
             run_machine(command, c.answer, /*is_wanted=*/true);
             return clients.answered(command.request, c.answer);
-        case client_table::standing::repeated: c.answer = clients.last_answer(command.request.client); return;
+        case client_table::standing::repeated:
+            c.answer = clients.last_answer(command.request.client);
+            // It came with the snapshot of an upgraded node. Any other error would deny that the command was applied.
+            if (c.answer.version > kind_.version) c.error = errc::outcome_unknown;
+            return;
         case client_table::standing::stale: c.error = errc::stale_request; return;
         case client_table::standing::unknown: c.error = errc::session_expired; return;
     }
@@ -161,6 +213,7 @@ LOCKSTEP_DECL void machine_state::run_machine(const machine_command& command, ma
     answer_.held().clear();
     machine_->apply(answer.index, command.bytes, command.version, answer_);
     if (answers_) answers_ = checksum(answer_.held(), *answers_ + answer.index.value);
+    if (trial_.is_running()) trial_.apply(answer.index, command, answer_.held());
     if (!is_wanted) return;
     const byte_view bytes(answer_.held());
     const bool is_kept = command.kind == machine_command::what::request;
@@ -170,8 +223,14 @@ LOCKSTEP_DECL void machine_state::run_machine(const machine_command& command, ma
 
 /// Machines of different versions may encode answers differently. So only those of the reached version report.
 LOCKSTEP_DECL void machine_state::end_window(applied_batch& out) {
-    if (answers_ && kind_.version == version_reached())
-        out.digests.push_back({at_.index + 1, tables_.nodes.digest(*answers_ ^ machine_->digest())});
+    const log_index index = at_.index + 1;
+    const trial_result trial = trial_.end_window(*machine_);
+    if (answers_ && kind_.version == version_reached()) {
+        const std::uint64_t digest = tables_.nodes.digest(*answers_ ^ machine_->digest());
+        if (shapes_) out.windows.push_back({{index, digest, loaded_}, trial});
+        else out.digests.push_back({index, digest});
+    }
+    window_begin_ = index;
     answers_ = 0;
 }
 
