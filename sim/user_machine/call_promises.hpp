@@ -2,6 +2,7 @@
 // - a call ends once, with an answer or with an error that has a reason;
 // - a command is applied at most once, and a request of a session once for all its calls;
 // - a command is not applied after an error other than outcome_unknown, nor after a later one of its node;
+// - a node whose program has changed the command sends none;
 // - an answer is that of the reference machine;
 // - a linearizable read sees all that was answered or read before it began.
 // A command enters the history after its call and before its answer. So the history's order fits real time.
@@ -69,6 +70,8 @@ public:
         return number;
     }
     void cancelling(std::uint64_t number) { calls_[number].is_cancelled = true; }
+    /// Holds for the node's present process.
+    void has_changed_command(node_id node) { processes_[node].has_changed_command = true; }
     void must_see(std::uint64_t number, std::size_t commands) {
         calls_[number].floor = std::max(calls_[number].floor, commands);
     }
@@ -93,6 +96,8 @@ public:
         const node_id node = c.at->id();
         const sent_command* const sent = c.kind == call_kind::command ? &commands_[c.command] : nullptr;
         c.may_act = !error || error == errc::outcome_unknown;
+        if (sent && c.may_act && processes_[node].has_changed_command)
+            return wrong(node, "sends a command that the other members cannot read");
         if (sent && sent->position && !may_be_applied(*sent))
             return wrong(node, "ends the call of an applied command with \"" + error.message() + "\"");
         if (error) return;
@@ -157,6 +162,7 @@ private:
     };
     struct process {
         std::set<std::uint64_t> pending;
+        bool has_changed_command = false;
         std::size_t seen = 0;  ///< the longest history that it has shown to a caller
         bool is_stopping = false;
     };
@@ -203,7 +209,7 @@ private:
                    error == errc::too_many_open_files;
         if (c.kind != call_kind::command) return false;
         const machine_command& sent = commands_[c.command].drawn.encoded;
-        if (error == errc::newer_format) return sent.version > 1;
+        if (error == errc::newer_format) return sent.version > 1 || processes_[c.at->id()].has_changed_command;
         if (error == errc::too_large) return bytes_max_ > options_.command_bytes_max;
         if (sent.kind != machine_command::what::request) return false;
         if (error == errc::stale_request) return sessions_[sent.request.client].sent > sent.request.number;
