@@ -5,6 +5,7 @@
 #include <sim/machine/machine.hpp>
 #include <sim/network/sim_transport.hpp>
 #include <sim/replicated/operations.hpp>
+#include <sim/user_machine/machine_flaw.hpp>
 #include <sim/workload/sim_user.hpp>
 
 #include <lockstep/node/options.hpp>
@@ -63,7 +64,8 @@ struct tunables {
     std::uint64_t history_bytes_max = 0;  ///< 0: the node's default
     bool erases = false;                  ///< users purge and trim the history
     bool ignores = false;                 ///< users switch an ignore rule on and off, and write files that match it
-    bool feed = false;  ///< a client on each machine follows the feed of changes, if nodes keep a history
+    bool feed = false;               ///< a client on each machine follows the feed of changes, if nodes keep a history
+    std::uint64_t machine_flaw = 0;  ///< a sim::machine_flaw, for the built-in machine
 };
 
 /// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
@@ -243,6 +245,7 @@ void for_each_tunable(T& t, F f) {
     flag("ignores", t.ignores);
     flag("feed", t.feed);
     flag("on-loop", t.runtime.lends_loop);
+    number("machine-flaw", t.machine_flaw, 0, static_cast<std::uint64_t>(machine_flaw::last));
 }
 
 /// Disables random faults.

@@ -94,6 +94,7 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "invitation-lifetime",
                                           "sessions-max",
                                           "on-loop",
+                                          "machine-flaw",
                                           "history",
                                           "history-segment",
                                           "erases",
@@ -253,6 +254,16 @@ inline void add_machine_changes(const world& w, const drawing& how, scenario& s)
     if (s.nodes != s.founders) s.tuned.messages = false;
     s.faults.insert(s.faults.end(), changes.begin(), changes.end());
     order_by_time(s.faults);
+}
+
+/// A third of the runs have a flaw. In half of those, time ends most windows of digests.
+inline void draw_machine_flaw(const world& w, scenario& s) {
+    random_generator random = w.fork("machine flaw");
+    const bool changes_members = s.founders != 0;
+    if (!random.one_in(changes_members ? 6 : 2)) return;
+    s.tuned.machine_flaw = changes_members ? static_cast<std::uint64_t>(machine_flaw::old_library)
+                                           : random.between(1, static_cast<std::uint64_t>(machine_flaw::last));
+    if (random.one_in(2)) s.tuned.node.digest_interval = 1024;
 }
 
 /// Draws the final phases. In half of the runs with three or more nodes, a majority must first settle on its own.
@@ -420,6 +431,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     else make_quiet(s.tuned);
     detail::keep_to_claimed_drift(s);
     if (how.workload == workload_kind::machine) detail::add_machine_changes(w, how, s);
+    if (how.workload == workload_kind::machine && how.faults) detail::draw_machine_flaw(w, s);
     detail::draw_workload(w, s);
     if (changes) detail::add_changes(w, *changes, s);
     detail::draw_end(w, s);

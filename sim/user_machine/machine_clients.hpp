@@ -47,6 +47,7 @@ public:
         });
         return false;
     }
+    void propose_at(node_id id) { begin({{}, id, last_numbers + last_count_++, operation_kind::propose}); }
     /// Compares the node's whole state with that of the reference machine, if both are equally far.
     void look_at(node_id id) {
         read(operation_of({{}, id, last_numbers, operation_kind::read}), id, read_kind::local, {});

@@ -5,6 +5,7 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/cluster.hpp>
+#include <sim/user_machine/flaws_noticed.hpp>
 #include <sim/user_machine/lone_run.hpp>
 #include <sim/user_machine/machine_clients.hpp>
 #include <sim/user_machine/machine_operator.hpp>
@@ -24,6 +25,8 @@ public:
         : cluster(what, hooks), subject_(subject) {
         for (const auto& m : machines()) m->set_state(state_path);
         watch_logs(state_path);
+        add_witness(flaw_);
+        add_witness(noticed_);
         add_witness(promises_);
         add_witness(operator_);
         add_checker(bounds_);
@@ -45,8 +48,11 @@ private:
             if (who->alive && r.severity == report::level::fatal) stop_soon(m.id(), who);
             reported(m, who, r);
         };
-        auto p = std::make_shared<machine_program>(std::move(o), watched_kind(id), machine_tuning_of(what_.tuned.node),
-                                                   s, tell);
+        machine_kind kind = watched_kind(id);
+        machine_tuning tuning = machine_tuning_of(what_.tuned.node);
+        flaw_.plant(id, kind, tuning);
+        if (flaw_.process_of(id).has_changed_command) promises_.has_changed_command(id);
+        auto p = std::make_shared<machine_program>(std::move(o), kind, tuning, s, tell);
         // same_machine compares the states.
         p->node.on_applied = [this, id](const raft::entry& e) { applied(id, e, 0); };
         p->node.on_installed = [this, id](log_position at) {
@@ -95,6 +101,8 @@ private:
             m.set_in_service(false);
         } else if (is_outdated && says("the snapshot at index")) {
             upgrades_.erase(m.id());  // the others could not know of an old node that had never told its version
+        } else if (says("differs from that of the majority")) {
+            noticed_.outvoted(m.id());
         } else {
             return false;
         }
@@ -134,11 +142,13 @@ private:
             if (!clients_.has_served(m->id()) || promises_.has_pending(m->id())) why = "calls do not end";
             if (why.empty() && p->core()->applied_index() != record().committed().index)
                 why = "committed entries are not applied";
+            if (why.empty() && p->node.has_marks_to_propose()) why = "marks are not committed";
         }
         return why;
     }
 
     void before_end() override {
+        noticed_.check_end([this](node_id id) { clients_.propose_at(id); });
         const auto present = members().present();
         for (const node_id id : present)
             if (site_.serving(id)) clients_.look_at(id);
@@ -192,6 +202,8 @@ private:
     machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_};
     machine_operator operator_{
         w_, site_, members(), *faults_, [this](node_id id) { stop(id); }, [this] { return are_some_left_out(); }};
+    planted_flaw flaw_{w_, what_, site_, subject_, same_.history()};
+    flaws_noticed noticed_{w_, site_, flaw_};
     bounds bounds_{[this](std::vector<bounded_size>& sizes) { measure(sizes); }};
     std::set<node_id> upgrades_;  ///< the nodes that still run the older version
     std::uint64_t installed_ = 0;

@@ -26,6 +26,8 @@ inline cluster_options cluster_options_of(const tunables& t) {
 
 inline machine_tuning machine_tuning_of(const node_options& o) {
     machine_tuning t{o.formation_interval, o.resend_after, o.digest_interval};
+    t.window_time_max = std::chrono::seconds(1);
+    t.withhold_time_max = std::chrono::seconds(6);
     snapshot_keeper_options& k = t.snapshots;
     k.store.pack_bytes = o.pack_bytes;
     k.store.group_bytes_max = o.store_group_bytes_max;

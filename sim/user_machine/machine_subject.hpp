@@ -36,6 +36,7 @@ struct machine_subject {
     std::function<bool(const void*, const void*)> equal{};  ///< empty if the machine has no operator==
     /// Whether an answer that a machine of an older version wrote says the same as `expected`.
     std::function<bool(const shared_bytes& old, std::uint32_t version, const shared_bytes& expected)> agrees{};
+    bool takes_flaws = false;  ///< the scenario may plant a machine_flaw
 };
 
 namespace detail {

@@ -33,6 +33,7 @@ public:
           node_(node), copy_{"node " + std::to_string(node.value), same.is_older(kind), kind.make()} {}
 
     void apply(log_index index, const shared_bytes& command, std::uint32_t, byte_sink& answer) override {
+        answer.set_unifies_nans(false);  // as for the reference machine
         const auto number = byte_reader(command.view()).number<std::uint64_t>();
         const machine_history& history = same_.history();
         if (copy_.commands == history.size()) {

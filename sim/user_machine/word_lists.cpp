@@ -11,7 +11,8 @@
 namespace lockstep::sim {
 namespace {
 
-/// Its state grows to some kilobytes, so a snapshot has many chunks. Version 2 adds the command that empties a list.
+/// Its state grows to some kilobytes, so a snapshot has many chunks. Version 2 adds a field to the command.
+/// There is no version_of(), so the library must find the commands that use the field.
 template <std::uint32_t Version>
 struct word_lists {
     static constexpr std::uint32_t version = Version;
@@ -19,17 +20,20 @@ struct word_lists {
 
     struct command {
         std::uint64_t list = 0;
-        std::string word;  ///< if empty, the list is emptied
-        void serialize(auto& ar) { ar(list, word); }
+        std::string word;
+        bool empties = false;
+        void serialize(auto& ar) {
+            ar(list, word);
+            if (ar.version() >= 2) ar(empties);
+        }
     };
     using answer = std::uint64_t;  ///< a checksum of the list
-    static std::uint32_t version_of(const command& c) { return c.word.empty() ? 2 : 1; }
 
     std::map<std::uint64_t, std::string> lists;
 
     answer apply(const command& c, log_index index) {
         std::string& list = lists[c.list];
-        list = c.word.empty() ? "" : (c.word + " " + list).substr(0, list_bytes_max);
+        list = c.empties ? "" : (c.word + " " + list).substr(0, list_bytes_max);
         return checksum(as_bytes(std::string_view(list)), index.value);
     }
     void serialize(auto& ar) { ar(lists); }
@@ -39,6 +43,7 @@ word_lists<2>::command draw_word(random_generator& random) {
     word_lists<2>::command c{random.below(8), {}};
     for (std::uint64_t left = random.one_in(12) ? 0 : random.between(1, 80); left > 0; --left)
         c.word += static_cast<char>('a' + random.below(26));
+    c.empties = c.word.empty();
     return c;
 }
 
@@ -47,6 +52,7 @@ word_lists<2>::command draw_word(random_generator& random) {
 run_result simulate_word_lists(const scenario& what, const run_hooks& hooks) {
     machine_subject subject = subject_of<word_lists<2>>(&draw_word, {});
     subject.older = kind_of<word_lists<1>>();
+    subject.takes_flaws = true;
     return simulate_machine(subject, what, hooks);
 }
 

@@ -167,8 +167,11 @@ TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
             largest_wait = std::max(largest_wait, t.node.collect_after_bytes);
     }
     how.workload = workload_kind::machine;
-    for (std::uint64_t seed = 0; seed < 20; ++seed)
-        if (draw_scenario(seed, how).tuned.sessions_max != first.sessions_max) varied.emplace("sessions-max");
+    for (std::uint64_t seed = 0; seed < 20; ++seed) {
+        const tunables t = draw_scenario(seed, how).tuned;
+        if (t.sessions_max != first.sessions_max) varied.emplace("sessions-max");
+        if (t.machine_flaw != first.machine_flaw) varied.emplace("machine-flaw");
+    }
     for (const auto& [name, value] : usual) {
         INFO(name);
         CHECK(varied.contains(name));
