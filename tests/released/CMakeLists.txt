@@ -10,6 +10,14 @@ add_test(NAME released_contents COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/contents.sh)
 set_tests_properties(released_contents PROPERTIES TIMEOUT 60 LABELS released)
 add_to_suites(everyday released_contents)
 
+add_executable(counting_node EXCLUDE_FROM_ALL ../consumer/counting_node.cpp)
+target_link_libraries(counting_node PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
+add_test(NAME released_cluster_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cluster_upgrade.sh
+    64d68e21 $<TARGET_FILE:counting_node> ${CMAKE_CURRENT_BINARY_DIR}/cluster_upgrade
+    ${CMAKE_CXX_COMPILER} -I${Boost_INCLUDE_DIRS} -I${CEREAL_INCLUDE_DIR} -I${XXHASH_INCLUDE_DIR})
+set_tests_properties(released_cluster_upgrade PROPERTIES TIMEOUT 900 LABELS released)
+add_to_suites(thorough released_cluster_upgrade NEEDS counting_node)
+
 if(NOT LOCKSTEP_INSTALL)
     return()
 endif()
