@@ -88,7 +88,8 @@ template <class New>
 machine_test<New> test_with(slip which = slip::none) {
     planted = which;
     const auto draw = [](random_generator& r) {
-        typename New::command c{static_cast<std::uint8_t>(r.below(10))};
+        typename New::command c;
+        c.amount = static_cast<std::uint8_t>(r.below(10));
         if constexpr (requires { c.tip; }) c.tip = r.one_in(4) ? 1 : 0;
         return c;
     };
@@ -133,6 +134,7 @@ TEST_CASE("an old command that changes a new field is found") {
 
 TEST_CASE("a format that changes within a version is found") {
     check_refusal<till<>, till_with_tips<1>>(slip::none, "the command has changed");
+    check_refusal<till<>, till<double>>(slip::none, "fails its calls with newer_format");
     check_refusal(slip::command_ignores_version, "the command has changed");
     check_refusal(slip::snapshot_ignores_version, "do not read and write the same snapshots");
     check_refusal(slip::answer_ignores_version, "a new field of the answer");

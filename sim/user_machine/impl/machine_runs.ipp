@@ -8,6 +8,7 @@
 #include <sim/user_machine/machine_cluster.hpp>
 
 #include <lockstep/machine/class_version_warning.hpp>
+#include <lockstep/machine/shape_gate.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -127,6 +128,11 @@ private:
 inline std::string misfit_of_versions(const machine_subject& subject) {
     if (!subject.older) return {};
     if (subject.older->version > subject.kind.version) return "the new machine has a lower `version` than the old one";
+    const command_shapes old = shapes_of(*subject.older);
+    for (const auto& [version, shape] : shapes_of(subject.kind))
+        if (old.contains(version) && shapes_conflict(shape, old.at(version)))
+            return "the two machines serialize different types in a command of version " + std::to_string(version) +
+                   ", so an upgraded node fails its calls with newer_format.\nLikely cause: " + causes::changed_command;
     return {};
 }
 
