@@ -120,3 +120,27 @@ TEST_CASE("a node that restarts without a majority shows how far its log reaches
     CHECK(n.status(1).log_end.index >= before.applied);
     CHECK(n.status(1).log_end.term > term{});
 }
+
+TEST_CASE("members find each other at their given addresses, or else at the stored ones") {
+    nodes n(3);
+    n.start_all();
+    n.write(1, "line");
+    using places = std::vector<std::uint64_t>;
+    const auto list = GENERATE(&cluster_options::founders, &cluster_options::addresses);
+    const auto restart = [&](const places& real, const places& given) {
+        for (std::uint64_t id = 1; id <= 3; ++id) n.destroy(id);
+        for (std::uint64_t id = 1; id <= 3; ++id) {
+            auto options = n.options(id);
+            options.listen = n.address(real[id - 1]);
+            options.*list = options.founders;
+            for (peer_address& peer : options.*list) peer.address = n.address(given[peer.node.value - 1]);
+            n.start(options);
+        }
+        for (std::uint64_t id = 1; id <= 3; ++id) CHECK(lines_of(n[id]).size() == 1);
+        const auto shows_it = [at = n.address(real[1])](const cluster_status& s) { return s.members[1].address == at; };
+        for (const std::uint64_t id : {1U, 2U}) get(n[id].async_wait_status(shows_it, use_future));
+    };
+    restart({4, 5, 6}, {4, 5, 6});
+    restart({2, 3, 1}, {2, 3, 1});
+    restart({1, 2, 3}, {4, 5, 6});
+}

@@ -20,6 +20,10 @@ TEST_CASE("a wrong option fails the start with its name, and creates nothing") {
         {"founders", [](auto& o) { o.founders[1].address = "nowhere"; }},
         {"founders", [](auto& o) { o.founders[1].address = o.founders[2].address; }},
         {"founders", [](auto& o) { o.founders.resize(11); }},
+        {"addresses",
+         [](auto& o) {
+             o.addresses.push_back({node_id(2), "nowhere"});
+         }},
         {"timeout", [](auto& o) { o.timeout = {}; }},
         {"log_bytes_max", [](auto& o) { o.log_bytes_max = 0; }},
         {"sessions_max", [](auto& o) { o.sessions_max = 0; }},

@@ -10,6 +10,7 @@
 
 #include <concepts>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -43,6 +44,8 @@ struct peer_list {
     bool admits_guests = false;
     /// The streams have a key. Without `keyed`, a peer that asks for encryption is then dialled with it.
     bool has_key = false;
+    /// Further addresses of some peers. Each is dialled in turn with the listed one. A transport may ignore them.
+    std::map<node_id, std::string> given_addresses{};
 };
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.

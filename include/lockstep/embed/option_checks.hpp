@@ -85,6 +85,7 @@ std::string check_identity(const Options& o, policy_traits traits) {
     if (o.listen.empty() && std::ranges::any_of(o.founders, is_another))
         return "listen: must not be empty, unless the node runs alone";
     return first_of({check_members("founders", o.founders, raft::voters_max, traits),
+                     check_members("addresses", o.addresses, raft::members_max, traits),
                      check_address("listen", o.listen, traits), check_address("advertise", o.advertise, traits)});
 }
 

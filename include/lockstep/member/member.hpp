@@ -262,9 +262,9 @@ public:
         return changes_.invitations().invite(secret, replaces, lifetime, rt_.now());
     }
     members_status status_of_members() const {
-        return lockstep::status_of_members(
+        return links_.with_reached_addresses(lockstep::status_of_members(
             membership_, [this](node_id peer) { return is_connected(peer); },
-            [this](node_id node) { return standing_of(node); });
+            [this](node_id node) { return standing_of(node); }));
     }
     readiness_report readiness(const readiness_query& query) {
         if (query.key) make_key();

@@ -6,6 +6,7 @@
 #include <lockstep/member/invitations.hpp>
 #include <lockstep/member/member_changes.hpp>
 #include <lockstep/member/member_options.hpp>
+#include <lockstep/member/members_report.hpp>
 #include <lockstep/member/roster.hpp>
 
 #include <algorithm>
@@ -95,6 +96,14 @@ public:
     time_point arriving_at(node_id peer, channel on) const {
         if constexpr (is_measured) return transport_.arriving_at(peer, on);
         else return {};
+    }
+
+    /// Replaces the listed address of each peer that has answered at another one.
+    members_status with_reached_addresses(members_status all) const {
+        if constexpr (requires { transport_.reached_at(no_node); })
+            for (member_status& m : all.list)
+                if (std::string reached = transport_.reached_at(m.id); !reached.empty()) m.address = std::move(reached);
+        return all;
     }
 
     /// This node, and the peers that it has heard, and could send to, within the last election time-out.

@@ -34,6 +34,8 @@ start_result open_membership(membership& members, const member_options& options,
     if (auto wrong = members.open(identity, found.log(), stored); !wrong.empty())
         return {errc::wrong_cluster, std::move(wrong), start_option::peers};
     members.set_key(found.key());
+    members.give_addresses(options.founders);
+    members.give_addresses(options.addresses);
     return check_roster(members.known(), means, options.directory);
 }
 

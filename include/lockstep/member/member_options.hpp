@@ -73,6 +73,7 @@ struct member_options {
     std::string found_anew{};
     /// The node's disk counts as hanging if a job of these lanes does. The other lanes may run a user's code.
     std::vector<lane> disk_lanes{lane::log, lane::files, lane::reads, lane::chunks};
+    std::vector<peer_address> addresses{};  ///< dialled besides the stored addresses, as those in `founders` are
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,

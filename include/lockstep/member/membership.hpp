@@ -68,6 +68,7 @@ public:
 
     /// Takes the key of a node that need not be in a cluster with keys yet. Call after open().
     void set_key(const public_key& key) { known_.set_key(key); }
+    void give_addresses(const std::vector<peer_address>& given) { known_.give_addresses(given); }
 
     /// What a node knows at its start, besides the founding record.
     struct stored {

@@ -63,6 +63,11 @@ public:
         members[own_.node] = {own_.address, own_.key, false, no_node, raft::member_goal::automatic};
         for (const peer_address& peer : configured_) members[peer.node].address = peer.address;
     }
+    /// Takes addresses from this node's options, which are dialled besides the listed ones. A node's last one counts.
+    void give_addresses(const std::vector<peer_address>& given) {
+        for (const peer_address& peer : given)
+            if (!peer.address.empty()) given_[peer.node] = peer.address;
+    }
     /// Takes this node's key. A member of an open cluster has one before the cluster uses it.
     void set_key(const public_key& key) { own_.key = key; }
     void found(const founding_record& record) {
@@ -127,6 +132,7 @@ public:
         for (peer_address& peer : peers())
             if (peer.node == node) return std::move(peer.address);
         if (node != own_.node) return {};
+        if (given_.contains(node) && given_.at(node) == own_.address) return own_.address;
         const auto listed = newest().members.find(node);
         const bool is_listed = listed != newest().members.end() && !listed->second.address.empty();
         // In an open cluster, the others dial the listed address, wherever this node listens.
@@ -162,6 +168,9 @@ public:
             list.highest = committed_.value.highest;
             list.log_format_min = members_log_format;
         }
+        for (const peer_address& peer : list.peers)
+            if (const auto given = given_.find(peer.node); given != given_.end() && given->second != peer.address)
+                list.given_addresses.insert(*given);
         // A machine that was set up again has the address of the member that it replaces. That member is not dialled.
         for (auto peer = list.peers.begin(); peer != list.peers.end(); ++peer) {
             const auto has_it = [&](const peer_address& newer) { return newer.address == peer->address; };
@@ -185,6 +194,7 @@ private:
     raft::configuration_at committed_;
     std::vector<raft::configuration_at> later_;
     std::map<node_id, std::string> told_;
+    std::map<node_id, std::string> given_;
 };
 
 }  // namespace lockstep

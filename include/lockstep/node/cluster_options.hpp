@@ -19,8 +19,8 @@ struct cluster_options {
     node_id id{};
     std::string directory{};  ///< holds the log and the snapshot; one for each node; created if it is missing
     std::string listen{};     ///< "host:port"; may be empty for a node that runs alone
-    /// The first members, at most 9; the same list on every node. It counts only for an empty directory. A node that
-    /// it omits waits to be added.
+    /// The first members, at most 9; the same list on every node. Its ids count only for an empty directory. A node
+    /// that it omits waits to be added.
     std::vector<peer_address> founders{};
     duration timeout = std::chrono::seconds(10);  ///< of a call without `within`
     /// The size of the log at which a snapshot is saved. It waits until the log is as large as the last snapshot.
@@ -44,6 +44,9 @@ struct cluster_options {
     std::string advertise{};  ///< the address at which the other nodes reach this one; if empty: `listen`
     std::string join{};       ///< an invitation from async_invite(); may stay set at later starts
     duration invitation_lifetime = std::chrono::hours(1);
+
+    /// New addresses of members. Each is dialled in turn with the stored one, as a changed address in `founders` is.
+    std::vector<peer_address> addresses{};
 };
 
 }  // namespace lockstep

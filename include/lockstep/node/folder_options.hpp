@@ -25,6 +25,7 @@ inline member_options member_options_of(const node_options& o) {
     m.advertise = o.advertise;
     m.peers = o.peers;
     m.founders = o.founders;
+    m.addresses = o.addresses;
     m.found_anew = o.found_anew;
     m.group = group_id{1};
     m.log_format = o.log_format;

@@ -39,6 +39,7 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.listen = o.listen;
     m.advertise = o.advertise;
     m.founders = o.founders;
+    m.addresses = o.addresses;
     m.found_anew = o.found_anew;
     m.group = machine_group;
     m.log_format = tuning.log_format;

@@ -105,6 +105,9 @@ struct node_options {
     bool found_anew_unasked = false;  ///< leaves that question out
 
     std::string machine_name{};  ///< for people; the status of every node shows it
+
+    /// New addresses of members. Each is dialled in turn with the stored one, as a changed address in `founders` is.
+    std::vector<peer_address> addresses{};
 };
 
 }  // namespace lockstep

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/concepts/secure_streams.hpp>
+#include <lockstep/transport/address_choice.hpp>
 #include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/conversation.hpp>
 #include <lockstep/transport/framed_stream.hpp>
@@ -24,12 +25,15 @@ public:
     /// `control` is the control link to the same peer, or nullptr for that link itself.
     dialled_link(std::shared_ptr<hub<Runtime>> h, ByteStreams& streams, peer_address peer,
                  channel on = channel::control, std::shared_ptr<dialled_link> control = nullptr)
-        : hub_(std::move(h)), streams_(streams), peer_(std::move(peer)), keyed_(hub_->peers.keyed),
-          control_(std::move(control)), channel_(on), timer_(hub_->runtime), back_off_(hub_->options.back_off_min) {}
+        : hub_(std::move(h)), streams_(streams), peer_(std::move(peer)), addresses_(peer_, hub_->peers),
+          keyed_(hub_->peers.keyed), control_(std::move(control)), channel_(on), timer_(hub_->runtime),
+          back_off_(hub_->options.back_off_min) {}
 
     bool is_up() const noexcept { return state_ == state::up; }
     /// Null unless is_up().
     conversation<Runtime, stream>* talk() const noexcept { return talk_.get(); }
+    /// The address of the connection, or of the last attempt.
+    const std::string& address() const noexcept { return peer_.address; }
     /// Why the last attempt or connection ended.
     std::string last_failure() const { return peer_.address.empty() ? "its address is not known" : last_failure_; }
 
@@ -61,9 +65,11 @@ public:
 
     /// Takes the peer's entry in the hub's new list. If the connection does not fit it, dials again at once.
     void peer_changed(const peer_address& peer) {
+        addresses_ = address_choice(peer, hub_->peers);
         const bool same_end =
-            peer.address == peer_.address && keyed_ == hub_->peers.keyed && (!keyed_ || peer.key == peer_.key);
-        peer_ = peer;
+            addresses_.has(address()) && keyed_ == hub_->peers.keyed && (!keyed_ || peer.key == peer_.key);
+        peer_ = {peer.node, same_end ? address() : addresses_.first(), peer.key};
+        if (same_end && is_up()) addresses_.answered_at(address());
         keyed_ = hub_->peers.keyed;
         if (same_end && (!is_up() || talk_->ends().peer.log_format >= hub_->peers.log_format_min)) return;
         stop();
@@ -100,6 +106,7 @@ private:
         // The other links connect only after the control link, which identifies this node and shows that the peer is
         // reachable. Until then they wait, without a timer, for a call to dial_now().
         if (control_ && !control_->is_up()) return;
+        peer_.address = control_ ? control_->address() : addresses_.next();
         if (peer_.address.empty()) return;
         if (is_spare_ && hub_->is_served(peer_.node, channel_)) return dial_later();
         state_ = state::connecting;
@@ -219,7 +226,8 @@ private:
         asked_for_keys_ = why.reason == refusal_reason::keys_required && hub_->peers.has_key;
         if (asked_for_keys_) return retry("it asks for encryption");
         give_up(describe(why, hub_->self, peer_));
-        if (why.reason == refusal_reason::wrong_cluster) hub_->another_cluster(peer_.node);
+        // Another cluster may have taken over an outdated address.
+        if (why.reason == refusal_reason::wrong_cluster && !addresses_.has_two()) hub_->another_cluster(peer_.node);
         if (why.reason == refusal_reason::already_running && !hub_->stopped)
             hub_->callbacks.already_running(peer_.node);
     }
@@ -233,6 +241,7 @@ private:
 
     void up(const hello& from) {
         state_ = state::up;
+        addresses_.answered_at(address());
         back_off_ = hub_->options.back_off_min;
         timer_.stop();
         const link_ends ends = hub_->ends(from, channel_, /*is_dialled=*/true);
@@ -281,6 +290,7 @@ private:
     std::shared_ptr<hub<Runtime>> hub_;
     ByteStreams& streams_;
     peer_address peer_;
+    address_choice addresses_;
     bool keyed_;
     bool asked_for_keys_ = false;            ///< the next attempt is encrypted
     std::shared_ptr<dialled_link> control_;  ///< nullptr if this is the control link

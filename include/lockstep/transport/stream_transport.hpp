@@ -143,6 +143,11 @@ public:
         const auto l = links_.find({peer, channel::control});
         return l == links_.end() ? "it is not a peer of this node" : l->second->last_failure();
     }
+    /// The address at which this node has reached the peer. Empty without such a connection.
+    std::string reached_at(node_id peer) const {
+        const auto l = links_.find({peer, channel::control});
+        return l != links_.end() && l->second->is_up() ? l->second->address() : std::string();
+    }
     transport_counters counters() const { return hub_->counters; }
 
     /// Asserts the invariants of all send queues, for tests. Precondition: not called from a callback.
