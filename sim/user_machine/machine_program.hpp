@@ -21,6 +21,7 @@ inline cluster_options cluster_options_of(const tunables& t) {
     o.proposal_bytes_max = t.node.proposal_bytes_max;
     o.reads_max = t.members.reads_max;
     o.raft = t.node.raft;
+    o.founding_wait = {};  // it would take much of a short run
     return o;
 }
 

@@ -133,6 +133,7 @@ public:
     cluster_options options(std::uint64_t id) {
         cluster_options o{.id = node_id(id), .directory = directory(id), .listen = address(id), .founders = founders_};
         o.timeout = 60s;
+        o.founding_wait = {};
         o.raft.heartbeat_interval = 40ms;
         o.raft.election_timeout_min = 300ms;
         o.raft.election_timeout_max = 600ms;

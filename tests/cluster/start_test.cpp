@@ -101,3 +101,30 @@ TEST_CASE("the threads of a node block the program's signals, and the caller's t
     get(node.async_wait_status(look, use_future));
     CHECK(on_loop);
 }
+
+TEST_CASE("without may_found, only a founder with an empty directory is refused") {
+    nodes n(GENERATE(1U, 2U));
+    const auto start = [&](std::uint64_t id, bool may_found) {
+        auto options = n.options(id);
+        options.may_found = may_found;
+        return error_of(n.make(options)->async_start(use_future));
+    };
+    CHECK(start(1, false) == errc::wrong_cluster);
+    CHECK(!std::filesystem::exists(n.directory(1)));
+    CHECK(!start(1, true));
+    CHECK(!start(1, false));
+    CHECK(!start(3, false));
+}
+
+TEST_CASE("a sole founder that has lost its directory does not start while a member dials it") {
+    nodes n(1);
+    auto options = n.options(1);
+    options.founding_wait = 100ms;
+    n.start(2);
+    get(n.start(options).async_add_member({node_id(2), n.address(2)}, use_future));
+    n.destroy(1);
+    std::filesystem::remove_all(n.directory(1));
+    options.founding_wait = cluster_options().founding_wait;
+    CHECK(error_of(n.make(options)->async_start(use_future)) == errc::wrong_cluster);
+    CHECK(!std::filesystem::exists(n.directory(1)));
+}

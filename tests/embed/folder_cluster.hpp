@@ -63,6 +63,7 @@ public:
             o.directory = base() + "/" + std::to_string(one.node.value) + "/files";
             o.listen = one.address;
             o.reserve_bytes = 0;
+            o.founding_wait = {};
             o.founders = founders;
         }
     }

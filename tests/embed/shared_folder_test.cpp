@@ -154,3 +154,16 @@ TEST_CASE("a shared folder whose state is removed stops, and tells why") {
     CHECK_FALSE(nodes[1].failure().empty());
     CHECK(reader.error() == errc::halted);
 }
+
+TEST_CASE("without may_found, a shared folder starts only if it has a state") {
+    folder_cluster<> nodes(1);
+    node_options& options = nodes.options[1];
+    options.may_found = false;
+    CHECK(nodes.try_start(1) == errc::wrong_cluster);
+    CHECK_FALSE(fs::exists(options.directory));
+    options.may_found = true;
+    options.founding_wait = 100ms;
+    nodes.start_all();
+    options.may_found = false;
+    nodes.start_all();
+}

@@ -3,6 +3,7 @@
 
 #include <lockstep/testing/membership_conformance.hpp>
 #include <lockstep/testing/secure_streams_conformance.hpp>
+#include <lockstep/transport/member_listener.hpp>
 #include <lockstep/transport/stream_transport.hpp>
 
 #include <tests/catch.hpp>
@@ -180,4 +181,26 @@ TEST_CASE("a TLS handshake that gets no answer times out") {
     m.dialler().connect_secure(m.address(), [&](result<std::shared_ptr<tls_stream>> s) { error = s.error(); });
     REQUIRE(m.drive([&] { return error.failed(); }));
     CHECK(error == errc::timed_out);
+}
+
+TEST_CASE("a listener with a new key tells a member of a cluster from a port probe") {
+    tls_machines m;
+    const public_key lost = m.listener().set_key(m.listener().new_key());
+    m.listener().set_key(m.listener().new_key());
+    framing::member_listener<tls_streams> listener(m.listener());
+    REQUIRE(listener.listen(m.address()));
+    const auto has_met_member = [&] { return listener.has_met_member(); };
+
+    int probes = 0;
+    for (const std::string_view text : {"GET /health HTTP/1.1\r\n\r\n", "\x16\x03\x01 and no key"})
+        m.dialler().connect(m.address(), [&probes, text](result<std::shared_ptr<tls_stream>> s) {
+            s.value()->write({shared_bytes::copy_of(text)}, [&probes, s](error_code) { ++probes; });
+        });
+    REQUIRE(m.drive([&] { return probes == 2; }));
+    CHECK_FALSE(m.drive(has_met_member, 200ms));
+
+    const auto member = m.make(node_id(2));
+    member->set_peers({{{node_id(1), m.address(), lost}}, true, node_id(2)});
+    REQUIRE(member->start({node_id(2), disk_id::from(2, 2), cluster_id::from(1, 1)}, "", {}, {}));
+    CHECK(m.drive(has_met_member));
 }

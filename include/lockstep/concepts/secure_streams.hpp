@@ -24,7 +24,7 @@ concept secure_streams = byte_streams<B> &&
     { b.new_secret() } -> std::same_as<invitation_secret>;
     { b.set_key(key) } -> std::same_as<public_key>;     // the key of this end, for later streams
     {b.connect_secure(address, std::move(connected))};  // completes after both ends have proven their keys
-    // Empty on a clear stream. On an accepted stream, valid once a read has returned bytes.
+    // Empty on a clear stream. On an accepted stream, valid once a read has returned bytes; until then it may be empty.
     { s.peer_key() } -> std::same_as<public_key>;
 };
 

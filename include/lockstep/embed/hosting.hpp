@@ -43,11 +43,7 @@ public:
         : members_option_(std::move(members_option)), parts_(std::forward<Arguments>(for_parts)...) {}
 
     void start(unique_function<void(error_code, std::string)> started) override {
-        node().start([this, tell = std::move(started)](const start_result& r) {
-            const std::string name = name_of(r.option, members_option_);
-            const bool is_misspelt = r.code == errc::address_invalid;
-            tell(is_misspelt ? errc::invalid_argument : r.code, name.empty() ? r.text : name + ": " + r.text);
-        });
+        node().start([this, tell = std::move(started)](const start_result& r) { end_start(r, tell); });
     }
     void hand_over(unique_function<void()> done) override { node().hand_over(std::move(done)); }
     void stop() override { node().stop(); }
@@ -61,6 +57,12 @@ public:
 
 protected:
     auto& node() noexcept { return parts_.node; }
+    Parts& parts() noexcept { return parts_; }
+    void end_start(const start_result& r, const unique_function<void(error_code, std::string)>& tell) const {
+        const std::string name = name_of(r.option, members_option_);
+        const bool is_misspelt = r.code == errc::address_invalid;
+        tell(is_misspelt ? errc::invalid_argument : r.code, name.empty() ? r.text : name + ": " + r.text);
+    }
 
 private:
     std::string members_option_;

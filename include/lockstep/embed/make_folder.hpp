@@ -7,6 +7,7 @@
 #include <lockstep/embed/hosted_folder.hpp>
 #include <lockstep/embed/hosting.hpp>
 #include <lockstep/node/folder_node.hpp>
+#include <lockstep/node/founding_guard.hpp>
 
 #include <chrono>
 #include <memory>
@@ -38,16 +39,15 @@ public:
           options_(options) {}
 
     void start(unique_function<void(error_code, std::string)> started) override {
-        // This blocks the loop, on which nothing else runs yet.
-        if (const start_result refused = directories_.create(options_); refused.code) {
-            directories_.undo();
-            return started(refused.code, name_of(refused.option, {}) + ": " + refused.text);
-        }
-        base::start([this, tell = std::move(started)](error_code error, std::string text) {
-            if (error) directories_.undo();
-            else ask_peers();
-            tell(error, std::move(text));
-        });
+        auto checked = [this, tell = std::move(started)](const start_result& why) mutable {
+            if (why.code) this->end_start(why, tell);
+            else start_node(std::move(tell));
+        };
+        founding_.check(founding_rules_of(options_, state_path(options_), !options_.peers.empty()), std::move(checked));
+    }
+    void stop() override {
+        founding_.stop();
+        base::stop();
     }
 
     node_status status() override { return this->node().status(); }
@@ -74,6 +74,19 @@ public:
 private:
     static constexpr duration ask_peers_interval = std::chrono::seconds(1);
 
+    void start_node(unique_function<void(error_code, std::string)> started) {
+        // This blocks the loop, on which nothing else runs yet.
+        if (const start_result refused = directories_.create(options_); refused.code) {
+            directories_.undo();
+            return started(refused.code, name_of(refused.option, {}) + ": " + refused.text);
+        }
+        base::start([this, tell = std::move(started)](error_code error, std::string text) {
+            if (error) directories_.undo();
+            else ask_peers();
+            tell(error, std::move(text));
+        });
+    }
+
     /// The timer needs no cancelling: the runtime stops before the node is destroyed.
     void ask_peers() {
         this->node().ask_peers();
@@ -82,6 +95,7 @@ private:
 
     asio_runtime& rt_;
     node_options options_;
+    founding_guard<P> founding_{rt_, this->parts().fs, this->parts().streams};
     folder_directories<typename P::file_system> directories_;
     std::shared_ptr<bool> barrier_token_ = std::make_shared<bool>();  ///< each pending barrier holds a copy
     std::shared_ptr<bool> reader_token_ = std::make_shared<bool>();   ///< so does each pending reader of changes

@@ -47,6 +47,10 @@ struct cluster_options {
 
     /// New addresses of members. Each is dialled in turn with the stored one, as a changed address in `founders` is.
     std::vector<peer_address> addresses{};
+    /// With false, a founder refuses to start with an empty directory. Set it false once the cluster exists.
+    bool may_found = true;
+    /// A node that would found a cluster alone first listens for this long. The start fails if a member dials it.
+    duration founding_wait = std::chrono::seconds(3);
 };
 
 }  // namespace lockstep

@@ -15,6 +15,7 @@
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/cluster_status.hpp>
 #include <lockstep/node/enrolment.hpp>
+#include <lockstep/node/founding_guard.hpp>
 #include <lockstep/node/machine_directory.hpp>
 #include <lockstep/node/machine_options.hpp>
 
@@ -50,7 +51,7 @@ public:
         : options_(std::move(options)), takes_bytes_(kind.takes_bytes), class_versions_(kind), rt_(rt), fs_(fs),
           observer_(observer),
           member_(member_options_of(options_, tuning), rt, fs, streams, observer, callbacks_for_member()),
-          enrolment_(member_, rt, fs, streams, observer),
+          founding_(rt, fs, streams), enrolment_(member_, rt, fs, streams, observer),
           machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
           keeper_(member_, machine_, rt, fs, keeper_options_of(options_, tuning),
                   {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes,
@@ -68,21 +69,16 @@ public:
     /// left running. Call only once.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
-        if (options_.id != no_node && options_.join.empty()) return open_directory(/*enrolled=*/false);
-        auto make_parent = [&fs = fs_, parent = split_directory_path(options_.directory).first]() -> start_result {
-            const auto made = storage::make_directories(fs, parent, 0755);
-            if (made) return {};
-            return {made.error(), parent + ": " + made.error().message(), start_option::directory};
-        };
-        enrolment_.begin(options_.directory, options_.join, std::move(make_parent), [this] {
-            options_.id = member_.id();
-            open_directory(/*enrolled=*/true);
+        founding_.check(founding_rules_of(options_, options_.directory), [this](start_result why) {
+            if (why.code) member_.refuse_start(std::move(why));
+            else enrol();
         });
     }
 
     /// Stops the node. No handler is called until abandon_calls(). Durable state stays as it is.
     void stop() {
         alive_.end();
+        founding_.stop();
         enrolment_.stop();
         commands_.stop();
         reads_.stop();
@@ -243,6 +239,19 @@ private:
 
     // --- starting ----------------------------------------------------------------------------------------------------
 
+    void enrol() {
+        if (options_.id != no_node && options_.join.empty()) return open_directory(/*enrolled=*/false);
+        auto make_parent = [&fs = fs_, parent = split_directory_path(options_.directory).first]() -> start_result {
+            const auto made = storage::make_directories(fs, parent, 0755);
+            if (made) return {};
+            return {made.error(), parent + ": " + made.error().message(), start_option::directory};
+        };
+        enrolment_.begin(options_.directory, options_.join, std::move(make_parent), [this] {
+            options_.id = member_.id();
+            open_directory(/*enrolled=*/true);
+        });
+    }
+
     void open_directory(bool enrolled) {
         const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
         auto job = [&fs = fs_, options = options_, takes_bytes = takes_bytes_, disk = disk_id::from(rt_.random(), low),
@@ -374,6 +383,7 @@ private:
     file_system_type& fs_;
     typename P::observer& observer_;
     member_type member_;
+    founding_guard<P> founding_;
     enrolment<P> enrolment_;
     machine_type machine_;
     keeper_type keeper_;

@@ -108,6 +108,10 @@ struct node_options {
 
     /// New addresses of members. Each is dialled in turn with the stored one, as a changed address in `founders` is.
     std::vector<peer_address> addresses{};
+
+    // Only for a shared_folder. cluster_options describes both.
+    bool may_found = true;
+    duration founding_wait = std::chrono::seconds(3);
 };
 
 }  // namespace lockstep
