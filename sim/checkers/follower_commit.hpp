@@ -1,6 +1,7 @@
 // Checks that a follower's commit index exceeds neither its leader's nor the verified part of its own log. A
 // heartbeat's commit index must not exceed the follower's acknowledgements in that term. A follower may apply an entry
 // only if it is on its disk, and a leader whose messages reached that index reported it committed.
+// After a restart, it may also apply again what it had applied before.
 // Source: Ongaro 3.5; docs/traps.md 18 (etcd-io/raft #139).
 #pragma once
 
@@ -17,7 +18,10 @@ class follower_commit final : public witness {
 public:
     follower_commit(world& w, const raft_record& record) : witness(w), record_(record) {}
 
-    void started(node_id node, log_position snapshot) override { nodes_[node] = {snapshot.index, false, {}, {}}; }
+    void started(node_id node, log_position snapshot) override {
+        nodes_[node] = {std::max(snapshot.index, applied_[node]), false, {}, {}};
+    }
+    void wiped(node_id node) override { applied_.erase(node); }
 
     void said(const seen_message& m) override {
         const node_id node = m.what.from;
@@ -52,6 +56,7 @@ public:
         nodes_[node].told = std::max(nodes_[node].told, at.index);
     }
     void applied(const seen_apply& a) override {
+        applied_[a.node] = std::max(applied_[a.node], a.entry.index);
         const seen& node = nodes_[a.node];
         const durable_log& disk = record_.log(a.node);
         if (a.entry.index > disk.last())
@@ -82,6 +87,7 @@ private:
     };
     const raft_record& record_;
     std::map<node_id, seen> nodes_;
+    std::map<node_id, log_index> applied_;  ///< the highest index that any process of the node has applied
     std::map<std::pair<node_id, node_id>, acknowledged> acks_;  ///< by (leader, follower)
 };
 

@@ -110,6 +110,10 @@ TEST_CASE("a follower may apply entries only up to the commit index that it rece
     b.carry(n1, n2, 1, raft::heartbeat{log_index(2), 1});
     apply(b, n2, entry_at(2, 1));
     CHECK(b.verdict().empty());
+    if (GENERATE(false, true)) {
+        b.seen.started(n2, {});
+        apply(b, n2, entry_at(2, 1));
+    }
     apply(b, n2, entry_at(3, 1));
     CHECK(b.verdict() == "node 2 applied beyond its known commit index 2, at index 3");
     CHECK(b.failed_checker() == "follower_commit");
