@@ -82,7 +82,8 @@ public:
     auto async_read(F f, Token&& token) {
         return async_read(std::move(f), timeout_, std::forward<Token>(token));
     }
-    /// Like async_read(), but asks no other node, so the state may be old. Has no time limit.
+    /// Like async_read(), but asks no other node, so the state may be old. It is not older than that of an
+    /// earlier local read, unless the power has failed since. Has no time limit.
     template <std::invocable<const Machine&> F, class Token>
     auto async_read_local(F f, Token&& token) {
         return read(read_kind::local, std::move(f), no_limit, std::forward<Token>(token));

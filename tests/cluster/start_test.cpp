@@ -4,6 +4,7 @@
 
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 
 using namespace cluster_test;
@@ -127,4 +128,22 @@ TEST_CASE("a sole founder that has lost its directory does not start while a mem
     options.founding_wait = cluster_options().founding_wait;
     CHECK(error_of(n.make(options)->async_start(use_future)) == errc::wrong_cluster);
     CHECK(!std::filesystem::exists(n.directory(1)));
+}
+
+TEST_CASE("a node that restarts without a majority shows what it had applied, and catches up later") {
+    nodes n(2);
+    n.start_all();
+    n.write(1, "first");
+    if (GENERATE(false, true)) get(n[1].async_snapshot(use_future));
+    n.write(1, "second");
+    for (const std::uint64_t id : {1U, 2U}) n.destroy(id);
+    const bool is_damaged = GENERATE(false, true);
+    if (is_damaged) std::ofstream(n.directory(1) + "/applied") << std::string(100, 'x');
+
+    const auto has_both = [](const diary<>& d) { return d.lines.size() == 2; };
+    CHECK(get(n.start(1).async_read_local(has_both, use_future)) == !is_damaged);
+    CHECK(!n.status(1).caught_up);
+    n.start(2);
+    get(n[1].async_wait_status([](const cluster_status& s) { return s.caught_up; }, use_future));
+    CHECK(get(n[1].async_read_local(has_both, use_future)));
 }

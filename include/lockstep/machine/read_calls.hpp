@@ -9,7 +9,9 @@
 #include <lockstep/machine/calls.hpp>
 #include <lockstep/machine/machine_state.hpp>
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -59,6 +61,10 @@ public:
 
     bool is_empty() const noexcept { return calls_.empty(); }
     void state_changed() { ready_.merge(asleep_); }
+    /// `note` runs on the lane, before a local read or a wait ends with the state at that position.
+    void note_shown_with(std::function<void(log_position)> note) { note_shown_ = std::move(note); }
+    /// Whether a read barrier has passed.
+    bool was_confirmed() const noexcept { return was_confirmed_; }
 
     /// Asks the leader to confirm the new reads. If none does, the next turn asks again.
     void confirm() {
@@ -66,6 +72,7 @@ public:
         member_.read_barrier(alive_.guard([this, tickets = std::exchange(unconfirmed_, {})](bool ok, log_index) {
             for (const std::uint64_t ticket : tickets)
                 if (calls_.contains(ticket)) (ok ? ready_ : unconfirmed_).insert(ticket);
+            was_confirmed_ = was_confirmed_ || ok;
             if (ok) member_.turn_soon();
         }));
     }
@@ -74,10 +81,13 @@ public:
     void run_ready() {
         if (ready_.empty()) return;
         std::vector<reading> batch;
-        for (const std::uint64_t ticket : std::exchange(ready_, {}))
-            batch.push_back({ticket, std::move(calls_.at(ticket).reader)});
-        auto job = [readings = std::move(batch)](const machine_state& state) mutable {
+        for (const std::uint64_t ticket : std::exchange(ready_, {})) {
+            call& c = calls_.at(ticket);
+            batch.push_back({ticket, c.kind, std::move(c.reader)});
+        }
+        auto job = [readings = std::move(batch), note = note_shown_](const machine_state& state) mutable {
             for (reading& r : readings) r.error = run_guarded([&] { r.holds = r.reader(state.machine()); }).code;
+            if (note && std::ranges::any_of(readings, &reading::shows_local_state)) note(state.position());
             return std::move(readings);
         };
         machine_.run(std::move(job), [this](std::vector<reading> readings) {
@@ -95,9 +105,12 @@ private:
     };
     struct reading {
         std::uint64_t ticket = 0;
+        read_kind kind = read_kind::local;
         machine_reader reader;
         bool holds = false;
         error_code error{};
+
+        bool shows_local_state() const { return kind == read_kind::local || (kind == read_kind::until_true && holds); }
     };
 
     void has_read(reading& r) {
@@ -125,6 +138,8 @@ private:
     std::set<std::uint64_t> unconfirmed_;  ///< linearizable reads that need a read barrier
     std::set<std::uint64_t> ready_;
     std::set<std::uint64_t> asleep_;  ///< reads that wait for a change of the state
+    std::function<void(log_position)> note_shown_;
+    bool was_confirmed_ = false;
     lifetime alive_;
 };
 

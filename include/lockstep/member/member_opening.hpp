@@ -46,6 +46,7 @@ raft::initial_state initial_core_state(const membership& members, const Recovery
     const member_start& with = found.state();
     raft::initial_state initial =
         members.initial(found.log(), with.snapshot, rt.random(), with.configuration, found.logged());
+    initial.committed = with.committed;
     // The only voter may have used later terms after this copy was made. If it used one again, its learners could
     // not tell its new entries from the lost ones.
     if (with.copy_reported && members.is_quorum({initial.self}) && !members.peers().empty())

@@ -49,7 +49,8 @@ struct member_start {
     std::function<void(const shared_bytes&)> see_logged{};
     /// If set, `found_anew` writes nothing until this function has called its handler without an error.
     std::function<void(former_cluster, unique_function<void(start_result)>)> may_leave{};
-    bool has_files = false;  ///< the state describes files outside it, which a rollback may have spared
+    bool has_files = false;    ///< the state describes files outside it, which a rollback may have spared
+    log_position committed{};  ///< as in raft::initial_state
 };
 
 struct member_options {

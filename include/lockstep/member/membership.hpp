@@ -251,6 +251,7 @@ public:
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
     /// meeting peers of another cluster does not stop the node.
     void worked() noexcept { worked_ = true; }
+    bool has_worked() const noexcept { return worked_; }
     /// The only voter answers itself, and so does a clone of its machine. No peer admits that clone.
     bool has_worked_with_peers() const noexcept { return worked_ && !disks_.empty(); }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/machine/spool_file.hpp>
+#include <lockstep/node/applied_notes.hpp>
 #include <lockstep/node/cluster_options.hpp>
 #include <lockstep/node/member_state.hpp>
 #include <lockstep/node/state_files.hpp>
@@ -16,6 +17,7 @@ namespace lockstep {
 template <file_system FileSystem>
 struct machine_directory : member_state<FileSystem>::opened {
     snapshot_record snapshot{};  ///< at position 0 if there is none
+    log_position applied{};      ///< by an earlier run, as far as it was noted
 };
 
 /// `takes_bytes`: the machine can apply the log of a `replicated`. For the other arguments, see member_state::open().
@@ -48,6 +50,8 @@ machine_directory<FileSystem> open_machine_directory(FileSystem& fs, const clust
         if (auto written = storage::replace_file_durably(fs, *directory, machine_file_name, {}); !written)
             return failed(written.error(), machine_file_name);
     if (has(spool_file_name)) (void)fs.remove_file(*directory, spool_file_name);
+    if (const auto& founding = out.state->identity().founding)
+        out.applied = read_applied_notes(fs, *directory, founding->cluster);
 
     auto bytes = storage::read_file(fs, *directory, snapshot_file_name);
     if (!bytes) return bytes.error() == errc::not_found ? std::move(out) : failed(bytes.error(), snapshot_file_name);

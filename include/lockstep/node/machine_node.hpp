@@ -82,17 +82,19 @@ public:
         enrolment_.stop();
         commands_.stop();
         reads_.stop();
+        notes_.stop();
         machine_.stop();
         keeper_.snapshots().stop();
         member_.stop();
         keeper_.close();
     }
-    /// Ends all pending calls with halted or outcome_unknown. Precondition: the node has stopped, and no background
-    /// job of it runs.
+    /// Ends all pending calls with halted or outcome_unknown, and syncs the note of the applied entry. Blocking.
+    /// Precondition: the node has stopped, and no background job of it runs.
     void abandon_calls() {
         commands_.abandon();
         reads_.abandon();
         fail_snapshot_calls(errc::halted);
+        notes_.finish();
     }
 
     // --- calls -------------------------------------------------------------------------------------------------------
@@ -154,6 +156,8 @@ public:
         s.snapshot = machine_.newest_snapshot().at.index;
         s.log_base = member_.log_base();
         s.diverged = member_.diverged();
+        // The opening of this run's session is a barrier too, since it follows all earlier commits in the log.
+        s.caught_up = member_.members().has_worked() || reads_.was_confirmed();
         s.installs = keeper_.count().installs;
         for (const member_status& m : member_.status_of_members().list) {
             const bool is_reachable = m.id == s.id || member_.transport().is_connected(m.id, channel::control);
@@ -268,6 +272,8 @@ private:
         if (with.copy_reported) observer_.observe({report::level::warning, opened.copied});
         with.snapshot = opened.snapshot.at;
         with.configuration = opened.snapshot.configuration;
+        with.committed = opened.applied;
+        notes_.open(opened.state, opened.applied);
         keeper_.open(
             opened.snapshot, [state = opened.state](const snapshot_record& record) { return state->write(record); },
             [this, with] {
@@ -291,6 +297,9 @@ private:
 
     void begun() {
         keep_log_space(options_.log_bytes_max);
+        const log_index committed = member_.commit_index();
+        const log_position replayed{committed, core()->term_at(committed).value_or(term{})};
+        reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed));
         const installed_state state = machine_.found(member_.members().founders());
         commands_.set_version_reached(state.version_reached);
         marks_.follow(state.marks);
@@ -306,6 +315,7 @@ private:
             if (on_applied) on_applied(e);
         }
         member_.confirm_applied(machine_.applied().index);
+        notes_.advance(machine_.applied());
         commands_.set_version_reached(batch.version_reached);
         marks_.follow(std::move(batch.marks));
         reads_.state_changed();
@@ -361,7 +371,7 @@ private:
         if (class_versions_.take()) observer_.observe({report::level::warning, class_version_warning::text});
         keeper_.exchange().turn();
         if (can_read_ && machine_.is_idle()) {
-            reads_.run_ready();
+            if (machine_.applied().index >= notes_.replay_end()) reads_.run_ready();
             if (!puts_off_applying()) machine_.flush();
         }
         if (!member_.core()) return;
@@ -391,6 +401,7 @@ private:
     digest_judge<member_type, runtime_type> digests_;
     command_calls<member_type, runtime_type> commands_;
     read_calls<member_type, machine_type, runtime_type> reads_;
+    applied_notes<runtime_type, file_system_type> notes_{rt_};
     std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;
     std::uint64_t saved_ = 0;  ///< snapshots whose predecessor was released for garbage collection

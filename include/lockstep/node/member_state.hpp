@@ -113,6 +113,9 @@ public:
         return storage::replace_file_durably(fs_, directory_, snapshot_file_name,
                                              encode_snapshot_record(record).view());
     }
+    result<> overwrite(std::string_view name, byte_view content, bool syncs = false) {
+        return storage::overwrite_file(fs_, directory_, name, content, syncs);
+    }
 
 private:
     FileSystem& fs_;

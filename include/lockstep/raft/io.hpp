@@ -45,6 +45,8 @@ struct initial_state {
     std::optional<configuration_at> configuration{};
     /// The configuration entries of the log after `snapshot`, in ascending order.
     std::vector<configuration_at> later_configurations{};
+    /// An entry that is known to be committed. If the log holds it, the core hands out all up to it without a leader.
+    log_position committed{};
 };
 
 /// A snapshot to fetch, from `from` or from any other node that has it.

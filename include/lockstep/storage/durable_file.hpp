@@ -113,6 +113,21 @@ result<> replace_file_durably(FileSystem& fs, typename FileSystem::directory& di
         fs, dir, name, [&](typename FileSystem::file& file) { return fs.write_at(file, 0, detail::framed(content)); });
 }
 
+/// Overwrites `name` in place, for content whose size never changes. Blocking. A power failure may leave a file that
+/// read_file() rejects, unless the last write was synced.
+template <file_system FileSystem>
+result<> overwrite_file(FileSystem& fs, typename FileSystem::directory& dir, std::string_view name, byte_view content,
+                        bool syncs) {
+    auto file = fs.open_file(dir, name, open_mode::create_or_open, 0600);
+    if (!file) return file.error();
+    const byte_buffer bytes = detail::framed(content);
+    LOCKSTEP_TRY(fs.write_at(*file, 0, bytes));
+    if (!syncs) return {};
+    LOCKSTEP_TRY(fs.resize(*file, bytes.size()));  // a damaged file may be longer
+    LOCKSTEP_TRY(fs.sync_data(*file));
+    return fs.sync_directory(dir);
+}
+
 /// Like replace_file_durably(), for content that depends on the new file itself, such as its inode number.
 /// `content_of(file, status)` returns the bytes.
 ///

@@ -32,6 +32,7 @@ LOCKSTEP_DECL core::core(const options& o, const initial_state& initial, time_po
     check_order();
     leader_heard_ = now_;  // with leases, a promise from before the restart may still hold
     rearm_election();
+    if (initial.committed.index > commit_ && log_.has(initial.committed)) advance_commit(initial.committed.index);
     // The only voter stands at once, unless a leader that is on its way out may hold a lease by this node's promise.
     const bool may_have_promised = has_promised() && configuration().index > commit_;
     if (is_only_voter() && !may_have_promised) election_deadline_ = now_;
