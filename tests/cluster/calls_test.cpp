@@ -175,7 +175,9 @@ TEST_CASE("every kind of call can be cancelled, and the node goes on") {
 
 TEST_CASE("a command that has left the node ends with outcome_unknown, whatever ends the call") {
     nodes n(1);
-    auto& node = n.start(1);
+    auto options = n.options(1);
+    options.stop_timeout = 100ms;
+    auto& node = n.start(options);
     n.write(1, "first");
     apply_gate.close();
     cancellable cancelled([&](auto token) { node.async_apply("wait", token); });

@@ -144,3 +144,33 @@ TEST_CASE("members find each other at their given addresses, or else at the stor
     restart({2, 3, 1}, {2, 3, 1});
     restart({1, 2, 3}, {4, 5, 6});
 }
+
+TEST_CASE("a stop waits for a command under way, unless the majority is gone") {
+    nodes n(2);
+    for (const std::uint64_t id : {1U, 2U}) {
+        auto options = n.options(id);
+        options.timeout = options.stop_timeout = duration::max();
+        n.start(options);
+    }
+    const std::uint64_t id = GENERATE(1U, 2U);
+    n.write(id, "first");
+    SECTION("with a majority") {
+        apply_gate.close();
+        auto call = n[id].async_apply("wait", use_future);
+        apply_gate.await_visitors(1);
+        auto stop = n[id].async_stop(use_future);
+        auto late = n[id].async_apply("late", use_future);
+        CHECK(call.wait_for(200ms) == std::future_status::timeout);
+        apply_gate.open();
+        CHECK(get(std::move(call)) == 2);
+        CHECK(error_of(std::move(late)) == errc::halted);
+        get(std::move(stop));
+    }
+    SECTION("without one") {
+        n.destroy(3 - id);
+        auto call = n[id].async_apply("alone", use_future);
+        CHECK(call.wait_for(20ms) == std::future_status::timeout);
+        get(n[id].async_stop(use_future));
+        CHECK(error_of(std::move(call)).failed());
+    }
+}

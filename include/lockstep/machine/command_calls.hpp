@@ -61,6 +61,11 @@ public:
         const auto at = std::ranges::lower_bound(calls_, ticket, {}, &call::ticket);
         return at != calls_.end() && at->ticket == ticket && at->number != 0;
     }
+    /// Ends the calls whose commands have not left the node with halted.
+    void halt_waiting() {
+        auto at = calls_.begin() + static_cast<std::ptrdiff_t>(numbered_);
+        while (at != calls_.end()) at = finish(at, errc::halted);
+    }
 
     /// No callback follows, until abandon() ends all calls.
     void stop() {

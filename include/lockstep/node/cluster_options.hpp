@@ -51,6 +51,8 @@ struct cluster_options {
     bool may_found = true;
     /// A node that would found a cluster alone first listens for this long. The start fails if a member dials it.
     duration founding_wait = std::chrono::seconds(3);
+    /// How long async_stop() waits for the answers to commands that have left the node.
+    duration stop_timeout = std::chrono::seconds(5);
 };
 
 }  // namespace lockstep

@@ -19,8 +19,10 @@
 #include <lockstep/node/machine_directory.hpp>
 #include <lockstep/node/machine_options.hpp>
 
+#include <chrono>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -103,7 +105,7 @@ public:
     /// failed be applied. The id of an opened session is the index of its answer.
     std::uint64_t apply(machine_command command, duration timeout, answer_handler done) {
         if (command.kind == machine_command::what::open_session) command.sessions_max = options_.sessions_max;
-        if (member_.stopped()) done(errc::halted, {});
+        if (member_.stopped() || is_stopping_) done(errc::halted, {});
         else commands_.add(last_ticket_ + 1, command, deadline_after(rt_.now(), timeout), std::move(done));
         return ++last_ticket_;
     }
@@ -141,7 +143,12 @@ public:
         return member_.changes().change(change, timeout, std::move(done));
     }
     void give_up_change(std::uint64_t number) { member_.changes().give_up(number); }
-    void hand_over(unique_function<void()> done) { member_.changes().hand_over(std::move(done)); }
+    /// Prepares stop(). Takes no more commands, waits for those that have left the node, and hands leadership over.
+    void hand_over(unique_function<void()> done) {
+        is_stopping_ = true;
+        commands_.halt_waiting();
+        hand_over_by(deadline_after(rt_.now(), options_.stop_timeout), std::move(done));
+    }
 
     cluster_status status() const {
         cluster_status s;
@@ -307,6 +314,25 @@ private:
         member_.turn_soon();
     }
 
+    // --- stopping ----------------------------------------------------------------------------------------------------
+
+    void hand_over_by(time_point deadline, unique_function<void()> done) {
+        constexpr duration look_interval = std::chrono::milliseconds(5);
+        const bool waits = !commands_.is_empty() && may_get_answers() && rt_.now() < deadline;
+        if (!waits) return member_.changes().hand_over(std::move(done));
+        auto again = [this, deadline, then = std::move(done)]() mutable { hand_over_by(deadline, std::move(then)); };
+        rt_.schedule(rt_.now() + look_interval, alive_.guard(std::move(again)));
+    }
+
+    /// A connected majority without a leader is about to elect one.
+    bool may_get_answers() const {
+        if (member_.leader() != no_node || machine_.applied().index < member_.commit_index()) return true;
+        std::set<node_id> connected{member_.id()};
+        for (const node_id peer : member_.peers())
+            if (member_.is_connected(peer)) connected.insert(peer);
+        return member_.is_quorum(connected);
+    }
+
     // --- the applied state -------------------------------------------------------------------------------------------
 
     void applied(applied_batch batch) {
@@ -406,6 +432,7 @@ private:
     std::uint64_t last_ticket_ = 0;
     std::uint64_t saved_ = 0;  ///< snapshots whose predecessor was released for garbage collection
     bool can_read_ = false;
+    bool is_stopping_ = false;
     bool is_installing_ = false;
     lifetime alive_;
 };
