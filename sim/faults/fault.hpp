@@ -67,6 +67,7 @@ enum class fault_kind : std::uint8_t {
     cut_changing,    ///< nodes are cut off for `lasts` when a leader first sends the `by`-th new configuration
     hang_disk,       ///< a disk hangs for good; after `lasts` its member is removed, or replaced if `by` is 1
     kill_disk,       ///< the same with a disk whose writes all fail
+    readdress,       ///< all nodes of a user's machine end, and start at new addresses within `lasts`
 };
 
 /// Whether this kind of fault is aimed at a step of a change of members (change_faults.hpp).
@@ -76,6 +77,10 @@ inline bool waits_for_change(fault_kind kind) noexcept {
 /// Whether this kind of fault waits for a change, or is carried out by the administrator (members/administrator.hpp).
 inline bool is_of_members(fault_kind kind) noexcept { return kind >= fault_kind::invite; }
 inline bool needs_keys(fault_kind kind) noexcept { return kind == fault_kind::intrude; }
+/// Whether this kind of fault needs the shipped transport.
+inline bool needs_connections(fault_kind kind) noexcept {
+    return kind == fault_kind::start_copy || kind == fault_kind::readdress;
+}
 inline bool needs_spares(fault_kind kind) noexcept { return kind == fault_kind::invite || kind == fault_kind::replace; }
 
 inline bool is_of_disks(fault_kind kind) noexcept { return kind >= fault_kind::rot && kind <= fault_kind::older; }
@@ -95,7 +100,8 @@ inline bool is_of_folders(fault_kind kind) noexcept {
 /// Whether this kind of fault applies to the machine workload.
 inline bool is_of_machines(fault_kind kind) noexcept {
     return !is_of_folders(kind) || damages(kind) || (kind >= fault_kind::invite && kind <= fault_kind::hand_over) ||
-           kind == fault_kind::promote || kind == fault_kind::demote || waits_for_change(kind);
+           kind == fault_kind::promote || kind == fault_kind::demote || kind == fault_kind::readdress ||
+           waits_for_change(kind);
 }
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
@@ -159,6 +165,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "cut-changing", .by = true, .lasts = true, .low = 1, .high = 100},
     {.name = "hang-disk", .by = true, .lasts = true, .low = 0, .high = 1},
     {.name = "kill-disk", .by = true, .lasts = true, .low = 0, .high = 1},
+    {.name = "readdress", .lasts = true, .anybody = true},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

@@ -245,7 +245,7 @@ inline void keep_to_machine(const world& w, tunables& t, fault_rates& rates) {
     if (random.one_in(2)) t.policies.log.segment_size = 8 << 10;  // so that segments are used again
 }
 
-/// Adds the changes of members to a run of a machine, and the spare machines that they need.
+/// Adds changes of members and planned restarts to a run of a machine, and the spare machines that they need.
 inline void add_machine_changes(const world& w, const drawing& how, scenario& s) {
     if (!how.members && (!how.faults || w.fork("members").one_in(2))) return;
     s.founders = s.nodes;
@@ -253,6 +253,10 @@ inline void add_machine_changes(const world& w, const drawing& how, scenario& s)
     // A newcomer is told of the members once on each connection, so it needs connections that lose no frame.
     if (s.nodes != s.founders) s.tuned.messages = false;
     s.faults.insert(s.faults.end(), changes.begin(), changes.end());
+    for (const fault& f : draw_machine_restarts(w, s.nodes, s.faulty)) {
+        if (needs_connections(f.kind)) s.tuned.messages = false;
+        s.faults.push_back(f);
+    }
     order_by_time(s.faults);
 }
 

@@ -405,6 +405,7 @@ private:
                 return std::string(g.name) + ": want \"for\" and a time";
         }
         if (f.kind == fault_kind::come_back && f.who != some_nodes{}) return "come-back takes no target";
+        if (f.kind == fault_kind::readdress && f.who != some_nodes{}) return "readdress takes no target";
         if (!fault_grammars[static_cast<std::size_t>(f.kind)].anybody && f.who == some_nodes{})
             return "the fault needs a target, such as a node id or \"leader\"";
         check_later([this, f]() -> std::string {
@@ -414,8 +415,10 @@ private:
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
             if (is_consensus() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
                 return unavailable("this fault is");
-            if (f.kind == fault_kind::start_copy && out_.what.tuned.messages)
-                return "start-copy needs the shipped transport, which \"set messages\" replaces";
+            if (f.kind == fault_kind::readdress && !has_clients()) return unavailable("this fault is");
+            if (needs_connections(f.kind) && out_.what.tuned.messages)
+                return std::string(fault_grammars[static_cast<std::size_t>(f.kind)].name) +
+                       " needs the shipped transport, which \"set messages\" replaces";
             if (needs_keys(f.kind) && !out_.what.keys) return "this fault needs the line \"keys\"";
             if (needs_spares(f.kind) && !out_.what.keys && out_.what.founders == 0)
                 return "this fault needs the line \"keys\" or \"founders\"";

@@ -128,6 +128,8 @@ public:
             wrong(node, "reports a snapshot that is too old or not durable", at);
     }
 
+    /// The node may end calls with halted from now on. Returns false if it was stopping already.
+    bool begin_stop(node_id node) { return !std::exchange(processes_[node].is_stopping, true); }
     /// `abandon` stops the node, which must end all its calls.
     void stop(node_id node, const std::function<void()>& abandon) {
         processes_[node].is_stopping = true;
@@ -140,6 +142,7 @@ public:
     }
 
     bool has_pending(node_id node) { return !processes_[node].pending.empty(); }
+    std::size_t seen_on(node_id node) { return processes_[node].seen; }
     std::uint64_t calls() const noexcept { return calls_.size(); }
     std::uint64_t unknown() const noexcept { return unknown_; }
 

@@ -1,4 +1,5 @@
-// Draws the changes of members for a run of the user's machine. The operator skips those that make no sense by then.
+// Draws the changes of members and the planned restarts for a run of the user's machine. The operator skips those that
+// make no sense by then.
 #pragma once
 
 #include <sim/faults/draw_changes.hpp>
@@ -12,6 +13,30 @@
 
 namespace lockstep::sim {
 
+/// The only founder gets two more members, and then loses its state.
+inline std::vector<fault> draw_lost_founder(random_generator& random, duration end) {
+    std::vector<fault> faults(3);
+    faults[0].kind = faults[1].kind = fault_kind::invite;
+    faults[2].kind = fault_kind::wipe;
+    faults[2].at = draw(random, end / 2, end * 7 / 8);
+    faults[2].who.ids = {node_id(1)};
+    faults[2].lasts = std::chrono::milliseconds(1);
+    return faults;
+}
+
+/// Returns clean stops, and in some runs a move of all nodes, before `end`.
+inline std::vector<fault> draw_machine_restarts(const world& w, std::uint64_t machines, duration end) {
+    random_generator random = w.fork("restarts of a machine's nodes");
+    std::vector<fault> faults(random.below(4));
+    for (fault& f : faults) {
+        f.at = draw(random, end / 4, end * 7 / 8);
+        f.kind = random.one_in(5) ? fault_kind::readdress : fault_kind::hand_over;
+        if (f.kind == fault_kind::hand_over) f.who.ids = {node_id(random.between(1, machines))};
+        f.lasts = draw(random, std::chrono::milliseconds(1), std::chrono::seconds(1));
+    }
+    return faults;
+}
+
 /// Returns faults before `end`, sorted by time. Raises `machines` by the spare ones that they need.
 inline std::vector<fault> draw_machine_changes(const world& w, std::uint64_t& machines, duration end) {
     using enum fault_kind;
@@ -19,6 +44,10 @@ inline std::vector<fault> draw_machine_changes(const world& w, std::uint64_t& ma
     constexpr std::uint64_t spares_max = 2, machines_max = 9;
     const std::uint64_t last = std::min(machines + spares_max, machines_max);
     random_generator random = w.fork("changes of a machine's members");
+    if (machines == 1 && !random.one_in(3)) {
+        machines = last;
+        return draw_lost_founder(random, end);
+    }
     const duration pause_max = std::chrono::seconds(random.between(2, 5));
     std::vector<fault> faults;
     for (duration at = draw(random, {}, pause_max); at < end; at += draw(random, {}, pause_max)) {

@@ -4,6 +4,7 @@
 
 #include <sim/checkers/raft_record.hpp>
 #include <sim/trace/recorder.hpp>
+#include <sim/user_machine/lasting_reads.hpp>
 #include <sim/user_machine/machine_program.hpp>
 #include <sim/user_machine/watched_machine.hpp>
 
@@ -21,8 +22,9 @@ namespace lockstep::sim {
 class machine_clients {
 public:
     machine_clients(world& w, const scenario& what, const machine_site& site, const raft_record& record,
-                    const machine_subject& subject, same_machine& same, call_promises& promises)
-        : world_(w), what_(what), site_(site), record_(record), subject_(subject), same_(same), promises_(promises) {}
+                    const machine_subject& subject, same_machine& same, call_promises& promises, lasting_reads& reads)
+        : world_(w), what_(what), site_(site), record_(record), subject_(subject), same_(same), promises_(promises),
+          reads_(reads) {}
     machine_clients(const machine_clients&) = delete;
     machine_clients& operator=(const machine_clients&) = delete;
 
@@ -51,6 +53,12 @@ public:
     /// Compares the node's whole state with that of the reference machine, if both are equally far.
     void look_at(node_id id) {
         read(operation_of({{}, id, last_numbers, operation_kind::read}), id, read_kind::local, {});
+    }
+    /// Gives the node a few commands without a time limit.
+    void send_burst(node_id id) {
+        const auto op = operation_of({{}, id, last_numbers + last_count_++, operation_kind::propose});
+        for (std::uint64_t left = op->random.below(burst_max); left > 0; --left)
+            send(op, id, promises_.add(subject_.draw(op->random)), {});
     }
 
     bool is_answered(std::uint64_t number) const { return answered_.contains(number); }
@@ -177,8 +185,12 @@ private:
         const call_kind what = kind == read_kind::linearizable ? call_kind::read : call_kind::local_read;
         call(op, id, what, then, 0, [&](std::uint64_t number, duration timeout, const life& who) {
             promises_.must_see(number, wanted);
-            return site_.serving(id)->node.read(kind, reader, timeout, [this, number, who, seen](error_code error) {
-                if (who->alive) promises_.read_ended(number, error, *seen);
+            auto& node = site_.serving(id)->node;
+            const bool caught_up = what == call_kind::local_read && node.status().caught_up;
+            return node.read(kind, reader, timeout, [this, number, who, seen, what, caught_up](error_code error) {
+                if (!who->alive) return;
+                promises_.read_ended(number, error, *seen);
+                if (!error && what == call_kind::local_read) reads_.shows(site_.at(who->node), *seen, caught_up);
             });
         });
     }
@@ -219,6 +231,7 @@ private:
     const machine_subject& subject_;
     same_machine& same_;
     call_promises& promises_;
+    lasting_reads& reads_;
     std::map<std::uint64_t, client> clients_;
     std::map<node_id, last_calls> last_;
     std::uint64_t last_count_ = 0;

@@ -9,6 +9,7 @@
 #include <sim/user_machine/lone_run.hpp>
 #include <sim/user_machine/machine_clients.hpp>
 #include <sim/user_machine/machine_operator.hpp>
+#include <sim/user_machine/machine_restarts.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -44,6 +45,12 @@ private:
         o.directory = state_path;
         o.listen = address_of(id.value);
         for (const node_id founder : founders_of(what_)) o.founders.push_back({founder, address_of(founder.value)});
+        restarts_.update_addresses(o);
+        if (id == operator_.empty_founder()) {
+            o.founding_wait = founding_wait_;
+            o.may_found = founding_wait_ != duration::zero();
+        }
+        reads_.starts(m, same_.history().size());
         const auto tell = [this, &m, who = s.who](const report& r) {
             if (who->alive && r.severity == report::level::fatal) stop_soon(m.id(), who);
             reported(m, who, r);
@@ -64,6 +71,10 @@ private:
             if (what.code) stop_soon(m.id(), who);
             if (what.code) reported(m, who, {report::level::error, "does not start: " + what.text});
             if (!what.code || !is_meant_to_stop(m, what.text)) started(m, who, what);
+            if (!what.code) operator_.has_started(m.id());
+        });
+        w_.schedule({}, trace_kind::user, s.who, id.value, [this, id] {
+            if (site_.serving(id)) clients_.look_at(id);
         });
         return p;
     }
@@ -78,26 +89,19 @@ private:
 
     // --- stops and upgrades ------------------------------------------------------------------------------------------
 
-    void stop(node_id id) {
-        machine_program& p = *program_of(id);
-        p.has_stopped = true;
-        promises_.stop(id, [&] {
-            p.node.stop();
-            p.node.abandon_calls();
-        });
-    }
     /// For a node that has stopped by itself, and is still within one of its functions.
     void stop_soon(node_id id, const life& who) {
         program_of(id)->has_stopped = true;
         w_.schedule({}, trace_kind::fault, nullptr, id.value, [this, id, who] {
-            if (who->alive) stop(id);
+            if (who->alive) restarts_.stop(id);
         });
     }
 
     bool is_meant_to_stop(machine& m, const std::string& why) override {
         const auto says = [&](std::string_view words) { return why.find(words) != std::string::npos; };
         const bool is_outdated = program_of(m.id())->version < subject_.kind.version && says("has a newer format");
-        if (members().is_removed(m.id()) && (is_outdated || says("was removed from the cluster"))) {
+        const bool is_removed = members().is_removed(m.id()) && (is_outdated || says("was removed from the cluster"));
+        if (is_removed || (m.id() == operator_.empty_founder() && says("founds no cluster"))) {
             m.set_in_service(false);
         } else if (is_outdated && says("the snapshot at index")) {
             upgrades_.erase(m.id());  // the others could not know of an old node that had never told its version
@@ -108,6 +112,18 @@ private:
         }
         begin_anew(m);
         return true;
+    }
+
+    /// Under faults, only `may_found` can hold an empty founder back. Afterwards the members that dial it must do so.
+    void let_empty_founder_listen() {
+        const node_id id = operator_.empty_founder();
+        if (id == no_node || members().is_removed(id) || what_.tuned.messages) return;
+        founding_wait_ =
+            3 * (what_.tuned.transport.back_off_max + what_.tuned.links.round_trip) + cluster_options().founding_wait;
+        machine& m = site_.at(id);
+        m.set_in_service(true);
+        m.start();
+        w_.run_until([&m] { return !m.running(); }, w_.now() + what_.calm);
     }
 
     /// A restart upgrades each founder. A newcomer has the new version.
@@ -149,6 +165,7 @@ private:
 
     void before_end() override {
         noticed_.check_end([this](node_id id) { clients_.propose_at(id); });
+        let_empty_founder_listen();
         const auto present = members().present();
         for (const node_id id : present)
             if (site_.serving(id)) clients_.look_at(id);
@@ -199,11 +216,18 @@ private:
     const machine_site site_{machines(), [this](node_id id) { return program_of(id); }};
     same_machine same_{w_, subject_};
     call_promises promises_{w_, same_.history(), cluster_options_of(what_.tuned)};
-    machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_};
-    machine_operator operator_{
-        w_, site_, members(), *faults_, [this](node_id id) { stop(id); }, [this] { return are_some_left_out(); }};
     planted_flaw flaw_{w_, what_, site_, subject_, same_.history()};
     flaws_noticed noticed_{w_, site_, flaw_};
+    lasting_reads reads_{w_};
+    machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_, reads_};
+    machine_restarts restarts_{w_, site_, *faults_, clients_, promises_, reads_};
+    duration founding_wait_{};  ///< of an empty founder
+    machine_operator operator_{w_,
+                               site_,
+                               members(),
+                               *faults_,
+                               [this](const fault& f, node_id id) { return restarts_.carry_out(f, id); },
+                               [this] { return are_some_left_out(); }};
     bounds bounds_{[this](std::vector<bounded_size>& sizes) { measure(sizes); }};
     std::set<node_id> upgrades_;  ///< the nodes that still run the older version
     std::uint64_t installed_ = 0;

@@ -1,5 +1,6 @@
 // Simulates the program that changes the members of a cluster of the user's machine. It asks for one change at a time,
 // at any member, until that is done or refused. Fails the run if a change is reported as done before it is committed.
+// Also fails it if the only founder starts again after it has lost its state.
 #pragma once
 
 #include <sim/checkers/witness.hpp>
@@ -21,16 +22,17 @@ namespace lockstep::sim {
 /// Lifetime: outlives the events of the world.
 class machine_operator final : public witness {
 public:
-    /// `stop` stops a node and ends its calls. While `holds_back` returns true, no request is made.
+    /// `restart` carries out hand_over and readdress. While `holds_back` returns true, no request is made.
     machine_operator(world& w, const machine_site& site, census& members, fault_plan& plan,
-                     std::function<void(node_id)> stop, std::function<bool()> holds_back)
-        : witness(w), site_(site), members_(members), plan_(plan), stop_(std::move(stop)),
+                     std::function<bool(const fault&, node_id)> restart, std::function<bool()> holds_back)
+        : witness(w), site_(site), members_(members), plan_(plan), restart_(std::move(restart)),
           holds_back_(std::move(holds_back)), random_(w.fork("operator")), last_(members.present().size()) {
         for (const auto& m : site.machines) m->set_in_service(members.has_joined(m->id()));
         plan.set_members([this](const fault& f, node_id id) { return carry_out(f, id); });
-        // With an empty directory, the only founder would found a second cluster (docs/library.md).
         plan.disks().set_wiped([this, founders = members.present()](const machine& m) {
-            if (founders == std::set{m.id()}) give_up(m.id());
+            if (founders != std::set{m.id()}) return;
+            empty_founder_ = m.id();
+            members_.lost(m.id());
         });
     }
 
@@ -48,6 +50,12 @@ public:
         const std::set<node_id> stranded = stranded_members(members_, may_know);
         if (stranded == members_.present()) return;
         for (const node_id id : stranded) give_up(id);
+    }
+
+    /// The only founder, once it has lost its state; otherwise no_node.
+    node_id empty_founder() const noexcept { return empty_founder_; }
+    void has_started(node_id id) {
+        if (id == empty_founder_) wrong(id, "has lost its state, and founds a second cluster");
     }
 
     /// What is still to be done once the faults are over, or an empty string.
@@ -82,7 +90,8 @@ private:
                 members_.asked_for_role(id);
                 return queue({f.kind == fault_kind::promote ? what::promote : what::demote, id});
             case fault_kind::transfer: return ask({what::transfer, id}, [](const change_result&) {});
-            case fault_kind::hand_over: return hand_over(id, f.lasts);
+            case fault_kind::hand_over:
+            case fault_kind::readdress: return restart_(f, id);
             default: return false;
         }
     }
@@ -148,30 +157,14 @@ private:
         return c.members.contains(change.node) && (change.replaces == no_node || c.has_removed(change.replaces));
     }
 
-    /// Stops a node as async_stop() does.
-    bool hand_over(node_id id, duration down) {
-        machine_program* const p = site_.serving(id);
-        if (!p) return false;
-        machine& m = site_.at(id);
-        const auto end = [this, &m, down] {
-            if (world_.now() >= plan_.end() || !site_.serving(m.id())) return;
-            stop_(m.id());
-            m.crash(crash_kind::process);
-            world_.after(down, trace_kind::fault, nullptr, m.id().value, [this, &m] {
-                if (world_.now() < plan_.end()) m.start();
-            });
-        };
-        p->node.hand_over([this, end, who = m.system()->who] { world_.schedule({}, trace_kind::fault, who, 0, end); });
-        return true;
-    }
-
     const machine_site& site_;
     census& members_;
     fault_plan& plan_;
-    std::function<void(node_id)> stop_;
+    std::function<bool(const fault&, node_id)> restart_;
     std::function<bool()> holds_back_;
     random_generator random_;
     node_id last_;  ///< the last computer that is a founder or was switched on
+    node_id empty_founder_;
     std::deque<member_change> waiting_;
     std::uint64_t ended_ = 0;  ///< the number of the first waiting change; answers to earlier ones are ignored
     time_point due_{};

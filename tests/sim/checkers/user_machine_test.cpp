@@ -89,6 +89,29 @@ TEST_CASE("a broken promise to a caller is detected") {
     CHECK(b.outcome().checker == "call_promises");
 }
 
+TEST_CASE("a local read that goes back is detected, unless the power has failed") {
+    call_bench b;
+    machine& m = *b.boxes.at(n1);
+    lasting_reads reads(b.w);
+    reads.shows(m, 2, false);
+    const crash_kind how = GENERATE(crash_kind::process, crash_kind::power);
+    const bool had_caught_up = GENERATE(false, true);
+    m.crash(how);
+    reads.starts(m, 2);
+    reads.shows(m, 1, had_caught_up);
+    CHECK(b.outcome().checker == (how == crash_kind::process || had_caught_up ? "lasting_reads" : ""));
+}
+
+TEST_CASE("a stop that abandons a command is detected, unless the node has no leader") {
+    call_bench b;
+    const bool has_leader = GENERATE(false, true);
+    certain_stops stops(b.w, std::chrono::seconds(1), [has_leader](node_id) { return has_leader; });
+    stops.begins(*b.boxes.at(n1));
+    stops.after_event(b.w);
+    stops.ends(*b.boxes.at(n1), 1);
+    CHECK(b.outcome().checker == (has_leader ? "certain_stops" : ""));
+}
+
 TEST_CASE("a node that leaves the common history of commands is detected") {
     call_bench b;
     SECTION("by a command") {
@@ -137,7 +160,7 @@ TEST_CASE("a change of members that is reported as done must be committed") {
     sim_network network(*w, cables, {});
     fault_plan plan(*w, cables, network, nullptr, {&site.at(n1), &site.at(n2), &site.at(n3)}, read.what.faults);
     machine_operator second(
-        *w, site, members, plan, [](node_id) {}, [] { return false; });
+        *w, site, members, plan, [](const fault&, node_id) { return false; }, [] { return false; });
     plan.start(w->now() + read.what.faulty);
     CHECK(nodes.run().outcome.checker == "machine_operator");
 }
