@@ -147,3 +147,17 @@ TEST_CASE("a node that restarts without a majority shows what it had applied, an
     get(n[1].async_wait_status([](const cluster_status& s) { return s.caught_up; }, use_future));
     CHECK(get(n[1].async_read_local(has_both, use_future)));
 }
+
+TEST_CASE("a running node notes its applied entry, so a kill does not take its local reads far back") {
+    nodes n(2);
+    n.start_all();
+    n.write(1, "line");
+    n.destroy(2);
+    const log_index applied = n.status(1).applied;
+    const std::string note = n.directory(1) + "/applied";
+    const auto is_noted = [&](const cluster_status&) {
+        constexpr int index_offset = 24;
+        return std::cmp_greater_equal(std::ifstream(note).seekg(index_offset).get(), applied.value);
+    };
+    get(n[1].async_wait_status(is_noted, use_future));
+}

@@ -90,3 +90,16 @@ TEST_CASE("a follower keeps entries in memory until they are committed") {
     CHECK_FALSE(b.fetch);
     CHECK(b.raft.window_bytes() <= core::delivered_bytes_max);
 }
+
+TEST_CASE("a start hands out the entries that are known to be committed, if the log holds the last of them") {
+    const auto handed_out = [](std::uint64_t index, std::uint64_t t) {
+        auto state = bench::with_log({{log_index(1), term(1)}}, 3, 2);
+        state.committed = {log_index(index), term(t)};
+        bench b(state);
+        if (b.fetch) b.step(input::fetched{make_run(1, 3, 1)});
+        return b.committed.size();
+    };
+    CHECK(handed_out(2, 1) == 2);
+    CHECK(handed_out(2, 2) == 0);
+    CHECK(handed_out(4, 1) == 0);
+}
