@@ -53,9 +53,16 @@ private:
         return "node" + std::to_string(id.value) + ":" + std::to_string(moves_);
     }
 
+    /// The processes are killed, each just after a local read.
     bool readdress(duration down) {
-        ++moves_;
-        for (const auto& m : site_.machines) restart(*m, draw(random_, down / 2, down));
+        constexpr duration read_time = std::chrono::milliseconds(10);
+        if (world_.now() + read_time >= plan_.end()) return false;
+        for (const auto& m : site_.machines)
+            if (site_.serving(m->id())) clients_.look_at(m->id());
+        world_.after(read_time, trace_kind::fault, nullptr, 0, [this, down] {
+            ++moves_;
+            for (const auto& m : site_.machines) restart(*m, draw(random_, down / 2, down));
+        });
         return true;
     }
 
