@@ -17,10 +17,8 @@ fi
 nodes=()
 work=$(mktemp -d)
 trap 'kill -KILL "${nodes[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$work"' EXIT
-read -r -a addresses < <(python3 -c '
-import socket
-held = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
-print(*("127.0.0.1:%d" % s.getsockname()[1] for s in held))')
+# As in tests/free_address.hpp: on 127.0.0.1, an outgoing connection could take the port of a node that is down.
+addresses=("127.$((($$ >> 16) + 1)).$((($$ >> 8) & 255)).$(($$ & 255))":1000{1,2,3})
 
 fail() {
     echo "$*" >&2
