@@ -168,7 +168,7 @@ TEST_CASE("the rules restrict each external dependency to its permitted areas", 
     CHECK_FALSE(bad("include/lockstep/base/impl/sha256.ipp", "openssl/evp.h"));
     CHECK_FALSE(bad("include/lockstep/os/a.hpp", "sys/inotify.h"));
     CHECK_FALSE(bad("include/lockstep/os/a.hpp", "mutex"));
-    CHECK_FALSE(bad("include/lockstep/codec/a.hpp", "cereal/cereal.hpp"));
+    CHECK_FALSE(bad("include/lockstep/machine/a.hpp", "cereal/cereal.hpp"));
     CHECK_FALSE(bad("include/lockstep/http/a.hpp", "boost/beast/http.hpp"));
 }
 
@@ -211,7 +211,7 @@ TEST_CASE("the rules refuse forbidden transitive includes", "[layers][rules]") {
     CHECK(check_reached("raft", {"/s/include/lockstep/concepts/file_system.hpp"}).size() == 1);
     CHECK(check_reached("folder", {"/s/include/lockstep/raft/core.hpp"}).size() == 1);
     CHECK(check_reached("folder", {"/usr/include/c++/12/bits/fs_path.h"}).size() == 1);
-    CHECK(check_reached("mirror/local", {"/usr/include/cereal/cereal.hpp"}).empty());
+    CHECK(check_reached("node", {"/usr/include/cereal/cereal.hpp"}).empty());
     CHECK(check_reached("node", {"/usr/include/boost/asio/post.hpp"}).size() == 1);
 }
 

@@ -124,7 +124,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"raft", {{"base"}, {}}},
         {"content", {{"base"}, {}}},
         {"folder", {{"base", "content"}, {}}},
-        {"codec", {{"base", "raft", "content", "folder"}, {"cereal/"}}},
+        {"codec", {{"base", "raft", "content", "folder"}, {}}},
         {"storage", {{"base", "concepts", "content"}, {}}},
         {"transport", {{"base", "concepts"}, {}}},
         {"watch", {{"base", "concepts"}, {}}},

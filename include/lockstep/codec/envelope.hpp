@@ -26,7 +26,15 @@ struct envelope {
 
 LOCKSTEP_DECL shared_bytes encode_envelope(group_id group, const envelope_body& body);
 /// Entries and commands share ownership with `bytes`. Errors: corrupt, truncated, too_large, newer_format.
-LOCKSTEP_DECL result<envelope> decode_envelope(const shared_bytes& bytes);
+LOCKSTEP_DECL error_code decode_envelope_into(envelope& decoded, const shared_bytes& bytes);
+
+/// It is a template so that only its callers compile the move of an envelope.
+template <class Envelope = envelope>
+result<Envelope> decode_envelope(const shared_bytes& bytes) {
+    Envelope decoded;
+    if (const error_code error = decode_envelope_into(decoded, bytes)) return error;
+    return decoded;
+}
 
 }  // namespace lockstep
 

@@ -75,8 +75,9 @@ private:
     }
 
     void received(node_id from, const shared_bytes& frame) {
-        const auto body = links_.decode(frame);
-        const auto* const m = body ? std::get_if<raft::message>(&*body) : nullptr;
+        envelope decoded;
+        const envelope_body* const body = links_.decode(frame, decoded);
+        const auto* const m = body ? std::get_if<raft::message>(body) : nullptr;
         const auto* const reply = m ? std::get_if<raft::vote_reply>(&m->body) : nullptr;
         if (!reply) return;
         answering_.insert(from);

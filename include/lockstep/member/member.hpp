@@ -172,7 +172,7 @@ public:
     log_index commit_index() const { return replica_ ? replica_->core().commit_index() : log_index{}; }
     log_index applied_index() const { return replica_ ? replica_->core().applied_index() : log_index{}; }
 
-    void step(raft::input_value input) {
+    void step(raft::input_value&& input) {
         if (replica_) replica_->step(std::move(input));
     }
     /// Steps down as leader, so that another member can be elected. Does nothing in a cluster of one node.
@@ -419,8 +419,9 @@ private:
         replica_callbacks callbacks;
         callbacks.numbered = true;
         callbacks.applies_later = callbacks_.applies_later;
-        callbacks.send = [this](const raft::message& m) {
-            send(m.to, m, is_urgent(m) ? channel::urgent : channel::control);
+        callbacks.send = [this](raft::message&& m) {
+            const std::pair way(m.to, is_urgent(m) ? channel::urgent : channel::control);
+            send(way.first, std::move(m), way.second);
         };
         callbacks.apply = [this](const raft::entry& e) { apply(e); };
         if (callbacks_.install)
@@ -512,19 +513,20 @@ private:
     // --- messages from other members ---------------------------------------------------------------------------------
 
     void received(node_id from, const shared_bytes& frame) {
-        std::optional<envelope_body> body = links_.decode(frame);
+        envelope decoded;
+        envelope_body* const body = links_.decode(frame, decoded);
         if (!body) return;  // a peer whose messages cannot be read does not count as reachable
         if (records_.is_retired()) return;
-        const auto* const change = std::get_if<member_message>(&*body);
+        const auto* const change = std::get_if<member_message>(body);
         if (membership_.is_guest(from)) {
             if (change && std::holds_alternative<members_notice>(change->body)) received(from, change->body);
             return;
         }
         links_.heard(from);
-        if (auto* m = std::get_if<raft::message>(&*body)) received(from, std::move(*m));
-        else if (auto* query = std::get_if<founding_query>(&*body)) membership_.handle(from, *query);
-        else if (auto* state = std::get_if<founding_state>(&*body)) membership_.handle(from, *state);
-        else if (auto* digest = std::get_if<digest_report>(&*body)) divergence_.handle(from, *digest);
+        if (auto* m = std::get_if<raft::message>(body)) received(from, std::move(*m));
+        else if (auto* query = std::get_if<founding_query>(body)) membership_.handle(from, *query);
+        else if (auto* state = std::get_if<founding_state>(body)) membership_.handle(from, *state);
+        else if (auto* digest = std::get_if<digest_report>(body)) divergence_.handle(from, *digest);
         else if (change) received(from, change->body);
         else if (callbacks_.message) callbacks_.message(from, *body);
     }
@@ -556,7 +558,7 @@ private:
 
     void tick() {
         if (replica_)
-            links_.report(core()->configuration().value, [this](raft::input_value in) { step(std::move(in)); });
+            links_.report(core()->configuration().value, [this](raft::input_value&& in) { step(std::move(in)); });
         disk_.look(rt_);
         if (disk_.hangs()) yield_leadership();
         standings_.turn(rt_.now());

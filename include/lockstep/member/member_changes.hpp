@@ -23,9 +23,9 @@ inline shared_bytes encode_member_message(group_id group, member_message_body bo
 /// Errors: those of decode_envelope(); corrupt for any other message.
 template <class Body>
 result<Body> decode_member_message(const shared_bytes& bytes) {
-    auto decoded = decode_envelope(bytes);
-    if (!decoded) return decoded.error();
-    auto* const message = std::get_if<member_message>(&decoded->body);
+    envelope decoded;
+    if (const error_code error = decode_envelope_into(decoded, bytes)) return error;
+    auto* const message = std::get_if<member_message>(&decoded.body);
     auto* const body = message ? std::get_if<Body>(&message->body) : nullptr;
     if (!body) return make_error_code(errc::corrupt);
     return std::move(*body);

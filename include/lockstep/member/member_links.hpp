@@ -75,12 +75,11 @@ public:
                                });
     }
 
-    /// Returns nothing for a frame that is no message of this group.
-    std::optional<envelope_body> decode(const shared_bytes& frame) {
-        auto decoded = decode_envelope(frame);
-        if (decoded && decoded->group == options_.group) return std::move(decoded->body);
+    /// Returns the body within `into`, or null for a frame that is no message of this group.
+    envelope_body* decode(const shared_bytes& frame, envelope& into) {
+        if (!decode_envelope_into(into, frame) && into.group == options_.group) return &into.body;
         ++malformed_frames_;
-        return std::nullopt;
+        return nullptr;
     }
     std::uint64_t malformed_frames() const noexcept { return malformed_frames_; }
 

@@ -22,7 +22,7 @@
 namespace lockstep {
 
 struct replica_callbacks {
-    unique_function<void(const raft::message&)> send;
+    unique_function<void(raft::message&&)> send;
     /// Called for each committed entry, in order, once per run of the process. Includes entries that are no commands.
     unique_function<void(const raft::entry&)> apply;
     /// Fetch and install this snapshot, abandoning any earlier request. Then call snapshot_installed() or
@@ -69,11 +69,11 @@ public:
     /// How long each append to the log took to become durable.
     const duration_histogram& sync_durations() const noexcept { return sync_durations_; }
 
-    void step(raft::input_value in) {
+    void step(raft::input_value&& in) {
         if (stopped_ || !leave_out_repeated(in)) return;
         const time_point now = rt_.now();
         if (callbacks_.applies_later) pause_.see(in, now);
-        core_.step(std::move(in), now);
+        core_.step(in, now);
         kick();
     }
 
@@ -139,7 +139,7 @@ private:
         raft::output out = core_.take_output(pauses ? later : usual);
         notices_held_ = out.notices_held;
         if (out.reconfigured && callbacks_.reconfigured) callbacks_.reconfigured();
-        for (const auto& m : out.send) callbacks_.send(m);
+        for (auto& m : out.send) callbacks_.send(std::move(m));
         if (out.persist) persist(std::move(*out.persist));
         if (out.drop) log_.drop_prefix(*out.drop);
         for (const auto& e : out.commit) {
@@ -167,12 +167,12 @@ private:
         batch.records.reserve(request.entries.size());
         for (auto& e : request.entries) batch.records.push_back(to_record(std::move(e)));
         auto written = [this, ticket = request.ticket, begun = rt_.now(),
-                        send = std::move(request.send_durable)](const storage_error& error) {
+                        send = std::move(request.send_durable)](const storage_error& error) mutable {
             if (error.code) {
                 stopped_ = true;
                 return callbacks_.fatal(error);
             }
-            for (const auto& m : send) callbacks_.send(m);
+            for (auto& m : send) callbacks_.send(std::move(m));
             step(raft::input::persisted{ticket});
             sync_durations_.add(rt_.now() - begun);
         };

@@ -17,6 +17,9 @@
 
 namespace lockstep {
 
+/// Asio instantiates a whole operation for each type of handler, so the timers of the streams share this one.
+using timer_handler = unique_function<void(const error_code&)>;
+
 /// Tries the next address when one has failed or has not answered within `head_start`. Earlier attempts continue. So an
 /// address that never answers costs little time, and one that answers slowly is still reached.
 class connect_to_any : public std::enable_shared_from_this<connect_to_any> {

@@ -48,7 +48,7 @@ public:
     LOCKSTEP_DECL core(const options& o, const initial_state& initial, time_point now);
 
     /// Processes one input. If `now` is earlier than in a previous call, the latest time so far is used.
-    LOCKSTEP_DECL void step(input_value in, time_point now);
+    LOCKSTEP_DECL void step(const input_value& in, time_point now);
     /// Returns everything that the caller must do before the next step. Appends, acknowledgements and writes are formed
     /// here, so that inputs of one batch share them.
     LOCKSTEP_DECL output take_output(commit_notices notices = commit_notices::at_once);

@@ -86,24 +86,15 @@ inline std::uint8_t version_of(const envelope_body& body) {
     return m != nullptr ? version_of(*m) : 1;
 }
 
-/// Like `ar(message)`. cereal's search for the right function is slow to compile, and there are many kinds of message.
-template <class Archive, class Message>
-void pass_fields(Archive& ar, Message& message) {
-    if constexpr (requires { serialize(ar, message); }) serialize(ar, message);
-    else if constexpr (Archive::is_saving::value) save(ar, std::as_const(message));
-    else load(ar, message);
-}
-
 template <class Variant>
 void save_variant(output_archive& ar, const Variant& v) {
     ar.number(static_cast<std::uint8_t>(v.index()));
-    // One serialize() both writes and reads, so it takes a mutable message. It changes none that it writes.
-    std::visit([&]<class Message>(const Message& m) { pass_fields(ar, const_cast<Message&>(m)); }, v);
+    std::visit([&](const auto& message) { ar.write(message); }, v);
 }
 
 template <class Variant, std::size_t... I>
 void load_alternative(input_archive& ar, Variant& v, std::size_t index, std::index_sequence<I...>) {
-    const bool known = ((I == index ? (pass_fields(ar, v.template emplace<I>()), true) : false) || ...);
+    const bool known = ((I == index ? (ar.read(v.template emplace<I>()), true) : false) || ...);
     if (!known) throw malformed{};
 }
 template <class Variant>
@@ -176,12 +167,10 @@ LOCKSTEP_DECL shared_bytes encode_envelope(group_id group, const envelope_body& 
     return shared_bytes(std::move(bytes));
 }
 
-LOCKSTEP_DECL result<envelope> decode_envelope(const shared_bytes& bytes) {
-    auto decoded = codec::decode_all<envelope>(bytes, codec::envelope_version);
-    if (!decoded) return decoded;
-    if (std::to_integer<std::uint8_t>(bytes.view().front()) != codec::version_of(decoded->body))
-        return make_error_code(errc::corrupt);
-    return decoded;
+LOCKSTEP_DECL error_code decode_envelope_into(envelope& decoded, const shared_bytes& bytes) {
+    if (const error_code error = codec::decode_into(decoded, bytes, codec::envelope_version)) return error;
+    if (std::to_integer<std::uint8_t>(bytes.view().front()) != codec::version_of(decoded.body)) return errc::corrupt;
+    return {};
 }
 
 }  // namespace lockstep

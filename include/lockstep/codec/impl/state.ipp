@@ -45,11 +45,11 @@ inline std::uint8_t version_of(const node_identity& i) noexcept {
 
 template <class Encoded>
 result<node_identity> decode_identity_as(const shared_bytes& bytes, std::uint8_t version) {
-    auto decoded = decode_all<Encoded>(bytes, version);
-    if (!decoded) return decoded.error();
-    decoded->value.configured = version == 4;
-    if (version_of(decoded->value) != version) return make_error_code(errc::corrupt);  // only one encoding is valid
-    return std::move(decoded->value);
+    Encoded decoded{};
+    if (const error_code error = decode_into(decoded, bytes, version)) return error;
+    decoded.value.configured = version == 4;
+    if (version_of(decoded.value) != version) return make_error_code(errc::corrupt);  // only one encoding is valid
+    return std::move(decoded.value);
 }
 }  // namespace codec
 
@@ -97,9 +97,9 @@ LOCKSTEP_DECL shared_bytes encode_snapshot_record(const snapshot_record& record)
 
 LOCKSTEP_DECL result<snapshot_record> decode_snapshot_record(const shared_bytes& bytes) {
     if (bytes.empty() || bytes.view().front() == std::byte{1}) return codec::decode_all<snapshot_record>(bytes, 1);
-    auto decoded = codec::decode_all<codec::configured_snapshot_record>(bytes, codec::snapshot_record_version);
-    if (!decoded) return decoded.error();
-    return std::move(decoded->value);
+    codec::configured_snapshot_record decoded;
+    if (const error_code error = codec::decode_into(decoded, bytes, codec::snapshot_record_version)) return error;
+    return std::move(decoded.value);
 }
 
 LOCKSTEP_DECL shared_bytes encode_members(const raft::configuration_at& members) {

@@ -181,9 +181,9 @@ LOCKSTEP_LAZY_DECL void asio_streams::accept_next(std::shared_ptr<listener> l) {
             // would loop until a file is closed.
             auto& pause = l->pause;
             pause.expires_after(l->options.accept_pause);
-            pause.async_wait([l = std::move(l)](const error_code&) mutable {
+            pause.async_wait(timer_handler([l = std::move(l)](const error_code&) mutable {
                 if (!l->stopped) accept_next(std::move(l));
-            });
+            }));
         }
     });
 }
@@ -227,11 +227,11 @@ LOCKSTEP_LAZY_DECL void asio_streams::connect(const std::string& address,
         return;
     }
     a->deadline.expires_after(options_.connect_timeout);
-    a->deadline.async_wait([this, a](const error_code& error) {
+    a->deadline.async_wait(timer_handler([this, a](const error_code& error) {
         if (error) return;
         if (*a->alive) names_.cancel(a->look_up);
         finish(a, error_code(errc::timed_out));
-    });
+    }));
     const auto connect_to = [a, &context = runtime_.context()](std::vector<tcp::endpoint> endpoints) {
         a->connecting = connect_to_any::start(context, std::move(endpoints),
                                               [a](result<tcp::socket> socket) { finish(a, std::move(socket)); });

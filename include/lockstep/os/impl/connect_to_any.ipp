@@ -31,9 +31,9 @@ LOCKSTEP_LAZY_DECL void connect_to_any::try_next() {
         if (self->done_) self->tried(next, error ? network_error(error) : check_connected(next));
     });
     next_.expires_after(head_start);
-    next_.async_wait([self = shared_from_this()](const error_code& cancelled) {
+    next_.async_wait(timer_handler([self = shared_from_this()](const error_code& cancelled) {
         if (!cancelled) self->try_next();
-    });
+    }));
 }
 
 LOCKSTEP_LAZY_DECL void connect_to_any::tried(socket& tried, error_code error) {

@@ -38,7 +38,7 @@ LOCKSTEP_DECL core::core(const options& o, const initial_state& initial, time_po
     if (is_only_voter() && !may_have_promised) election_deadline_ = now_;
 }
 
-LOCKSTEP_DECL void core::step(input_value in, time_point now) {
+LOCKSTEP_DECL void core::step(const input_value& in, time_point now) {
     now_ = std::max(now_, now);
     std::visit([this](const auto& value) { on(value); }, in);
     check_order();
