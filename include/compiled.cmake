@@ -1,31 +1,73 @@
-# Defines lockstep::compiled: the library's bodies and the nodes of standard_policies, compiled once in the user's build
-# and with its flags. CMakeLists.txt and the installed package both include this file.
+# Defines lockstep::compiled and the targets for its parts: the library's bodies and nodes, compiled once in the user's
+# build and with its flags. CMakeLists.txt and the installed package both include this file.
 
 if(TARGET lockstep::compiled OR NOT CMAKE_CXX_COMPILER_LOADED)
     return()
 endif()
 
-function(lockstep_add_compiled)
-    add_library(lockstep_nodes STATIC EXCLUDE_FROM_ALL)
-    # Each header becomes an object of its own, so that a program links only the parts that it uses.
-    foreach(header
-            lockstep/embed/impl/standard_folder.ipp
-            lockstep/embed/impl/standard_cluster.ipp
-            lockstep/src.hpp
-            lockstep/tls_src.hpp
-            sim/src.hpp)
-        string(MAKE_C_IDENTIFIER ${header} name)
-        set(source ${CMAKE_CURRENT_BINARY_DIR}/lockstep_nodes/${name}.cpp)
-        file(CONFIGURE OUTPUT ${source} CONTENT "#include <${header}>\n" @ONLY)
-        target_sources(lockstep_nodes PRIVATE ${source})
-    endforeach()
-    set_target_properties(lockstep_nodes PROPERTIES POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF)
-    target_compile_definitions(lockstep_nodes PUBLIC LOCKSTEP_SEPARATE_COMPILATION INTERFACE LOCKSTEP_COMPILED)
-    # libssl must follow this archive on the linker's command line, wherever the user names lockstep::tls.
-    target_link_libraries(lockstep_nodes PUBLIC lockstep::lockstep PRIVATE lockstep::tls lockstep::sim)
-
-    # Unlike an alias, an imported target may be a dependency of a library that the user exports.
-    add_library(lockstep::compiled INTERFACE IMPORTED GLOBAL)
-    target_link_libraries(lockstep::compiled INTERFACE lockstep_nodes)
+# lockstep_write_source(NAME HEADER...). Each source becomes an object, so a program links only those that it uses.
+function(lockstep_write_source name)
+    list(JOIN ARGN ">\n#include <" headers)
+    file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/lockstep_nodes/${name}.cpp CONTENT "#include <${headers}>\n" @ONLY)
 endfunction()
-lockstep_add_compiled()
+
+# Divides src.hpp into the bodies that only a folder needs, and the rest.
+function(lockstep_write_bodies)
+    get_target_property(base lockstep::lockstep HEADER_DIRS)
+    list(GET base 0 base)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${base}/lockstep/src.hpp)
+    file(STRINGS ${base}/lockstep/src.hpp common REGEX "^#include <")
+    list(TRANSFORM common REPLACE "^#include <(.*)>" "\\1")
+    set(of_folder ${common})
+    list(FILTER of_folder INCLUDE REGEX
+        "/(folder|history|mirror)/|/(command|journal_format|linux_kernel_events|tree_snapshot)\\.ipp")
+    list(REMOVE_ITEM common ${of_folder})
+    lockstep_write_source(common ${common})
+    lockstep_write_source(folder_bodies ${of_folder})
+endfunction()
+
+# lockstep_add_archive(TARGET [AS PUBLIC_NAME] SOURCES NAME... [DEFINES MACRO...] [LINKS TARGET...])
+function(lockstep_add_archive target)
+    cmake_parse_arguments(PARSE_ARGV 1 arg "" "AS" "SOURCES;DEFINES;LINKS")
+    add_library(${target} STATIC EXCLUDE_FROM_ALL)
+    foreach(name IN LISTS arg_SOURCES)
+        target_sources(${target} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/lockstep_nodes/${name}.cpp)
+    endforeach()
+    set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF OPTIMIZE_DEPENDENCIES ON)
+    target_compile_definitions(${target} PUBLIC LOCKSTEP_SEPARATE_COMPILATION INTERFACE ${arg_DEFINES})
+    target_link_libraries(${target} PUBLIC ${arg_LINKS} lockstep::lockstep)
+    if(arg_AS)
+        # Unlike an alias, an imported target may be a dependency of a library that the user exports.
+        add_library(lockstep::${arg_AS} INTERFACE IMPORTED GLOBAL)
+        target_link_libraries(lockstep::${arg_AS} INTERFACE ${target})
+    endif()
+endfunction()
+
+lockstep_write_bodies()
+lockstep_write_source(tls lockstep/tls_src.hpp)
+lockstep_write_source(sim sim/src.hpp)
+lockstep_write_source(cluster lockstep/embed/impl/standard_cluster.ipp)
+lockstep_write_source(folder lockstep/embed/impl/standard_folder.ipp)
+lockstep_write_source(tls_cluster lockstep/embed/impl/standard_tls_cluster.ipp)
+lockstep_write_source(tls_folder lockstep/embed/impl/standard_tls_folder.ipp)
+
+lockstep_add_archive(lockstep_part_common SOURCES common)
+lockstep_add_archive(lockstep_part_tls SOURCES tls LINKS lockstep_part_common lockstep::tls)
+lockstep_add_archive(lockstep_part_folder_bodies SOURCES folder_bodies LINKS lockstep_part_common)
+lockstep_add_archive(lockstep_part_cluster AS compiled_cluster SOURCES cluster
+    DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_common)
+lockstep_add_archive(lockstep_part_folder AS compiled_folder SOURCES folder
+    DEFINES LOCKSTEP_COMPILED LINKS lockstep_part_folder_bodies)
+lockstep_add_archive(lockstep_part_tls_cluster AS compiled_tls_cluster SOURCES tls_cluster
+    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_CLUSTER
+    LINKS lockstep_part_tls)
+lockstep_add_archive(lockstep_part_tls_folder AS compiled_tls_folder SOURCES tls_folder
+    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_PARTS LOCKSTEP_COMPILED_TLS_FOLDER
+    LINKS lockstep_part_tls lockstep_part_folder_bodies)
+lockstep_add_archive(lockstep_part_sim AS compiled_sim SOURCES sim LINKS lockstep_part_folder_bodies lockstep::sim)
+
+# This archive does not link the parts, because a flag that a user sets on lockstep_nodes must reach all its sources.
+lockstep_add_archive(lockstep_nodes AS compiled SOURCES folder sim cluster tls_cluster common folder_bodies tls
+    DEFINES LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER)
+# libssl must follow this archive on the linker's command line, wherever the user names lockstep::tls.
+target_link_libraries(lockstep_nodes PRIVATE lockstep::tls lockstep::sim)

@@ -7,7 +7,8 @@
 #include <lockstep/embed/on_loop.hpp>
 #include <lockstep/machine/replicable.hpp>
 
-#ifndef LOCKSTEP_COMPILED
+#define LOCKSTEP_HAS_CLUSTER  // see standard_policies.hpp
+#if !defined(LOCKSTEP_COMPILED) || defined(LOCKSTEP_HAS_POLICIES)
 #include <lockstep/embed/make_cluster.hpp>
 #include <lockstep/standard_policies.hpp>
 #endif

@@ -55,7 +55,8 @@ public:
 
 }  // namespace lockstep
 
-#ifndef LOCKSTEP_COMPILED
+#define LOCKSTEP_HAS_SHARED_FOLDER  // see standard_policies.hpp
+#if !defined(LOCKSTEP_COMPILED) || defined(LOCKSTEP_HAS_POLICIES)
 #include <lockstep/embed/make_folder.hpp>
 #include <lockstep/standard_policies.hpp>
 #endif

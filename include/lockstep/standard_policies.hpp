@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/default_policies.hpp>
+#include <lockstep/embed/fitting_policies.hpp>
 #include <lockstep/embed/hosting.hpp>
 #include <lockstep/storage/memory_log.hpp>
 
@@ -13,9 +14,13 @@ struct standard_policies : default_policies<handler_observer> {};
 
 }  // namespace lockstep
 
-// With lockstep::compiled, cluster.hpp and shared_folder.hpp only declare their nodes. Other policies need the
-// definitions, and every source that has such policies includes this header.
-#ifdef LOCKSTEP_COMPILED
+// With a compiled library, cluster.hpp and shared_folder.hpp only declare their nodes. Other policies need the
+// definitions, and every source that has such policies includes this header. Whichever of two headers comes second
+// includes the definition, so a source with only a cluster never reads the node of a folder.
+#define LOCKSTEP_HAS_POLICIES
+#ifdef LOCKSTEP_HAS_CLUSTER
 #include <lockstep/embed/make_cluster.hpp>
+#endif
+#ifdef LOCKSTEP_HAS_SHARED_FOLDER
 #include <lockstep/embed/make_folder.hpp>
 #endif

@@ -2,7 +2,12 @@
 #pragma once
 
 #include <lockstep/default_tls_policies.hpp>
+#include <lockstep/embed/hosting.hpp>
+
+// It brings the definitions of the nodes, which policies that derive from these need.
+#ifndef LOCKSTEP_COMPILED_PARTS
 #include <lockstep/standard_policies.hpp>
+#endif
 
 namespace lockstep {
 

@@ -39,5 +39,7 @@ if(LOCKSTEP_INSTALL)
         -DCMAKE_PREFIX_PATH=${consumer_prefix} -DLOCKSTEP_PREFIX=${consumer_prefix})
     add_consumer_test(thorough compiled ${CMAKE_CURRENT_SOURCE_DIR}/compiled "${CMAKE_CTEST_COMMAND};--output-on-failure"
         -DCMAKE_PREFIX_PATH=${consumer_prefix} -DMANUAL=${manual_dir})
-    set_tests_properties(consumer_package consumer_compiled PROPERTIES FIXTURES_REQUIRED installed_lockstep)
+    add_consumer_test(thorough parts ${CMAKE_CURRENT_SOURCE_DIR}/parts "${CMAKE_CTEST_COMMAND};--output-on-failure"
+        -DCMAKE_PREFIX_PATH=${consumer_prefix})
+    set_tests_properties(consumer_package consumer_compiled consumer_parts PROPERTIES FIXTURES_REQUIRED installed_lockstep)
 endif()

@@ -18,6 +18,7 @@ using report_handler = std::function<void(const report&)>;
 
 class asio_runtime;
 struct standard_policies;
+struct tls_policies;
 
 namespace embed {
 

@@ -88,5 +88,9 @@ made_node make_cluster(asio_runtime& rt, report_handler reports, const cluster_o
 extern template made_node make_cluster<standard_policies>(asio_runtime&, report_handler, const cluster_options&,
                                                           const machine_kind&);
 #endif
+#ifdef LOCKSTEP_COMPILED_TLS_CLUSTER
+extern template made_node make_cluster<tls_policies>(asio_runtime&, report_handler, const cluster_options&,
+                                                     const machine_kind&);
+#endif
 
 }  // namespace lockstep::embed

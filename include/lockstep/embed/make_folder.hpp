@@ -115,5 +115,8 @@ made_node make_folder(asio_runtime& rt, report_handler reports, const node_optio
 #ifdef LOCKSTEP_COMPILED
 extern template made_node make_folder<standard_policies>(asio_runtime&, report_handler, const node_options&);
 #endif
+#ifdef LOCKSTEP_COMPILED_TLS_FOLDER
+extern template made_node make_folder<tls_policies>(asio_runtime&, report_handler, const node_options&);
+#endif
 
 }  // namespace lockstep::embed
