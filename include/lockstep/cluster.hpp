@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/byte_arena.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/hosted_cluster.hpp>
 #include <lockstep/embed/node_handle.hpp>
 #include <lockstep/embed/on_loop.hpp>
@@ -174,7 +175,7 @@ private:
                                                 embed::pass_on{});
         } else {
             static_assert(std::default_initializable<value>, "the result of a read needs a default value, for errors");
-            auto slot = std::make_shared<std::optional<value>>();
+            auto slot = thin::make_shared<std::optional<value>>();
             auto reader = [run = std::move(f), slot](const void* m) mutable {
                 slot->emplace(std::invoke(run, as_machine(m)));
                 return true;

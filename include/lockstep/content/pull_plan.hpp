@@ -4,6 +4,7 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/content/peer_window.hpp>
@@ -11,7 +12,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <set>
 #include <span>
 #include <utility>
@@ -35,7 +35,7 @@ public:
     /// Marks a chunk as wanted, and increments its reference count. Node `source` probably has the chunk and is
     /// asked first. A new chunk that `is_urgent` is requested before all that are not.
     void want(const chunk_ref& chunk, node_id source, bool is_urgent = false) {
-        auto [at, fresh] = wanted_.try_emplace(chunk.hash);
+        auto [at, fresh] = wanted_.emplace(chunk.hash);
         item& wanted = at->second;
         ++wanted.reasons;
         if (source != no_node) wanted.source = source;
@@ -133,7 +133,7 @@ public:
     /// Returns the queries to send now. Chunks that have been wanted longest come first.
     std::vector<pull_query> take_queries(time_point now) {
         expire(now);
-        std::map<node_id, pull_query> filling;
+        thin::map<node_id, pull_query> filling;
         std::vector<pull_query> out;
         retry_at_ = never;
         for (auto at = open_.begin(); at != open_.end() && has_room(filling);) {
@@ -183,8 +183,8 @@ private:
         std::size_t reasons = 0;
         node_id source;
         progress state = progress::open;
-        std::uint64_t asked = 0;               ///< id of the query that requests the chunk; 0 if none
-        std::map<node_id, absence> absent_at;  ///< peers that lacked the chunk
+        std::uint64_t asked = 0;                ///< id of the query that requests the chunk; 0 if none
+        thin::map<node_id, absence> absent_at;  ///< peers that lacked the chunk
     };
     struct peer_state {
         std::set<std::uint64_t> queries;
@@ -206,7 +206,7 @@ private:
     /// How many queries that were given up are remembered, for the sake of late answers.
     static constexpr std::size_t given_up_max = 256;
     static constexpr std::uint64_t ordinary_orders = std::uint64_t{1} << 63;  ///< urgent chunks have lower ones
-    using filling_queries = std::map<node_id, pull_query>;
+    using filling_queries = thin::map<node_id, pull_query>;
 
     /// Records that the peer lacks the chunk, and backs off exponentially before asking that peer again.
     void mark_absent(item& wanted, node_id from, time_point now) {
@@ -309,18 +309,18 @@ private:
         open_.emplace(wanted.order, wanted.chunk.hash);
     }
 
-    void erase(std::map<content_hash, item>::iterator at) {
+    void erase(thin::map<content_hash, item>::iterator at) {
         bytes_ -= at->second.chunk.bytes;
         open_.erase(at->second.order);
         wanted_.erase(at);
     }
 
     pull_options options_;
-    std::map<content_hash, item> wanted_;
-    std::map<std::uint64_t, content_hash> open_;  // wanted chunks that are not requested yet, in order
-    std::map<node_id, peer_state> peers_;
-    std::map<std::uint64_t, sent_query> queries_;
-    std::map<std::uint64_t, sent_query> given_up_;
+    thin::map<content_hash, item> wanted_;
+    thin::map<std::uint64_t, content_hash> open_;  // wanted chunks that are not requested yet, in order
+    thin::map<node_id, peer_state> peers_;
+    thin::map<std::uint64_t, sent_query> queries_;
+    thin::map<std::uint64_t, sent_query> given_up_;
     std::uint64_t next_order_ = 1;
     std::uint64_t next_query_ = 1;
     std::uint64_t bytes_ = 0;

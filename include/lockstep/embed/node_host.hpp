@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/delivery.hpp>
 #include <lockstep/embed/hosted_node.hpp>
@@ -77,7 +78,7 @@ private:
     LOCKSTEP_DECL void free_node();
     LOCKSTEP_DECL void finish();
 
-    const std::shared_ptr<delivery_queue> deliveries_ = std::make_shared<delivery_queue>();
+    const std::shared_ptr<delivery_queue> deliveries_ = thin::make_shared<delivery_queue>();
     std::vector<delivery::ready> completed_;  ///< in this turn of the loop
     const boost::asio::any_io_executor* completed_for_ = nullptr;
     node_factory make_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/gathering.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/snapshot/kept_snapshot.hpp>
@@ -50,7 +51,7 @@ public:
     ~applied_machine() { stop(); }
 
     std::shared_ptr<machine_state> fresh_state() const {
-        return std::make_shared<machine_state>(kind_, digest_interval_);
+        return thin::make_shared<machine_state>(kind_, digest_interval_);
     }
     std::shared_ptr<const stop_flag> stopping() const noexcept { return stop_; }
 
@@ -157,7 +158,7 @@ private:
     std::uint64_t digest_interval_;
     unique_function<void(applied_batch)> batch_applied_;
     std::shared_ptr<machine_state> state_;  ///< after begin(), only jobs of the lane may access the state
-    std::shared_ptr<stop_flag> stop_ = std::make_shared<stop_flag>(false);
+    std::shared_ptr<stop_flag> stop_ = thin::make_shared<stop_flag>(false);
     installed_state at_start_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max
     std::size_t jobs_ = 0;

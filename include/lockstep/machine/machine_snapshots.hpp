@@ -5,6 +5,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/machine/snapshot_takers.hpp>
 #include <lockstep/machine/spool_file.hpp>
@@ -92,7 +93,7 @@ private:
     static constexpr std::uint64_t spread_max = 256;  ///< in 1024ths
 
     void spool(unique_function<void(byte_sink&)> frozen, machine_snapshot& into, saved_handler done) {
-        auto file = std::make_shared<spool_type>(fs_);
+        auto file = thin::make_shared<spool_type>(fs_);
         auto job = [file, write = std::move(frozen), directory = options_.directory, piece_bytes = options_.piece_bytes,
                     stop = state_.stopping()] {
             const auto append = [&](byte_view piece) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/calls.hpp>
 #include <lockstep/machine/machine_state.hpp>
@@ -12,7 +13,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -134,8 +134,8 @@ private:
     Machine& machine_;
     Runtime& rt_;
     const std::size_t reads_max_;
-    std::map<std::uint64_t, call> calls_;  ///< by ticket
-    std::set<std::uint64_t> unconfirmed_;  ///< linearizable reads that need a read barrier
+    thin::map<std::uint64_t, call> calls_;  ///< by ticket
+    std::set<std::uint64_t> unconfirmed_;   ///< linearizable reads that need a read barrier
     std::set<std::uint64_t> ready_;
     std::set<std::uint64_t> asleep_;  ///< reads that wait for a change of the state
     std::function<void(log_position)> note_shown_;

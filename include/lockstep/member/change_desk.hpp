@@ -2,6 +2,7 @@
 // the moves that next_move() decides. It keeps nothing that the next leader would need.
 #pragma once
 
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/member/grant.hpp>
@@ -10,7 +11,6 @@
 #include <lockstep/raft/core.hpp>
 
 #include <chrono>
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -238,7 +238,7 @@ private:
     }
 
     Member& member_;
-    std::map<node_id, readiness_report> reports_;
+    thin::map<node_id, readiness_report> reports_;
     std::string dialled_at_;  ///< where another member reaches this one
     log_index recent_commit_;
     log_index sampled_commit_;

@@ -2,6 +2,7 @@
 // key. A listed key always gets that answer, so a crash or a lost answer costs no invitation.
 #pragma once
 
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/member/grant.hpp>
@@ -11,7 +12,6 @@
 #include <lockstep/member/roster.hpp>
 
 #include <chrono>
-#include <map>
 #include <string>
 #include <utility>
 
@@ -52,7 +52,9 @@ public:
         }
         const invitations::shown shown = given_.show(request, key, now);
         if (shown.verdict != join_verdict::waiting) return answer({shown.verdict});
-        if (!waiting_.insert_or_assign(key, std::move(answer)).second) return;  // the first request is still open
+        const auto [waiting, is_new] = waiting_.emplace(key);
+        waiting->second = std::move(answer);
+        if (!is_new) return;  // the first request is still open
         change_request add{
             .kind = change_request::what::add, .node = shown.replaces, .key = key, .address = request.address};
         member_.changes().request(std::move(add), patience,
@@ -88,7 +90,7 @@ private:
 
     Member& member_;
     invitations given_;
-    std::map<public_key, answer_handler> waiting_;  ///< at most one for each invitation
+    thin::map<public_key, answer_handler> waiting_;  ///< at most one for each invitation
 };
 
 }  // namespace lockstep

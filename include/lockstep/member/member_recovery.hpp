@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/member/logged_configurations.hpp>
 #include <lockstep/member/member_options.hpp>
@@ -13,7 +14,6 @@
 #include <lockstep/member/start_checks.hpp>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -148,7 +148,7 @@ private:
     void leave_cluster() {
         if (is_blank(recovered_)) return callbacks_.refuse({errc::corrupt, lost_log_text(), start_option::found_anew});
         const auto former = former_configurations();
-        const bool is_keyed = with_.files.is_keyed() || former.rbegin()->second.keyed;
+        const bool is_keyed = with_.files.is_keyed() || std::prev(former.end())->second.keyed;
         if (is_keyed && key_.empty())
             return callbacks_.refuse(
                 {errc::unsupported,
@@ -177,8 +177,8 @@ private:
         return {{options_.id, identity().disk, record().cluster, options_.log_format}, end, std::move(known)};
     }
 
-    std::map<log_index, raft::configuration> former_configurations() const {
-        std::map<log_index, raft::configuration> all;
+    thin::map<log_index, raft::configuration> former_configurations() const {
+        thin::map<log_index, raft::configuration> all;
         all[log_index{}] = founding_configuration(record());
         for (const auto* c : {&with_.configuration, &with_.files.members})
             if (*c) all[(*c)->index] = (*c)->value;

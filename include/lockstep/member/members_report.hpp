@@ -1,6 +1,7 @@
 // Describes the members of a cluster for the operator.
 #pragma once
 
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/member/member_change.hpp>
 #include <lockstep/member/member_progress.hpp>
 #include <lockstep/member/membership.hpp>
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <bit>
 #include <cstddef>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -47,7 +47,7 @@ inline int tolerated_failures(const std::vector<const member_status*>& working, 
 namespace detail {
 
 /// The standings of this node, and of the members that are connected to it.
-using standing_map = std::map<node_id, std::optional<member_standing>>;
+using standing_map = thin::map<node_id, std::optional<member_standing>>;
 
 inline void describe_links(member_status& member, node_id self, const standing_map& connected) {
     if (!connected.contains(member.id)) return;

@@ -2,6 +2,7 @@
 // A report also tells a voter what its disk is known to have stored, which reveals a rollback (rollback_watch.hpp).
 #pragma once
 
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
@@ -9,7 +10,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -97,7 +97,7 @@ private:
     }
 
     Member& member_;
-    std::map<node_id, reporting_peer> peers_;
+    thin::map<node_id, reporting_peer> peers_;
     member_standing told_;
     time_point repeat_at_{};
 };

@@ -5,6 +5,8 @@
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/member/notice_pause.hpp>
@@ -117,7 +119,7 @@ private:
         else if (auto* m = std::get_if<raft::message>(&in))
             if (auto* forwarded = std::get_if<raft::forwarded_proposal>(&m->body)) commands = &forwarded->commands;
         if (!commands) return true;
-        const auto left_out = std::erase_if(*commands, [&](const shared_bytes& c) { return undecided_.contains(c); });
+        const auto left_out = thin::erase_if(*commands, [&](const shared_bytes& c) { return undecided_.contains(c); });
         sometimes(probe::repeated_command_not_taken, left_out != 0);
         return left_out == 0 || !commands->empty();
     }
@@ -243,7 +245,7 @@ private:
     raft::core core_;
     replica_callbacks callbacks_;
     undecided_commands undecided_;  // used only if callbacks_.numbered is set
-    std::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
+    thin::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
     std::multimap<log_index, unique_function<void(bool, log_index)>> confirmed_;
     duration_histogram sync_durations_;
     std::uint64_t next_read_ = 0;

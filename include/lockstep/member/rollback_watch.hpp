@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/raft/core.hpp>
@@ -9,7 +10,6 @@
 #include <lockstep/raft/progress.hpp>
 
 #include <algorithm>
-#include <map>
 #include <variant>
 
 namespace lockstep {
@@ -66,7 +66,7 @@ private:
     /// follower acknowledged the entries.
     static constexpr unsigned refusals_believed = 3;
 
-    std::map<node_id, unsigned> refusals_;  ///< consecutive rejections that contradict an earlier acknowledgement
+    thin::map<node_id, unsigned> refusals_;  ///< consecutive rejections that contradict an earlier acknowledgement
 };
 
 }  // namespace lockstep

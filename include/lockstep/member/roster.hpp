@@ -3,13 +3,14 @@
 // configuration comes from the log alone.
 #pragma once
 
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/start_result.hpp>
 #include <lockstep/raft/configuration.hpp>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -89,14 +90,14 @@ public:
     bool learn(const raft::configuration_at& committed) {
         if (committed.index <= committed_.index) return false;
         committed_ = committed;
-        std::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
-        std::erase_if(told_, [&](const auto& told) { return committed_.value.has_removed(told.first); });
+        thin::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
+        thin::erase_if(told_, [&](const auto& told) { return committed_.value.has_removed(told.first); });
         return true;
     }
     /// Takes the configurations of this node's log, in ascending order.
     void set_logged(std::vector<raft::configuration_at> logged) {
         later_ = std::move(logged);
-        std::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
+        thin::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
     }
     /// Takes the address that a peer gives for itself. It counts at once, since no leader could write it if a majority
     /// has moved. Only a peer that has proven its key is believed.
@@ -143,7 +144,7 @@ public:
     std::vector<peer_address> peers() const {
         if (!has_changed() && later_.empty() && !has_founders()) return configured_;
         if (waits_to_be_added()) return {};
-        std::map<node_id, peer_address> by_id;
+        thin::map<node_id, peer_address> by_id;
         const auto add = [&](const raft::configuration& c) {
             for (const auto& [node, member] : c.members) by_id[node] = {node, member.address, member.key};
         };

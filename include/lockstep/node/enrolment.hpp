@@ -8,6 +8,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
@@ -40,7 +41,7 @@ public:
     void begin(const std::string& state, const std::string& join, std::function<start_result()> check,
                unique_function<void()> enrolled) {
         enrolled_ = std::move(enrolled);
-        files_ = std::make_shared<files_type>(fs_, state);
+        files_ = thin::make_shared<files_type>(fs_, state);
         join_ = join;
         work(
             [check = std::move(check)](files_type& files) {

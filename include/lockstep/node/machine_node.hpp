@@ -6,6 +6,8 @@
 //                                                  snapshot_keeper
 #pragma once
 
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/machine/class_version_warning.hpp>
 #include <lockstep/machine/command_calls.hpp>
 #include <lockstep/machine/digest_judge.hpp>
@@ -21,7 +23,6 @@
 
 #include <chrono>
 #include <functional>
-#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -205,7 +206,7 @@ private:
         callbacks.message = [this](node_id from, envelope_body& body) {
             if (std::holds_alternative<chunk_query>(body) && member_.gives_snapshot_to(from))
                 keeper_.snapshots().takers().asked(from, rt_.now());
-            std::visit([&](const auto& message) { this->handle(from, message); }, body);
+            thin::visit([&](const auto& message) { this->handle(from, message); }, body);
         };
         callbacks.peer_up = [this](node_id peer) {
             keeper_.exchange().reachable(peer);
@@ -428,7 +429,7 @@ private:
     command_calls<member_type, runtime_type> commands_;
     read_calls<member_type, machine_type, runtime_type> reads_;
     applied_notes<runtime_type, file_system_type> notes_{rt_};
-    std::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
+    thin::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;
     std::uint64_t saved_ = 0;  ///< snapshots whose predecessor was released for garbage collection
     bool can_read_ = false;

@@ -3,6 +3,7 @@
 // runs outside the event loop.
 #pragma once
 
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/codec/state.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/member/member_options.hpp>
@@ -63,7 +64,7 @@ public:
         if (!directory) return failed(directory.error(), directory.error().message());
         auto lock = fs.lock_file(*directory, "lock");
         if (!lock) return failed(lock.error(), lock.error().message());
-        auto state = std::make_shared<member_state>(fs, std::move(*directory), std::move(*lock));
+        auto state = thin::make_shared<member_state>(fs, std::move(*directory), std::move(*lock));
         if (!options.is_of_machine && fs.status_at(state->directory_, machine_file_name))
             return failed(errc::newer_format, "belongs to a `cluster`, whose log `replicated` cannot apply");
 

@@ -5,11 +5,11 @@
 // drift. This file keeps the times; the core decides. Source: Ongaro 6.4.1.
 #pragma once
 
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/time.hpp>
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 
 namespace lockstep::raft {
 
@@ -37,8 +37,8 @@ public:
 
     /// Returns when the lease ends if a quorum has answered `round`, or time_point::min() if the round is unknown.
     time_point lease_end(std::uint64_t round, duration length) const noexcept {
-        for (auto it = times_.rbegin(); it != times_.rend(); ++it)
-            if (it->round <= round) return it->at + length;
+        for (std::size_t i = times_.size(); i-- > 0;)
+            if (times_[i].round <= round) return times_[i].at + length;
         return time_point::min();
     }
 
@@ -47,7 +47,7 @@ private:
         std::uint64_t round;
         time_point at;
     };
-    std::deque<time_of> times_;
+    thin::deque<time_of> times_;
 };
 
 }  // namespace lockstep::raft

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/thin_deque.hpp>
 
 #include <cstdint>
-#include <deque>
 
 namespace lockstep {
 
@@ -52,7 +52,7 @@ private:
     };
 
     std::uint64_t grain_;
-    std::deque<mark> marks_;  ///< in order of log index
+    thin::deque<mark> marks_;  ///< in order of log index
     std::uint64_t begin_ = 0;
     std::uint64_t end_ = 0;
 };

@@ -1,6 +1,7 @@
 // Reads records of a write-ahead log from known places. Blocking: runs on the reads lane, one call at a time.
 #pragma once
 
+#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/storage/wal_format.hpp>
 #include <lockstep/storage/wal_recovery.hpp>
@@ -41,7 +42,7 @@ public:
 
     /// Closes removed segments, so that the disk space is freed.
     void forget_before(std::uint64_t sequence) {
-        std::erase_if(open_, [&](const auto& kept) { return kept->sequence < sequence; });
+        thin::erase_if(open_, [&](const auto& kept) { return kept->sequence < sequence; });
     }
 
 private:

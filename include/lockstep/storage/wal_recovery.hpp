@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/probe.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/storage/wal_format.hpp>
@@ -12,7 +13,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <string>
 #include <utility>
@@ -351,7 +351,7 @@ private:
         std::uint64_t number;
         std::uint64_t offset;
     };
-    std::deque<batch_start> unsynced_;  ///< batches of the last segment that may not be fsynced
+    thin::deque<batch_start> unsynced_;  ///< batches of the last segment that may not be fsynced
     std::vector<extent> torn_;
 };
 

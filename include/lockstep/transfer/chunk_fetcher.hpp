@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -11,7 +12,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -183,7 +183,7 @@ private:
     static constexpr std::size_t complete_max = 1 << 16;
     /// What a manifest counts for in a query. Its size is unknown, and is larger only for files of many gigabytes.
     static constexpr std::uint32_t usual_manifest_bytes = 2 << 10;
-    using chunks_by_hash = std::map<content_hash, shared_bytes>;
+    using chunks_by_hash = thin::map<content_hash, shared_bytes>;
 
     /// The steps of a fetch. `pieces` fetches a chunk list that is too long for the manifest, and is itself chunked.
     enum class stage : std::uint8_t { manifest, pieces, chunks };
@@ -192,7 +192,7 @@ private:
         std::optional<content::manifest> list;  ///< the decoded manifest; empty until it is fetched
         stage now = stage::manifest;            ///< what is being fetched
         node_id source;
-        std::map<content_hash, std::uint32_t> awaited;  ///< with their sizes
+        thin::map<content_hash, std::uint32_t> awaited;  ///< with their sizes
         std::uint64_t awaited_bytes = 0;
         bool may_draw = false;
         unique_function<void()> done;
@@ -332,8 +332,8 @@ private:
     Reader& reader_;
     Writer& writer_;
     content::pull_plan plan_;
-    std::map<id, wish> wishes_;
-    std::map<content_hash, std::set<id>> awaiting_;
+    thin::map<id, wish> wishes_;
+    thin::map<content_hash, std::set<id>> awaiting_;
     std::set<content_hash> complete_;  ///< cache of manifests whose chunks are all stored; may be cleared at any time
     std::size_t unstored_bytes_ = 0;
     bool paused_ = false;

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -82,7 +83,7 @@ private:
     }
 
     void put(stored what) {
-        auto waiting = std::make_shared<stored>(std::move(what));
+        auto waiting = thin::make_shared<stored>(std::move(what));
         ++being_stored_;
         auto ended = alive_.guard([this, waiting](const storage_error& error) {
             --being_stored_;

@@ -3,12 +3,12 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/content/chunk.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <span>
 #include <vector>
 
@@ -58,10 +58,10 @@ private:
     };
 
     void forget_old(time_point now) {
-        std::erase_if(peers_, [now](const auto& peer) { return peer.second.until <= now; });
+        thin::erase_if(peers_, [now](const auto& peer) { return peer.second.until <= now; });
     }
 
-    std::map<node_id, of_peer> peers_;
+    thin::map<node_id, of_peer> peers_;
 };
 
 }  // namespace lockstep

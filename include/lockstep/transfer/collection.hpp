@@ -11,6 +11,9 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/slices.hpp>
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/log_storage.hpp>
@@ -23,7 +26,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -283,7 +285,7 @@ private:
             typename Exchange::id id{};
             bool done = false;
         };
-        const auto m = std::make_shared<mending>();
+        const auto m = thin::make_shared<mending>();
         m->id = ask(alive_.guard([this, m] {  // the callback may run before ask() returns
             sometimes(probe::damaged_chunk_fetched_anew);
             m->done = true;
@@ -337,7 +339,7 @@ private:
     }
 
     void collect(const std::vector<content_hash>& old) {
-        std::erase_if(roots_.past_chunks, [&](const auto& name) { return std::ranges::binary_search(old, name); });
+        thin::erase_if(roots_.past_chunks, [&](const auto& name) { return std::ranges::binary_search(old, name); });
         weigh_past();
         past_ = {};
         mend();
@@ -388,8 +390,8 @@ private:
     };
     /// What weigh_past() needs besides the roots.
     struct past {
-        std::map<content_hash, log_index> logged_at;  ///< for each manifest, the last applied entry that references it
-        std::set<content_hash> current_pieces;        ///< parts of chunk lists that are not only of the past
+        thin::map<content_hash, log_index> logged_at;  ///< for each manifest, the last applied entry that references it
+        std::set<content_hash> current_pieces;         ///< parts of chunk lists that are not only of the past
     };
     unused_chunks unused_;
     unique_function<void(std::optional<storage::collection_report>)> scrub_next_;  ///< of a scrub() that has not begun

@@ -1,6 +1,8 @@
 // Owns the connections that a transport has accepted: a bounded number of strangers, and those of admitted peers.
 #pragma once
 
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/transport/accepted_link.hpp>
 #include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/hub.hpp>
@@ -59,8 +61,8 @@ public:
     }
 
     void gone(const link& l) {
-        std::erase_if(strangers_, [&](const auto& s) { return s.get() == &l; });
-        std::erase_if(members_, [&](const auto& m) { return m.second.get() == &l; });
+        thin::erase_if(strangers_, [&](const auto& s) { return s.get() == &l; });
+        thin::erase_if(members_, [&](const auto& m) { return m.second.get() == &l; });
     }
 
     /// Closes the connections that the hub's list no longer admits.
@@ -108,7 +110,7 @@ private:
 
     std::shared_ptr<hub<Runtime>> hub_;
     std::vector<std::shared_ptr<link>> strangers_;  ///< oldest first; includes newcomers that wait for an answer
-    std::map<way, std::shared_ptr<link>> members_;
+    thin::map<way, std::shared_ptr<link>> members_;
     std::map<node_id, disk_id> control_disks_;  ///< the disk id that each peer sent on its latest control connection
 };
 

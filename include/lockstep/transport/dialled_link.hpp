@@ -1,6 +1,7 @@
 // The connection to one peer on one channel, which this node dials and redials.
 #pragma once
 
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/address_choice.hpp>
 #include <lockstep/transport/admission.hpp>
@@ -245,7 +246,7 @@ private:
         back_off_ = hub_->options.back_off_min;
         timer_.stop();
         const link_ends ends = hub_->ends(from, channel_, /*is_dialled=*/true);
-        talk_ = std::make_shared<conversation<Runtime, stream>>(
+        talk_ = thin::make_shared<conversation<Runtime, stream>>(
             *hub_, connection_, ends, guarded([](dialled_link& l) { l.broken(errc::timed_out); }));
         talk_->add_sample(hub_->runtime.now() - greeted_at_);
         ++hub_->counters.connects;

@@ -1,6 +1,7 @@
 // State shared by all connections of a stream_transport: the node's identity, peers, callbacks and counters.
 #pragma once
 
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/transport/options.hpp>
@@ -72,7 +73,7 @@ struct hub {
     void problem(std::string text) {
         if (stopped) return;
         const time_point now = runtime.now();
-        std::erase_if(told_, [&](const auto& reported) { return reported.second + options.problem_interval <= now; });
+        thin::erase_if(told_, [&](const auto& reported) { return reported.second + options.problem_interval <= now; });
         if (told_.contains(text) || told_.size() >= options.problems_max) return;
         told_.emplace(text, now);
         callbacks.problem(std::move(text));
@@ -83,7 +84,7 @@ struct hub {
     }
 
 private:
-    std::map<std::string, time_point> told_;
+    thin::map<std::string, time_point> told_;
 };
 
 /// A reusable timer. Setting or stopping it cancels the previous callback. Stops on destruction.

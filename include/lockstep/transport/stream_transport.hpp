@@ -3,6 +3,9 @@
 // sends on the one that the peer dialled.
 #pragma once
 
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/byte_streams.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
@@ -15,7 +18,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -36,7 +38,7 @@ class stream_transport {
 
 public:
     stream_transport(Runtime& rt, ByteStreams& streams, stream_transport_options options = {})
-        : streams_(streams), hub_(std::make_shared<hub>(rt, options)) {}
+        : streams_(streams), hub_(thin::make_shared<hub>(rt, options)) {}
     ~stream_transport() { stop(); }
     stream_transport(const stream_transport&) = delete;
     stream_transport& operator=(const stream_transport&) = delete;
@@ -87,7 +89,7 @@ public:
     void ask_to_join(const std::string& address, key_hash inviter, shared_bytes request,
                      unique_function<void(result<shared_bytes>)> answered) requires secure_streams<ByteStreams> {
         if (hub_->stopped) return;
-        std::erase_if(joins_, [](const auto& j) { return j->finished(); });
+        thin::erase_if(joins_, [](const auto& j) { return j->finished(); });
         joins_.push_back(std::make_shared<join_call>(hub_->runtime, inviter, std::move(request), std::move(answered)));
         joins_.back()->start(streams_, address, hub_->options.handshake_timeout + hub_->options.join_timeout);
     }
@@ -258,7 +260,7 @@ private:
 
     /// Dials the peers that have no links yet, in the order of their ids.
     void add_links() {
-        std::map<node_id, const peer_address*> others;
+        thin::map<node_id, const peer_address*> others;
         for (const peer_address& p : hub_->peers.peers) {
             if (p.node == hub_->self.node) continue;
             LOCKSTEP_ASSERT(p.node != no_node && !others.contains(p.node));
@@ -289,7 +291,7 @@ private:
     ByteStreams& streams_;
     std::shared_ptr<hub> hub_;
     std::shared_ptr<acceptor> acceptor_;  ///< created by start()
-    std::map<way, std::shared_ptr<link>> links_;
+    thin::map<way, std::shared_ptr<link>> links_;
     std::vector<std::shared_ptr<join_call>> joins_;
     bool peers_set_ = false;  ///< set_peers() was called, so start() ignores its peers
 };

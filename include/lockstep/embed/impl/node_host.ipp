@@ -2,6 +2,7 @@
 
 #include <lockstep/embed/node_host.hpp>
 
+#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/signal_free_thread.hpp>
 
@@ -25,7 +26,7 @@ public:
 
     void add(const std::shared_ptr<node_host>& host) {
         const std::lock_guard hold(mutex_);
-        std::erase_if(hosts_, [](const auto& known) { return known.expired(); });
+        thin::erase_if(hosts_, [](const auto& known) { return known.expired(); });
         hosts_.push_back(host);
     }
 
@@ -133,7 +134,7 @@ LOCKSTEP_DECL void node_host::stop(call_ptr<> stopped) {
 
 LOCKSTEP_DECL void node_host::await_end(call_ptr<> ended) {
     if (phase_ == phase::ended) return ended->complete(cause_);
-    std::erase_if(awaiting_end_, [](const call_ptr<>& cancelled) { return cancelled->is_done(); });
+    thin::erase_if(awaiting_end_, [](const call_ptr<>& cancelled) { return cancelled->is_done(); });
     awaiting_end_.push_back(std::move(ended));
 }
 

@@ -3,6 +3,8 @@
 #include <lockstep/machine/machine_state.hpp>
 
 #include <lockstep/base/checksum.hpp>
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/archives.hpp>
 #include <lockstep/machine/command_format.hpp>
 #include <lockstep/member/newer_format.hpp>
@@ -102,7 +104,7 @@ LOCKSTEP_DECL void machine_state::load_marks(const shared_bytes& bytes) {
 LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entries, node_id self,
                                                  const stop_flag& stop) {
     applied_batch out;
-    std::erase_if(entries, [this](const raft::entry& e) { return e.index <= at_.index; });
+    thin::erase_if(entries, [this](const raft::entry& e) { return e.index <= at_.index; });
     out.own.reserve(entries.size());
     std::size_t count = 0;
     result<> read;
@@ -168,7 +170,7 @@ LOCKSTEP_DECL void machine_state::apply_mark(const log_mark& mark) {
 }
 
 LOCKSTEP_DECL void machine_state::set_shapes(shape_table shapes) {
-    shapes_ = std::make_shared<const shape_table>(std::move(shapes));
+    shapes_ = thin::make_shared<const shape_table>(std::move(shapes));
     answer_.set_unifies_nans(true);
 }
 

@@ -2,6 +2,7 @@
 
 #include <lockstep/member/next_move.hpp>
 
+#include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/member/impl/answering_voters.hpp>
 #include <lockstep/member/node_names.hpp>
 
@@ -128,7 +129,7 @@ private:
         if (choose(learners, voters).empty()) return;
         if (const auto silent = absent(next_.voters, progress_); !silent.empty())
             return waits_.push_back(nodes_text(silent) + " to answer and vote");
-        std::erase_if(learners, [this](node_id node) { return !is_ready(node); });
+        thin::erase_if(learners, [this](node_id node) { return !is_ready(node); });
         for (const node_id node : choose(learners, voters)) next_.voters.emplace(node, of(node).disk);
     }
 
@@ -137,7 +138,7 @@ private:
     std::vector<node_id> choose(std::vector<node_id> learners, std::size_t voters) const {
         for (const auto& member : next_.members)
             if (next_.voters.contains(member.first) || awaits_promotion(member.first))
-                std::erase_if(learners, [&](node_id node) { return !are_linked(node, member.first); });
+                thin::erase_if(learners, [&](node_id node) { return !are_linked(node, member.first); });
         for (const std::size_t size : automatic_sizes)
             for (std::size_t first = 0; voters < size && first < learners.size(); ++first) {
                 std::vector<node_id> group = linked_group(std::span(learners).subspan(first), size - voters);

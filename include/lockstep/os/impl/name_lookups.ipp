@@ -1,5 +1,7 @@
 #pragma once
 
+#include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/os/connect_to_any.hpp>
 #include <lockstep/os/name_lookups.hpp>
 #include <lockstep/os/signal_free_thread.hpp>
@@ -7,7 +9,6 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 
-#include <map>
 #include <mutex>
 #include <set>
 #include <system_error>
@@ -31,10 +32,10 @@ struct name_lookups::state {
         std::string host;
         handler done;
     };
-    std::map<std::uint64_t, caller> callers;  ///< by ticket
+    thin::map<std::uint64_t, caller> callers;  ///< by ticket
     std::uint64_t last_ticket = 0;
     std::set<std::string> pending;  ///< names whose results are not delivered yet
-    std::map<std::string, host_addresses> unclaimed;
+    thin::map<std::string, host_addresses> unclaimed;
 };
 
 /// The threads' way to the event loop.
@@ -44,8 +45,8 @@ struct name_lookups::mailbox {
 };
 
 LOCKSTEP_DECL name_lookups::name_lookups(boost::asio::io_context& loop, resolver resolve)
-    : loop_(loop), resolve_(std::move(resolve)), state_(std::make_shared<state>()),
-      mailbox_(std::make_shared<mailbox>()) {
+    : loop_(loop), resolve_(std::move(resolve)), state_(thin::make_shared<state>()),
+      mailbox_(thin::make_shared<mailbox>()) {
     mailbox_->loop = &loop;
 }
 
