@@ -12,9 +12,10 @@ foreach(source IN LISTS sources)
     add_dependencies(benchmarks bench_${name})
 endforeach()
 
-add_library(bench_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp)
-target_compile_definitions(bench_standard_cluster INTERFACE LOCKSTEP_COMPILED)
-target_link_libraries(bench_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
+file(CONFIGURE OUTPUT tls_cluster.cpp CONTENT "#include <lockstep/embed/impl/standard_tls_cluster.ipp>\n" @ONLY)
+add_library(bench_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/standard_cluster.cpp tls_cluster.cpp)
+target_compile_definitions(bench_standard_cluster INTERFACE LOCKSTEP_COMPILED LOCKSTEP_COMPILED_TLS_CLUSTER)
+target_link_libraries(bench_standard_cluster PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
 
 # Measures latency with three node processes: build/<preset>/bench/replication_latency.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/replication_latency/*.cpp)

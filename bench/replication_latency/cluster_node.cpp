@@ -97,6 +97,7 @@ private:
     static lockstep::cluster_options options_of(const node_arguments& arguments) {
         lockstep::cluster_options o{.id = arguments.id, .directory = arguments.directory, .listen = arguments.listen};
         o.founders = arguments.peers;
+        o.founding_wait = {};
         o.join = arguments.invitation;
         if (arguments.id != lockstep::no_node) o.founders.push_back({arguments.id, arguments.listen});
         o.timeout = std::chrono::seconds(120);

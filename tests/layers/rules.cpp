@@ -10,9 +10,9 @@ namespace {
 
 // Path prefixes of third-party headers. "boost/" matches the rest of Boost.
 const std::vector<std::string> foreign_roots = {
-    "boost/asio",   "boost/beast", "boost/json", "boost/locale", "boost/smart_ptr",
-    "boost/system", "boost/",      "cereal/",    "range/v3",     "openssl/",
-    "spdlog/",      "fmt/",        "CLI/",       "catch2/",      "xxhash.h"};
+    "boost/asio",   "boost/beast", "boost/json", "boost/locale", "boost/smart_ptr", "boost/intrusive",
+    "boost/system", "boost/",      "cereal/",    "range/v3",     "openssl/",        "spdlog/",
+    "fmt/",         "CLI/",        "catch2/",    "xxhash.h"};
 
 const names pure_areas = {"base", "concepts", "raft", "content", "folder"};
 
@@ -119,7 +119,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
                                                   "history", "snapshot", "machine", "mirror"});
     static const names simulated = with(below_node, {"node", "testing", ""});
     static const std::map<std::string, area_rule, std::less<>> table = {
-        {"base", {{}, {"boost/smart_ptr", "boost/system", "xxhash.h"}}},
+        {"base", {{}, {"boost/intrusive", "boost/smart_ptr", "boost/system", "xxhash.h"}}},
         {"concepts", {{"base"}, {}}},
         {"raft", {{"base"}, {}}},
         {"content", {{"base"}, {}}},

@@ -18,8 +18,9 @@ void visit(Visitor visitor, Variant& variant) {
     if (!visit_among(std::make_index_sequence<std::variant_size_v<Variant>>())) throw std::bad_variant_access();
 }
 
-template <class T, class Predicate>
-std::size_t erase_if(std::vector<T>& items, Predicate is_unwanted) {
+/// For a std::vector or a thin::deque.
+template <class Sequence, class Predicate>
+std::size_t erase_if(Sequence& items, Predicate is_unwanted) {
     const std::size_t before = items.size();
     std::size_t kept = 0;
     for (std::size_t i = 0; i < before; ++i) {

@@ -35,6 +35,7 @@ public:
         destroy_ = &destroy<T>;
         return made;
     }
+    void* room() const noexcept { return room_; }
     /// Null while the cell is empty.
     void* object() const noexcept { return destroy_ ? room_ : nullptr; }
 
@@ -74,7 +75,7 @@ template <class T, class... Args>
 std::shared_ptr<T> make_shared(Args&&... args) {
     constexpr bool knows_its_owner = requires(T & object) { object.weak_from_this(); };
     if constexpr (knows_its_owner) {
-        return std::make_shared<T>(static_cast<Args&&>(args)...);
+        return std::shared_ptr<T>(new T(static_cast<Args&&>(args)...));
     } else {
         std::shared_ptr<cell> owner = cell::with_room(sizeof(T), alignof(T));
         T* const made = owner->emplace<std::remove_const_t<T>>(static_cast<Args&&>(args)...);

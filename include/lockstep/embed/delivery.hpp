@@ -2,13 +2,12 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
+#include <lockstep/base/thin_deque.hpp>
 
 #include <boost/asio/any_io_executor.hpp>
 
-#include <deque>
 #include <memory>
 #include <mutex>
-#include <span>
 
 namespace lockstep::embed {
 
@@ -43,8 +42,8 @@ LOCKSTEP_DECL void post_delivery(const boost::asio::any_io_executor& to, deliver
 /// as they do not count one in the executor's own queue. Thread-safe.
 class delivery_queue : public std::enable_shared_from_this<delivery_queue> {
 public:
-    /// `to` may be a part of a delivery.
-    LOCKSTEP_DECL void add(const boost::asio::any_io_executor& to, std::span<delivery::ready> batch);
+    /// Empties `batch`. `to` may be a part of a delivery.
+    LOCKSTEP_DECL void add(const boost::asio::any_io_executor& to, thin::deque<delivery::ready>& batch);
 
 private:
     struct turn;
@@ -52,7 +51,7 @@ private:
     LOCKSTEP_DECL void take_turn(const boost::asio::any_io_executor* on);
 
     std::mutex mutex_;
-    std::deque<delivery::ready> waiting_;
+    thin::deque<delivery::ready> waiting_;
     bool has_turn_ = false;  ///< a turn is posted, and has not begun
 };
 

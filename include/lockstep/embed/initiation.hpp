@@ -1,6 +1,7 @@
 // Turns an Asio completion handler into a call, and hands the call to the node's thread.
 #pragma once
 
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/node_host.hpp>
 
@@ -15,7 +16,6 @@
 
 #include <memory>
 #include <optional>
-#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -37,18 +37,23 @@ struct pass_on {
     }
 };
 
+template <class Value>
+struct held {
+    Value value{};
+};
+template <class... Values>
+struct held_values : held<Values>... {};
+
 /// What a call keeps of its caller: the function that begins it, and the handler.
 template <class... Values>
 class operation : public delivery {
 public:
-    using owner = std::unique_ptr<operation, discard>;
-
     virtual void begin(call_ptr<Values...> pending) = 0;
     /// Queues `self`, which owns this object, on the handler's executor.
     virtual void post(ready self) = 0;
 
     error_code error;
-    std::tuple<Values...> values;
+    held_values<Values...> values;
 
 protected:
     ~operation() = default;
@@ -74,13 +79,13 @@ class handler_operation final : public operation<Values...> {
 
 public:
     /// `fallback` is the executor of the node's handle.
-    static typename operation<Values...>::owner make(Handler handler, Begin&& begin, Finish&& finish,
-                                                     const any_executor& fallback, node_host& host) {
+    static operation<Values...>* make(Handler handler, Begin&& begin, Finish&& finish, const any_executor& fallback,
+                                      node_host& host) {
         auto allocator = allocator_of(handler);
         handler_operation* const memory = allocator.allocate(1);
         try {
-            return typename operation<Values...>::owner(::new (static_cast<void*>(memory)) handler_operation(
-                std::move(handler), std::move(begin), std::move(finish), fallback, host));
+            return ::new (static_cast<void*>(memory))
+                handler_operation(std::move(handler), std::move(begin), std::move(finish), fallback, host);
         } catch (...) {
             allocator.deallocate(memory, 1);
             throw;
@@ -131,12 +136,12 @@ private:
         Handler handler = std::move(handler_);
         Finish finish = std::move(finish_);
         const error_code outcome = this->error;
-        [[maybe_unused]] std::tuple<Values...> results = std::move(this->values);
+        [[maybe_unused]] held_values<Values...> results = std::move(this->values);
         this->~handler_operation();
         allocator_of(handler).deallocate(this, 1);
         if (!calls_handler) return;
         boost::asio::get_associated_cancellation_slot(handler).clear();
-        finish(std::move(handler), outcome, std::move(std::get<Values>(results))...);
+        finish(std::move(handler), outcome, std::move(static_cast<held<Values>&>(results).value)...);
     }
 
     boost::asio::executor_work_guard<executor_type> work_;
@@ -152,27 +157,28 @@ private:
 template <class... Values>
 class handler_call final : public completion<Values...> {
 public:
-    explicit handler_call(typename operation<Values...>::owner what) : operation_(std::move(what)) {}
+    handler_call() = default;
     handler_call(const handler_call&) = delete;
     handler_call& operator=(const handler_call&) = delete;
     ~handler_call() override { this->fail(errc::halted); }
 
+    void adopt(operation<Values...>* what) noexcept { owner_.what.reset(what); }
     static void start(node_host& host, std::shared_ptr<handler_call> pending) {
-        host.post([c = std::move(pending)]() mutable {
-            operation<Values...>& what = *c->operation_;
-            what.begin(std::move(c));
-        });
+        host.post([c = std::move(pending)]() mutable { c->owned().begin(std::move(c)); });
     }
 
 private:
+    operation<Values...>& owned() const noexcept { return static_cast<operation<Values...>&>(*owner_.what); }
+
     void deliver(error_code error, Values... values) override {
-        operation<Values...>& what = *operation_;
+        if (!owner_.what) return;  // the initiation has thrown
+        operation<Values...>& what = owned();
         what.error = error;
-        what.values = std::tuple<Values...>(std::move(values)...);
-        what.post({std::move(operation_)});
+        ((static_cast<held<Values>&>(what.values).value = std::move(values)), ...);
+        what.post(std::move(owner_));
     }
 
-    typename operation<Values...>::owner operation_;
+    delivery::ready owner_;
 };
 
 struct canceller {
@@ -193,9 +199,9 @@ struct initiation {
     template <class Handler, class Begin, class Finish>
     void operator()(Handler&& handler, Begin begin, Finish finish) const {
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
-        auto pending = std::make_shared<handler_call<Values...>>(
-            handler_operation<std::decay_t<Handler>, Begin, Finish, Values...>::make(
-                std::forward<Handler>(handler), std::move(begin), std::move(finish), executor, *host));
+        auto pending = thin::make_shared<handler_call<Values...>>();
+        pending->adopt(handler_operation<std::decay_t<Handler>, Begin, Finish, Values...>::make(
+            std::forward<Handler>(handler), std::move(begin), std::move(finish), executor, *host));
         if (slot.is_connected()) slot.assign(canceller{host, pending});
         handler_call<Values...>::start(*host, std::move(pending));
     }

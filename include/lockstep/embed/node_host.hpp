@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/config.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/call.hpp>
 #include <lockstep/embed/delivery.hpp>
@@ -79,7 +80,7 @@ private:
     LOCKSTEP_DECL void finish();
 
     const std::shared_ptr<delivery_queue> deliveries_ = thin::make_shared<delivery_queue>();
-    std::vector<delivery::ready> completed_;  ///< in this turn of the loop
+    thin::deque<delivery::ready> completed_;  ///< in this turn of the loop
     const boost::asio::any_io_executor* completed_for_ = nullptr;
     node_factory make_;
     report_handler reports_;
@@ -87,10 +88,10 @@ private:
     phase phase_ = phase::idle;
     error_code cause_;
     call_ptr<> starter_;
-    std::vector<call_ptr<>> stoppers_;
-    std::vector<call_ptr<>> awaiting_end_;
+    thin::deque<call_ptr<>> stoppers_;
+    thin::deque<call_ptr<>> awaiting_end_;
     std::vector<task_type> spare_inbox_;  ///< empty; it only keeps its memory
-    std::vector<watcher> watchers_;       ///< a timer is pending exactly if this is not empty
+    thin::deque<watcher> watchers_;       ///< a timer is pending exactly if this is not empty
 
     mutable std::mutex mutex_;
     std::unique_ptr<asio_runtime> runtime_;  ///< other threads use it, and this one resets it, only under mutex_

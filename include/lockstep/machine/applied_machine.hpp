@@ -4,7 +4,7 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/thin_shared.hpp>
-#include <lockstep/machine/gathering.hpp>
+#include <lockstep/machine/batch_timer.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/snapshot/kept_snapshot.hpp>
 
@@ -81,18 +81,18 @@ public:
     void stop() {
         *stop_ = true;
         alive_.end();
-        gathering_.stop();
+        batch_timer_.stop();
     }
 
     /// Call for each committed log entry, in order.
     void add(const raft::entry& e) { queued_.push_back(e); }
     bool is_idle() const noexcept { return jobs_ == 0; }
     /// Whether the queued entries may wait for more. Ask only if no caller waits for them.
-    bool gathers() { return !queued_.empty() && gathering_.goes_on(); }
+    bool gathers() { return !queued_.empty() && batch_timer_.goes_on(); }
     /// Gives the queued entries to the lane.
     void flush() {
         if (queued_.empty()) return;
-        gathering_.batch_left();
+        batch_timer_.batch_left();
         const job_length length = length_of(queued_);
         auto job = [entries = std::exchange(queued_, {}), self = member_.id(),
                     stop = stop_](machine_state& state) mutable {
@@ -162,7 +162,7 @@ private:
     installed_state at_start_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max
     std::size_t jobs_ = 0;
-    gathering<Member, Runtime> gathering_{member_, rt_};
+    batch_timer<Member, Runtime> batch_timer_{member_, rt_};
     lifetime alive_;
 };
 

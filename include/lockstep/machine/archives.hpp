@@ -3,6 +3,7 @@
 // allocated. Format: docs/formats/machines.md.
 #pragma once
 
+#include <lockstep/base/endian.hpp>
 #include <lockstep/machine/byte_pipes.hpp>
 
 #include <cereal/cereal.hpp>
@@ -270,11 +271,17 @@ bool has_class_version() {
     return cereal::detail::Version<T>::version != 0 || has_written_class_version<T>.load(std::memory_order_relaxed);
 }
 
+/// A common answer, which costs much less than making an archive.
+template <class T>
+inline constexpr bool is_plain_integer = std::integral<T> && !std::same_as<T, bool>;
+
 /// A shared_bytes is written as it is, like a command of `replicated`.
 template <class T>
 void write_value(byte_sink& to, const T& value, std::uint32_t version) {
     if constexpr (std::same_as<T, shared_bytes>) {
         to.write(value.view());
+    } else if constexpr (is_plain_integer<T>) {
+        to.write(bytes_le(static_cast<std::make_unsigned_t<T>>(value)));
     } else {
         writer ar(to, version);
         ar(value);

@@ -2,6 +2,7 @@
 // on every node at every index. Pure.
 #pragma once
 
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/machine/calls.hpp>
 
 #include <cstdint>
@@ -32,7 +33,7 @@ public:
         if (found == sessions_.end()) return standing::unknown;
         session& s = found->second;
         by_use_.erase(std::exchange(s.used_at, at));
-        by_use_.emplace_hint(by_use_.end(), at, request.client);
+        by_use_.emplace(at, request.client);
         if (s.answer.index == log_index{} || request.number > s.number) return standing::next;
         return request.number == s.number ? standing::repeated : standing::stale;
     }
@@ -78,7 +79,7 @@ private:
     };
 
     std::map<client_id, session> sessions_;
-    std::map<log_index, client_id> by_use_;
+    thin::map<log_index, client_id> by_use_;
 };
 
 }  // namespace lockstep

@@ -7,8 +7,8 @@
 #pragma once
 
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/machine/batch_timer.hpp>
 #include <lockstep/machine/command_format.hpp>
-#include <lockstep/machine/gathering.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/machine/shape_gate.hpp>
 #include <lockstep/member/command_origin.hpp>
@@ -70,7 +70,7 @@ public:
     /// No callback follows, until abandon() ends all calls.
     void stop() {
         rt_.cancel(std::exchange(timer_, 0));
-        gathering_.stop();
+        batch_timer_.stop();
     }
     void abandon() {
         while (!calls_.empty()) finish(calls_.begin(), numbered_ != 0 ? errc::outcome_unknown : errc::halted);
@@ -150,7 +150,7 @@ private:
     /// Batches that form by chance are often tiny, and each costs a sync on every node.
     std::size_t batch_size() const { return std::max(load_, calls_.size()) / batches_in_flight; }
     bool gathers() {
-        return batch_size() >= batch_min && calls_.size() - numbered_ < batch_size() * 3 / 4 && gathering_.goes_on();
+        return batch_size() >= batch_min && calls_.size() - numbered_ < batch_size() * 3 / 4 && batch_timer_.goes_on();
     }
 
     shape_gate::verdict judge(const call& c, shape_gate& shapes, bool may_wait) const {
@@ -165,7 +165,7 @@ private:
         sometimes(probe::commands_split_into_batches, splits);
         const std::size_t end = numbered_ + (splits ? size : waiting);
         load_ = waiting < size / 2 ? calls_.size() : std::max(calls_.size(), load_ - load_ / 16);
-        gathering_.batch_left();
+        batch_timer_.batch_left();
         const time_point now = rt_.now();
         while (numbered_ < calls_.size()) {
             if (numbered_ == end) return true;
@@ -221,7 +221,7 @@ private:
     const command_origin_options limits_;
     const std::uint32_t machine_version_;
     command_origin origin_;
-    gathering<Member, Runtime> gathering_{member_, rt_};
+    batch_timer<Member, Runtime> batch_timer_{member_, rt_};
     byte_arena payloads_{16 << 10};
     std::deque<call> calls_;    ///< in the order of their tickets
     std::size_t numbered_ = 0;  ///< this many calls, from the front, have left the node

@@ -3,6 +3,7 @@
 // reload_trial shows that a load changes nothing.
 #pragma once
 
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/applied_machine.hpp>
@@ -10,9 +11,9 @@
 #include <lockstep/member/member_change.hpp>
 #include <lockstep/member/node_names.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
-#include <set>
 
 namespace lockstep {
 
@@ -55,8 +56,8 @@ public:
 
 private:
     void note(log_index window, trial_result trial) {
-        if (trial == trial_result::alike) confirmed_.insert(window);
-        if (confirmed_.size() > reload_trial::windows_max) confirmed_.erase(confirmed_.begin());
+        if (trial == trial_result::alike) confirmed_.push_back(window);
+        if (confirmed_.size() > reload_trial::windows_max) confirmed_.pop_front();
         if (trial != trial_result::differs) return;
         confirmed_.clear();
         if (has_reported_trial_) return;
@@ -68,7 +69,8 @@ private:
 
     void act_on(const digest_finding& found) {
         if (found.verdict == digest_verdict::upheld || stop_at_ != never) return;
-        if (found.verdict == digest_verdict::disputed && !confirmed_.contains(found.mine.index)) return begin_trial();
+        if (found.verdict == digest_verdict::disputed && std::ranges::count(confirmed_, found.mine.index) == 0)
+            return begin_trial();
         outvoted_at_ = found.mine.index;
         stop_at_ = rt_.now() + stop_delay;
     }
@@ -94,7 +96,7 @@ private:
     applied_machine<Member, Runtime>& machine_;
     Runtime& rt_;
     const duration withhold_time_max_;
-    std::set<log_index> confirmed_;  ///< the newest windows in which a reloaded copy behaved like the machine
+    thin::deque<log_index> confirmed_;  ///< the newest windows in which a reloaded copy behaved like the machine
     bool has_reported_trial_ = false;
     log_index outvoted_at_;
     time_point stop_at_ = never;

@@ -6,6 +6,7 @@
 
 #include <lockstep/base/byte_arena.hpp>
 #include <lockstep/base/config.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/machine/any_machine.hpp>
@@ -53,7 +54,7 @@ struct applied_batch {
     std::vector<digest_report> digests;  ///< of the windows before the first mark
     std::uint32_t version_reached = 1;
     storage_error failure;              ///< `detail` is the message with which the node stops
-    std::vector<ended_window> windows;  ///< from the first mark on
+    thin::deque<ended_window> windows;  ///< from the first mark on
     mark_state marks;
 };
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/calls.hpp>
@@ -80,7 +81,7 @@ public:
     /// Gives the readers that are ready to the lane.
     void run_ready() {
         if (ready_.empty()) return;
-        std::vector<reading> batch;
+        thin::deque<reading> batch;
         for (const std::uint64_t ticket : std::exchange(ready_, {})) {
             call& c = calls_.at(ticket);
             batch.push_back({ticket, c.kind, std::move(c.reader)});
@@ -90,7 +91,7 @@ public:
             if (note && std::ranges::any_of(readings, &reading::shows_local_state)) note(state.position());
             return std::move(readings);
         };
-        machine_.run(std::move(job), [this](std::vector<reading> readings) {
+        machine_.run(std::move(job), [this](thin::deque<reading> readings) {
             for (reading& r : readings) has_read(r);
         });
     }

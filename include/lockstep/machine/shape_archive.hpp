@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/random.hpp>
+#include <lockstep/base/thin_map.hpp>
 #include <lockstep/machine/archives.hpp>
 #include <lockstep/machine/command_shape.hpp>
 
@@ -174,8 +175,8 @@ private:
     command_shape parts_;
     std::uint64_t hash_ = 0;
     token last_ = 0;
-    std::set<const void*> entered_;                         ///< the enclosing types, or the shared objects so far
-    std::map<const void*, std::set<std::size_t>> unknown_;  ///< for each variant, the alternatives that `known_` lacks
+    std::set<const void*> entered_;                          ///< the enclosing types, or the shared objects so far
+    thin::map<const void*, std::set<std::size_t>> unknown_;  ///< for each variant, the alternatives that `known_` lacks
     bool walks_value_ = false;
     bool uses_unknown_ = false;
 };

@@ -2,6 +2,7 @@
 // on, so the node would look well to its peers and to monitoring.
 #pragma once
 
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/runtime.hpp>
@@ -62,7 +63,7 @@ private:
         bool hangs() const noexcept { return still_for >= hang_after; }
     };
 
-    std::vector<watched> lanes_;
+    thin::deque<watched> lanes_;
     time_point looked_at_{};
 };
 

@@ -1,6 +1,7 @@
 // Describes the members of a cluster for the operator.
 #pragma once
 
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/member/member_change.hpp>
 #include <lockstep/member/member_progress.hpp>
@@ -62,7 +63,7 @@ inline void describe_links(member_status& member, node_id self, const standing_m
 /// Returns how many of these voters may fail, and marks those that are needed.
 inline int judge_voters(const raft::voter_set& voters, const standing_map& connected, std::vector<member_status>& all) {
     std::vector<const member_status*> working;
-    std::vector<member_status*> failed;
+    thin::deque<member_status*> failed;
     for (member_status& member : all) {
         if (!voters.contains(member.id)) continue;
         const auto said = connected.find(member.id);

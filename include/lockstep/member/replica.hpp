@@ -220,13 +220,13 @@ private:
         auto done = std::move(at->second);
         asked_.erase(at);
         if (!result.ok) return done(false, result.index);
-        confirmed_.emplace(result.index, std::move(done));
+        confirmed_.emplace({result.index, result.id}, std::move(done));
     }
 
     void serve_reads() {
-        while (!confirmed_.empty() && confirmed_.begin()->first <= core_.applied_index()) {
+        while (!confirmed_.empty() && confirmed_.begin()->first.first <= core_.applied_index()) {
             auto node = confirmed_.extract(confirmed_.begin());
-            node.mapped()(true, node.key());
+            node.mapped()(true, node.key().first);
         }
     }
 
@@ -246,7 +246,8 @@ private:
     replica_callbacks callbacks_;
     undecided_commands undecided_;  // used only if callbacks_.numbered is set
     thin::map<std::uint64_t, unique_function<void(bool, log_index)>> asked_;
-    std::multimap<log_index, unique_function<void(bool, log_index)>> confirmed_;
+    thin::map<std::pair<log_index, std::uint64_t>, unique_function<void(bool, log_index)>>
+        confirmed_;  // by index and id
     duration_histogram sync_durations_;
     std::uint64_t next_read_ = 0;
     timer_id timer_ = 0;

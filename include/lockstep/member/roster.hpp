@@ -171,7 +171,7 @@ public:
         }
         for (const peer_address& peer : list.peers)
             if (const auto given = given_.find(peer.node); given != given_.end() && given->second != peer.address)
-                list.given_addresses.insert(*given);
+                list.given_addresses[peer.node] = given->second;
         // A machine that was set up again has the address of the member that it replaces. That member is not dialled.
         for (auto peer = list.peers.begin(); peer != list.peers.end(); ++peer) {
             const auto has_it = [&](const peer_address& newer) { return newer.address == peer->address; };
@@ -194,8 +194,8 @@ private:
     peer_address own_;
     raft::configuration_at committed_;
     std::vector<raft::configuration_at> later_;
-    std::map<node_id, std::string> told_;
-    std::map<node_id, std::string> given_;
+    thin::map<node_id, std::string> told_;
+    thin::map<node_id, std::string> given_;
 };
 
 }  // namespace lockstep

@@ -285,8 +285,8 @@ private:
             busy_ = false;
             take(result);
             catalog_.seal_active();
-            std::vector<std::pair<put_handler, storage_error>> answers;
-            answers.emplace_back(std::exchange(sealed_, {}), result.error);
+            thin::deque<std::pair<put_handler, storage_error>> answers;
+            answers.push_back({std::exchange(sealed_, {}), result.error});
             finish(std::move(answers));
         }));
     }
@@ -321,7 +321,7 @@ private:
         busy_ = false;
         for (const placed_chunk& chunk : result.durable) catalog_.set(chunk);
         take(result);
-        std::vector<std::pair<put_handler, storage_error>> answers;
+        thin::deque<std::pair<put_handler, storage_error>> answers;
         thin::deque<put_call> again;
         auto group = std::exchange(writing_, {});
         for (put_call& call : group) {
@@ -333,7 +333,7 @@ private:
                 continue;
             }
             queued_bytes_ -= call.bytes;
-            answers.emplace_back(std::move(call.done), all ? storage_error{} : result.error);
+            answers.push_back({std::move(call.done), all ? storage_error{} : result.error});
         }
         if (!again.empty()) {
             for (put_call& later : waiting_) again.push_back(std::move(later));
@@ -344,12 +344,12 @@ private:
 
     /// Starts the next job or, after a fatal error, fails all pending calls. Then runs the callbacks, which may
     /// destroy this object.
-    void finish(std::vector<std::pair<put_handler, storage_error>> answers) {
+    void finish(thin::deque<std::pair<put_handler, storage_error>> answers) {
         collected_handler collected;
         if (failed_.code) {
-            for (put_call& call : waiting_) answers.emplace_back(std::move(call.done), failed_);
+            for (put_call& call : waiting_) answers.push_back({std::move(call.done), failed_});
             waiting_.clear();
-            if (sealed_) answers.emplace_back(std::exchange(sealed_, {}), failed_);
+            if (sealed_) answers.push_back({std::exchange(sealed_, {}), failed_});
             if (collection_) collected = std::move(collection_->done);
             collection_.reset();
         } else {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/storage/wal_format.hpp>
 #include <lockstep/storage/wal_recovery.hpp>
@@ -108,7 +109,7 @@ private:
         head.resize(*read);
         const auto header = wal_format::decode_header(head);
         if (!header) return {header.error(), name_of(sequence) + ": at offset 0: the header is damaged"};
-        if (open_.size() == open_max) open_.erase(open_.begin());
+        if (open_.size() == open_max) open_.pop_front();
         const std::uint64_t seed = wal_format::segment_seed(*header);
         open_.push_back(std::make_unique<segment>(segment{sequence, seed, std::move(*opened)}));
         found = open_.back().get();
@@ -118,7 +119,7 @@ private:
     FileSystem& fs_;
     directory dir_;
     std::string path_;
-    std::vector<std::unique_ptr<segment>> open_;
+    thin::deque<std::unique_ptr<segment>> open_;
 };
 
 }  // namespace lockstep::storage

@@ -3,6 +3,8 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
+#include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/thin_shared.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
@@ -12,7 +14,6 @@
 
 #include <chrono>
 #include <cstddef>
-#include <deque>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -54,7 +55,7 @@ public:
 
     void turn() {
         if (room_again_at_ > rt_.now()) return;
-        std::erase_if(without_room_, [](stored& waiting) { return !waiting.wanted(); });
+        thin::erase_if(without_room_, [](stored& waiting) { return !waiting.wanted(); });
         for (stored& waiting : std::exchange(without_room_, {})) {
             if (draws(waiting)) put(std::move(waiting));
             else without_room_.push_back(std::move(waiting));
@@ -125,7 +126,7 @@ private:
     Runtime& rt_;
     Store& store_;
     chunk_writer_callbacks callbacks_;
-    std::deque<stored> without_room_;
+    thin::deque<stored> without_room_;
     std::size_t being_stored_ = 0;
     bool full_ = false;
     error_code why_full_;

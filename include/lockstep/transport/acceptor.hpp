@@ -2,7 +2,9 @@
 #pragma once
 
 #include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/transport/accepted_link.hpp>
 #include <lockstep/transport/admission.hpp>
 #include <lockstep/transport/hub.hpp>
@@ -24,7 +26,7 @@ public:
     explicit acceptor(std::shared_ptr<hub<Runtime>> h) : hub_(std::move(h)) {}
 
     void accept(std::shared_ptr<Stream> stream) {
-        strangers_.push_back(std::make_shared<link>(hub_, this->weak_from_this(), std::move(stream)));
+        strangers_.push_back(thin::make_shared<link>(hub_, this->weak_from_this(), std::move(stream)));
         const auto added = strangers_.back();
         added->start();
         if (strangers_.size() > hub_->options.strangers_max) close_a_stranger();
@@ -41,7 +43,7 @@ public:
     /// which must have broken unnoticed. If the peer has a new disk id, all its old connections are closed. Returns
     /// whether a bulk connection was closed.
     bool identified(std::shared_ptr<link> l, const hello& who, channel on) {
-        std::erase(strangers_, l);
+        thin::erase_if(strangers_, [&](const auto& s) { return s == l; });
         if (hub_->peers.admits_guests && control_disks_.size() >= hub_->peers.peers.size() + guests_max)
             peers_changed();
         const bool has_new_disk = on == channel::control && !has_control_from(who);
@@ -67,7 +69,7 @@ public:
 
     /// Closes the connections that the hub's list no longer admits.
     void peers_changed() {
-        std::vector<way> barred;
+        thin::deque<way> barred;
         for (const auto& [from, l] : members_)
             if (!l->is_admitted()) barred.push_back(from);
         for (const way& from : barred) replace(from, nullptr);
@@ -95,7 +97,7 @@ private:
                                          [of_idle](const auto& s) { return s->is_idle() == of_idle; });
         ++hub_->counters.rejected;
         (*oldest)->close();
-        strangers_.erase(oldest);
+        thin::erase_if(strangers_, [closed = oldest->get()](const auto& s) { return s.get() == closed; });
     }
 
     void replace(way w, std::shared_ptr<link> l) {
@@ -109,7 +111,7 @@ private:
     }
 
     std::shared_ptr<hub<Runtime>> hub_;
-    std::vector<std::shared_ptr<link>> strangers_;  ///< oldest first; includes newcomers that wait for an answer
+    thin::deque<std::shared_ptr<link>> strangers_;  ///< oldest first; includes newcomers that wait for an answer
     thin::map<way, std::shared_ptr<link>> members_;
     std::map<node_id, disk_id> control_disks_;  ///< the disk id that each peer sent on its latest control connection
 };

@@ -159,7 +159,7 @@ private:
         state_ = state::greeting;
         greeted_at_ = hub_->runtime.now();
         limit_time();
-        connection_ = std::make_shared<framed_stream<stream>>(std::move(connected), handshake_bytes_max);
+        connection_ = thin::make_shared<framed_stream<stream>>(std::move(connected), handshake_bytes_max);
         typename framed_stream<stream>::callbacks c;
         c.received = guarded([](dialled_link& l, std::size_t bytes) {
             l.hub_->count_received(l.channel_, bytes);

@@ -1,6 +1,7 @@
 // A newcomer's connection to its inviter. It checks the inviter's key, sends one request, and waits for one answer.
 #pragma once
 
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
@@ -47,7 +48,7 @@ private:
 
     void ask(std::shared_ptr<stream> connected) {
         if (hash_of(connected->peer_key()) != inviter_) return finish(error_code(errc::wrong_node));
-        connection_ = std::make_shared<framed_stream<stream>>(std::move(connected), join_answer_bytes_max);
+        connection_ = thin::make_shared<framed_stream<stream>>(std::move(connected), join_answer_bytes_max);
         typename framed_stream<stream>::callbacks c;
         c.received = [](std::size_t) {};
         c.written = [](std::size_t) {};

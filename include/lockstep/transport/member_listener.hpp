@@ -1,11 +1,12 @@
 // Listens at an address, and notices when a member of any cluster dials it. It sends no frame.
 #pragma once
 
+#include <lockstep/base/thin_deque.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
 #include <lockstep/transport/framed_stream.hpp>
 #include <lockstep/transport/handshake.hpp>
 
-#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -34,7 +35,8 @@ private:
 
     void accept(const std::shared_ptr<stream>& s) {
         if (connections_.size() == connections_max) connections_.pop_front();
-        auto& connection = *connections_.emplace_back(std::make_shared<framed_stream<stream>>(s, handshake_bytes_max));
+        connections_.push_back(thin::make_shared<framed_stream<stream>>(s, handshake_bytes_max));
+        auto& connection = *connections_.back();
         typename framed_stream<stream>::callbacks c;
         c.received = [](std::size_t) {};
         c.arrived = [this, &connection](const frame& f) {
@@ -58,7 +60,7 @@ private:
     }
 
     Streams& streams_;
-    std::deque<std::shared_ptr<framed_stream<stream>>> connections_;
+    thin::deque<std::shared_ptr<framed_stream<stream>>> connections_;
     bool has_met_member_ = false;
 };
 

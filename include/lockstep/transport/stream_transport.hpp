@@ -4,6 +4,7 @@
 #pragma once
 
 #include <lockstep/base/thin_algorithms.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/thin_shared.hpp>
 #include <lockstep/concepts/byte_streams.hpp>
@@ -49,7 +50,7 @@ public:
     result<> start(const hello& self, const std::string& listen, std::vector<peer_address> peers,
                    transport_callbacks callbacks) {
         LOCKSTEP_ASSERT(!acceptor_ && self.node != no_node);
-        auto accepts = std::make_shared<acceptor>(hub_);
+        auto accepts = thin::make_shared<acceptor>(hub_);
         if (!listen.empty()) {
             LOCKSTEP_TRY(streams_.listen(listen, [accepts, h = hub_](std::shared_ptr<stream> s) {
                 if (!h->stopped) accepts->accept(std::move(s));
@@ -90,7 +91,7 @@ public:
                      unique_function<void(result<shared_bytes>)> answered) requires secure_streams<ByteStreams> {
         if (hub_->stopped) return;
         thin::erase_if(joins_, [](const auto& j) { return j->finished(); });
-        joins_.push_back(std::make_shared<join_call>(hub_->runtime, inviter, std::move(request), std::move(answered)));
+        joins_.push_back(thin::make_shared<join_call>(hub_->runtime, inviter, std::move(request), std::move(answered)));
         joins_.back()->start(streams_, address, hub_->options.handshake_timeout + hub_->options.join_timeout);
     }
 
@@ -268,10 +269,10 @@ private:
         }
         for (const auto& [node, peer] : others) {
             if (links_.contains({node, channel::control})) continue;
-            const auto control = std::make_shared<link>(hub_, streams_, *peer);
+            const auto control = thin::make_shared<link>(hub_, streams_, *peer);
             links_.emplace(way(node, channel::control), control);
             for (const channel on : {channel::bulk, channel::urgent})
-                links_.emplace(way(node, on), std::make_shared<link>(hub_, streams_, *peer, on, control));
+                links_.emplace(way(node, on), thin::make_shared<link>(hub_, streams_, *peer, on, control));
             control->start();
         }
     }
@@ -292,7 +293,7 @@ private:
     std::shared_ptr<hub> hub_;
     std::shared_ptr<acceptor> acceptor_;  ///< created by start()
     thin::map<way, std::shared_ptr<link>> links_;
-    std::vector<std::shared_ptr<join_call>> joins_;
+    thin::deque<std::shared_ptr<join_call>> joins_;
     bool peers_set_ = false;  ///< set_peers() was called, so start() ignores its peers
 };
 

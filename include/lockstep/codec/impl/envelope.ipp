@@ -17,6 +17,12 @@ template <class Archive>
 void serialize(Archive& ar, entry& e) {
     ar(e.index, e.term, codec::bounded_enum<entry_kind>{e.kind, entry_kind::configuration}, e.data);
 }
+/// The same bytes with fewer calls, since a leader encodes each entry for each follower.
+inline void serialize(codec::output_archive& ar, entry& e) {
+    ar.raw(bytes_le(e.index.value, e.term.value, static_cast<std::uint8_t>(e.kind),
+                    static_cast<std::uint32_t>(e.data.size())));
+    ar.raw(e.data.view());
+}
 template <class Archive>
 void serialize(Archive& ar, vote_request& v) {
     ar(v.pre, v.last_index, v.last_term);

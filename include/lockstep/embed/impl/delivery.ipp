@@ -1,5 +1,6 @@
 #pragma once
 
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/embed/delivery.hpp>
 
 #include <lockstep/base/unique_function.hpp>
@@ -33,9 +34,9 @@ struct delivery_queue::turn {
     boost::asio::any_io_executor executor;
 };
 
-LOCKSTEP_DECL void delivery_queue::add(const boost::asio::any_io_executor& to, std::span<delivery::ready> batch) {
+LOCKSTEP_DECL void delivery_queue::add(const boost::asio::any_io_executor& to, thin::deque<delivery::ready>& batch) {
     std::unique_lock hold(mutex_);
-    for (delivery::ready& d : batch) waiting_.push_back(std::move(d));
+    for (; !batch.empty(); batch.pop_front()) waiting_.push_back(std::move(batch.front()));
     unlock_with_turn(hold, to);
 }
 

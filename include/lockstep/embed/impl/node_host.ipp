@@ -1,5 +1,7 @@
 #pragma once
 
+#include <lockstep/base/thin_deque.hpp>
+#include <lockstep/base/thin_shared.hpp>
 #include <lockstep/embed/node_host.hpp>
 
 #include <lockstep/base/thin_algorithms.hpp>
@@ -37,12 +39,12 @@ private:
     }
 
     std::mutex mutex_;
-    std::vector<std::weak_ptr<node_host>> hosts_;
+    thin::deque<std::weak_ptr<node_host>> hosts_;
 };
 
 LOCKSTEP_DECL std::shared_ptr<node_host> node_host::launch(boost::asio::execution_context& context, node_factory make,
                                                            report_handler reports) {
-    auto host = std::make_shared<node_host>(std::move(make), std::move(reports));
+    auto host = thin::make_shared<node_host>(std::move(make), std::move(reports));
     boost::asio::use_service<host_service>(context).add(host);
     host->thread_ = lockstep::detail::signal_free_thread([host] { host->run(); });
     return host;
@@ -90,16 +92,18 @@ LOCKSTEP_DECL std::string node_host::failure() const {
 }
 
 LOCKSTEP_DECL void node_host::deliver(const boost::asio::any_io_executor& to, delivery::ready d) {
-    if (phase_ >= phase::ending) return deliveries_->add(to, {&d, 1});
+    if (phase_ >= phase::ending) {
+        thin::deque<delivery::ready> alone;
+        alone.push_back(std::move(d));
+        return deliveries_->add(to, alone);
+    }
     if (completed_.empty()) runtime_->post([this] { flush_deliveries(); });
     completed_for_ = &to;
     completed_.push_back(std::move(d));
 }
 
 LOCKSTEP_DECL void node_host::flush_deliveries() {
-    if (completed_.empty()) return;
-    deliveries_->add(*completed_for_, completed_);
-    completed_.clear();
+    if (!completed_.empty()) deliveries_->add(*completed_for_, completed_);
 }
 
 LOCKSTEP_DECL void node_host::start(call_ptr<> started) {

@@ -104,11 +104,9 @@ LOCKSTEP_DECL void core::form_fetch() {
         return;
     }
     if (now_ < fetch_retry_) return;
-    const auto by_id = [](const fetch_need& a, const fetch_need& b) { return a.peer < b.peer; };
-    std::sort(fetch_needs_.begin(), fetch_needs_.end(), by_id);
-    auto next = std::find_if(fetch_needs_.begin(), fetch_needs_.end(),
-                             [&](const fetch_need& w) { return w.peer > fetched_for_; });
-    if (next == fetch_needs_.end()) next = fetch_needs_.begin();
+    // The subtraction wraps around, so the ids behind the last turn come first.
+    const auto distance = [this](const fetch_need& w) { return w.peer.value - fetched_for_.value - 1; };
+    const auto next = std::ranges::min_element(fetch_needs_, {}, distance);
     fetched_for_ = next->peer;
     const log_index to = std::min(writes_.durable(), next->from + options_.append_entries_max - 1);
     LOCKSTEP_ASSERT(next->from <= to);

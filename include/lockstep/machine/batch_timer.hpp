@@ -10,12 +10,12 @@ namespace lockstep {
 
 /// `Member` is a lockstep::member. Runs on the event loop.
 template <class Member, runtime Runtime>
-class gathering {
+class batch_timer {
 public:
     /// Counts from the last batch. So work that comes seldom never waits.
     static constexpr duration wait_max = std::chrono::milliseconds(3);
 
-    gathering(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
+    batch_timer(Member& member, Runtime& rt) : member_(member), rt_(rt) {}
 
     /// Whether work may still wait. If so, the member takes a turn when the time is up.
     bool goes_on() {
