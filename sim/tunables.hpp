@@ -196,7 +196,7 @@ void for_each_tunable(T& t, F f) {
     flag("frames-in-order", t.frames.in_order);
     number("event-read", t.kernel_events.read_max, 1, 256);
     time("refused-after", t.network.refused_after, milliseconds(500), seconds(8));
-    number("segment-bytes", t.policies.log.segment_size, 64 << 10, 1 << 20);
+    number("segment-bytes", t.policies.log.segment_size, 8 << 10, 1 << 20);
     number("log-group-bytes", t.policies.log.group_bytes_max, 1, 8 << 20);
     number("store-group-bytes", t.node.store_group_bytes_max, 1, 8 << 20);
     time("racy", t.node.racy, milliseconds(50), seconds(2));

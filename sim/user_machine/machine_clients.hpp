@@ -85,6 +85,7 @@ private:
 
     static constexpr std::uint64_t last_numbers = std::uint64_t{1} << 48;  ///< above all planned operations
     static constexpr std::uint64_t burst_max = 6;
+    static constexpr std::uint64_t large_burst_max = 48;  ///< enough for a node to split its batches
     static constexpr std::uint64_t repeats_max = 4;
 
     operation_ptr operation_of(const planned_operation& o) const {
@@ -107,7 +108,8 @@ private:
         if (percent < 27) return read(op, id, read_kind::until_true, note);
         if (percent < 31) return snapshot(op, id, note);
         if (percent < 65 && !c.is_busy) return use_session(op, id, c);
-        for (std::uint64_t left = percent < 90 ? 1 : op->random.between(2, burst_max); left > 0; --left)
+        const std::uint64_t most = percent < 99 ? burst_max : large_burst_max;
+        for (std::uint64_t left = percent < 90 ? 1 : op->random.between(2, most); left > 0; --left)
             send(op, id, promises_.add(subject_.draw(op->random)), note);
     }
 

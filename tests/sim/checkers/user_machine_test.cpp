@@ -112,6 +112,16 @@ TEST_CASE("a stop that abandons a command is detected, unless the node has no le
     CHECK(b.outcome().checker == (has_leader ? "certain_stops" : ""));
 }
 
+TEST_CASE("a sound node that stops as diverged is detected") {
+    call_bench b;
+    const std::vector<std::unique_ptr<machine>> machines;
+    const machine_site site{machines, {}};
+    const scenario what;
+    planted_flaw none(b.w, what, site, b.subject, b.same.history());
+    flaws_noticed(b.w, site, none).outvoted(n1);
+    CHECK(b.outcome().checker == "flaws_noticed");
+}
+
 TEST_CASE("a node that leaves the common history of commands is detected") {
     call_bench b;
     SECTION("by a command") {
