@@ -48,6 +48,17 @@ struct as_minimal_text {
     std::string save_minimal(const auto&) const { return "a default"; }
     void load_minimal(const auto&, const std::string&) {}
 };
+struct behind_a_pointer {
+    std::unique_ptr<int> value;
+    void save(auto& ar) const {
+        REQUIRE(value);
+        ar(*value);
+    }
+    void load(auto& ar) {
+        value = std::make_unique<int>();
+        ar(*value);
+    }
+};
 struct for_two_archives {
     int value = 0;
     void save(archives::writer& ar) const { ar(value); }
@@ -94,7 +105,19 @@ TEST_CASE("types with the same bytes have the same shape") {
     CHECK(shape<coloured>() == shape<std::pair<std::string, int>>());
     CHECK(shape<as_minimal_text>() == shape<std::vector<std::uint8_t>>());
     CHECK(shape<std::map<int, int>>() == shape<std::vector<std::array<int, 2>>>());
+    CHECK(shape<behind_a_pointer>() == shape<int>());
     CHECK(shape<int>() == command_shape{{0, mix64(4)}});
+}
+
+TEST_CASE("a new alternative may hold a variant that old ones hold too") {
+    using value = std::variant<char, float>;
+    using grown = std::variant<value, std::pair<value, value>>;
+    const auto is_old = [](const grown& command) {
+        return archives::shape_archive::keeps_to<grown>(shape<std::variant<value>>(), archives::to_bytes(command, 1),
+                                                        1);
+    };
+    CHECK(is_old(value('a')));
+    CHECK_FALSE(is_old(std::pair<value, value>()));
 }
 
 TEST_CASE("of a variant that has grown, only the new alternatives are refused") {

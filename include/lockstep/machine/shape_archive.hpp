@@ -25,6 +25,11 @@ concept container = std::ranges::range<const T> && requires {
     typename T::value_type;
 };
 
+template <class T>
+concept loads_apart = std::is_class_v<T> && std::default_initializable<T> &&
+    (cereal::traits::has_member_load<T, reader>::value || cereal::traits::has_non_member_load<T, reader>::value ||
+     cereal::traits::has_minimal_input_serialization<T, reader>::value);
+
 /// Walks types, with one default item in each container and with all alternatives of each variant. Or walks a value.
 class shape_archive : public cereal::OutputArchive<shape_archive, cereal::AllowEmptyClassElision> {
 public:
@@ -115,8 +120,28 @@ private:
         if constexpr (number<T>) add_number<T>();
         else if constexpr (container<T>) visit_items(value);
         else if constexpr (std::is_base_of_v<cereal::traits::detail::BaseCastBase, T>) visit(*value.base_ptr);
-        else if constexpr (cereal::traits::is_output_serializable<T, shape_archive>::value)
-            OutputArchive::operator()(value);
+        else if constexpr (cereal::traits::is_output_serializable<T, shape_archive>::value) visit_fields(value);
+    }
+    /// A save() need not cope with a default value, which may hold a null pointer. It must cope with a loaded one.
+    template <class T>
+    void visit_fields(const T& value) {
+        if constexpr (loads_apart<T>) {
+            if (!walks_value_) {
+                if (auto loaded = T(); load_zeros(loaded)) OutputArchive::operator()(std::as_const(loaded));
+                return;
+            }
+        }
+        OutputArchive::operator()(value);
+    }
+    bool load_zeros(auto& value) const {
+        constexpr std::size_t piece_bytes = 4096, bytes_max = 32 << 20;
+        byte_source zeros(bytes_max, [] { return shared_bytes(byte_buffer(piece_bytes)); });
+        try {
+            reader(zeros, version_)(value);
+            return true;
+        } catch (...) {
+            return false;
+        }
     }
     void visit(const shared_bytes&) { add_group<std::uint8_t>(list); }
     template <class T>
@@ -162,8 +187,9 @@ private:
     void visit_alternative(const void* variant, std::size_t index, const T* held) {
         if (!walks_value_) {
             const std::uint64_t place = mix64(~hash_ + index);
-            add_part<T>(place);
+            // The variants inside an unknown alternative may be known from other places.
             if (known_ && !known_->contains(place)) unknown_[variant].insert(index);
+            else add_part<T>(place);
         } else if (held) {
             uses_unknown_ |= unknown_[variant].contains(index);
             visit(*held);
