@@ -335,7 +335,7 @@ TEST_CASE("a call uses its handler's allocator, on no thread of the node, and fr
     CHECK(memory.threads == std::set{std::this_thread::get_id()});
 }
 
-TEST_CASE("handlers of one batch run in order, also after one that throws or waits for the others") {
+TEST_CASE("handlers of one batch run in order, also after one that stops the context, throws or waits for the others") {
     constexpr std::uint64_t count = 500;
     nodes n(1);
     asio::io_context context;
@@ -345,6 +345,7 @@ TEST_CASE("handlers of one batch run in order, also after one that throws or wai
     for (std::uint64_t i = 0; i < count; ++i)
         node.async_apply("line", [&](error_code, std::uint64_t answer) {
             answers.push_back(answer);
+            if (answer == 50) context.stop();
             if (answer == 100) throw std::runtime_error("as asked");
             if (answer == 200)
                 std::thread([&] {
@@ -352,6 +353,9 @@ TEST_CASE("handlers of one batch run in order, also after one that throws or wai
                 }).join();
         });
     get(node.async_apply("last", use_future));
+    context.run();
+    CHECK(answers.size() == 50);
+    context.restart();
     CHECK_THROWS(context.run());
     context.run();
     CHECK(answers.size() == count);

@@ -6,8 +6,10 @@
 #include <lockstep/base/unique_function.hpp>
 
 #include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 
+#include <typeinfo>
 #include <utility>
 
 namespace lockstep::embed {
@@ -50,6 +52,11 @@ LOCKSTEP_DECL void delivery_queue::unlock_with_turn(std::unique_lock<std::mutex>
     boost::asio::post(executor, unique_function<void()>(turn(shared_from_this(), executor)));
 }
 
+inline bool is_stopped(const boost::asio::any_io_executor& executor) {
+    using of_context = boost::asio::io_context::executor_type;
+    return executor.target_type() == typeid(of_context) && executor.target<of_context>()->context().stopped();
+}
+
 /// Takes no more deliveries than wait now, so that the executor's other work goes on. Discards them if `on` is null.
 LOCKSTEP_DECL void delivery_queue::take_turn(const boost::asio::any_io_executor* on) {
     std::unique_lock hold(mutex_);
@@ -62,6 +69,7 @@ LOCKSTEP_DECL void delivery_queue::take_turn(const boost::asio::any_io_executor*
         } else {
             unlock_with_turn(hold, *on);
             next();
+            if (is_stopped(*on)) return;
         }
     }
 }
