@@ -25,6 +25,8 @@ TEST_CASE("a wrong option fails the start with its name, and creates nothing") {
          [](auto& o) {
              o.addresses.push_back({node_id(2), "nowhere"});
          }},
+        {"founding_wait", [](auto& o) { o.founding_wait = -1s; }},
+        {"stop_timeout", [](auto& o) { o.stop_timeout = -1s; }},
         {"timeout", [](auto& o) { o.timeout = {}; }},
         {"log_bytes_max", [](auto& o) { o.log_bytes_max = 0; }},
         {"sessions_max", [](auto& o) { o.sessions_max = 0; }},
@@ -160,4 +162,13 @@ TEST_CASE("a running node notes its applied entry, so a kill does not take its l
         return std::cmp_greater_equal(std::ifstream(note).seekg(index_offset).get(), applied.value);
     };
     get(n[1].async_wait_status(is_noted, use_future));
+}
+
+TEST_CASE("a founder that has only its key left counts as empty") {
+    nodes n(1);
+    cluster_options o = n.options(1);
+    o.may_found = false;
+    std::filesystem::create_directories(o.directory);
+    std::ofstream(o.directory + "/key") << "kept";
+    CHECK(error_of(n.make(o)->async_start(use_future)) == errc::wrong_cluster);
 }

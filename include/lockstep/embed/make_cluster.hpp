@@ -19,6 +19,7 @@ inline constexpr std::size_t command_bytes_limit = 32 << 20;
 inline std::string check_options(const cluster_options& o, policy_traits traits) {
     if (auto wrong = check_identity(o, traits); !wrong.empty()) return wrong;
     if (o.command_bytes_max > command_bytes_limit) return "command_bytes_max: must not be more than 32 MiB";
+    if (o.stop_timeout < duration::zero()) return "stop_timeout: must not be negative";
     return first_of({check_above_zero({{"timeout", o.timeout > duration::zero()},
                                        {"log_bytes_max", o.log_bytes_max > 0},
                                        {"sessions_max", o.sessions_max > 0},

@@ -81,6 +81,7 @@ std::string check_identity(const Options& o, policy_traits traits) {
     if (!o.join.empty() && o.id != no_node) return "join: a node that joins gets its id from the cluster; leave id 0";
     if (o.id == no_node && (!traits.has_keys || !o.founders.empty()))
         return "id: must not be 0, except in a cluster with keys, which has tls_policies and no founders";
+    if (o.founding_wait < duration::zero()) return "founding_wait: must not be negative";
     const auto is_another = [&](const peer_address& founder) { return founder.node != o.id; };
     if (o.listen.empty() && std::ranges::any_of(o.founders, is_another))
         return "listen: must not be empty, unless the node runs alone";

@@ -72,7 +72,7 @@ private:
         auto state = fs.open_directory(path);
         if (!state) return state.error() == errc::not_found;
         const auto lacks = [&](std::string_view name) { return fs.status_at(*state, name).error() == errc::not_found; };
-        return lacks(identity_file_name) && lacks(key_file_name) && lacks(rescued_directory_name);
+        return lacks(identity_file_name) && lacks(members_file_name) && lacks(rescued_directory_name);
     }
 
     void listen() {
