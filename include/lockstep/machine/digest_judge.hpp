@@ -71,6 +71,11 @@ private:
         if (found.verdict == digest_verdict::upheld || stop_at_ != never) return;
         if (found.verdict == digest_verdict::disputed && std::ranges::count(confirmed_, found.mine.index) == 0)
             return begin_trial();
+        if (found.verdict == digest_verdict::disputed)
+            member_.observe(
+                report::level::error,
+                "the majority has loaded newer snapshots. If serialize() leaves out a field that few commands "
+                "use, only this node's state is right: keep its directory");
         outvoted_at_ = found.mine.index;
         stop_at_ = rt_.now() + stop_delay;
     }
