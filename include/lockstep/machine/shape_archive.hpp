@@ -3,16 +3,15 @@
 #pragma once
 
 #include <lockstep/base/random.hpp>
-#include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/thin_deque.hpp>
 #include <lockstep/machine/archives.hpp>
 #include <lockstep/machine/command_shape.hpp>
 
+#include <algorithm>
 #include <concepts>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -85,6 +84,11 @@ private:
     shape_archive(std::uint32_t version, const command_shape* known)
         : OutputArchive(this), version_(version), known_(known) {}
 
+    bool enter(const void* what) {
+        if (std::ranges::count(entered_, what) != 0) return false;
+        entered_.push_back(what);
+        return true;
+    }
     void add(token next) {
         hash_ = mix64(hash_ ^ next);
         last_ = next;
@@ -92,10 +96,10 @@ private:
     template <class T>
     void add_type() {
         if constexpr (std::default_initializable<T> && !std::is_array_v<T>) {
-            if (!entered_.insert(&type_tag<T>).second) return add(recursion);
+            if (!enter(&type_tag<T>)) return add(recursion);
             auto value = T();
             visit(value);
-            entered_.erase(&type_tag<T>);
+            entered_.pop_back();
         }
     }
     template <class... Items>
@@ -154,7 +158,7 @@ private:
     }
     template <class T>
     void visit(const std::shared_ptr<T>& held) {
-        if (walks_value_ && !entered_.insert(held.get()).second) return;
+        if (walks_value_ && !enter(held.get())) return;
         if constexpr (!std::is_polymorphic_v<T>) visit_held(shared, held.get());
     }
     template <class... Alternatives>
@@ -188,10 +192,10 @@ private:
         if (!walks_value_) {
             const std::uint64_t place = mix64(~hash_ + index);
             // The variants inside an unknown alternative may be known from other places.
-            if (known_ && !known_->contains(place)) unknown_[variant].insert(index);
+            if (known_ && !known_->contains(place)) unknown_.push_back({variant, index});
             else add_part<T>(place);
         } else if (held) {
-            uses_unknown_ |= unknown_[variant].contains(index);
+            uses_unknown_ |= std::ranges::count(unknown_, std::pair(variant, index)) != 0;
             visit(*held);
         }
     }
@@ -201,8 +205,8 @@ private:
     command_shape parts_;
     std::uint64_t hash_ = 0;
     token last_ = 0;
-    std::set<const void*> entered_;                          ///< the enclosing types, or the shared objects so far
-    thin::map<const void*, std::set<std::size_t>> unknown_;  ///< for each variant, the alternatives that `known_` lacks
+    thin::deque<const void*> entered_;                          ///< the enclosing types, or the shared objects so far
+    thin::deque<std::pair<const void*, std::size_t>> unknown_;  ///< variants and their alternatives that `known_` lacks
     bool walks_value_ = false;
     bool uses_unknown_ = false;
 };
