@@ -94,6 +94,7 @@ consteval std::size_t count_fields() {
     using known = elements<Known>;
     if constexpr (Known == fields_max || known::template precede<T, any_obstacle<T>>) return 0;
     else if constexpr (elements<Known + 1>::template exist<T>) return count_fields<T, Known + 1>();
+    // NOLINTNEXTLINE(misc-redundant-expression): the template arguments differ
     else return known::template precede<T, any_value> || known::template precede<T, any_reference> ? 0 : Known;
 }
 

@@ -112,7 +112,7 @@ public:
     template <class From = T>
     void push_back(From&& item) {
         static_assert(alignof(T) <= alignof(std::max_align_t));
-        blocks_.reach(end_ / block_items, block_items * sizeof(T));
+        blocks_.reach(end_ / block_items, block_items * item_bytes);
         ::new (static_cast<void*>(address_of(end_))) T(static_cast<From&&>(item));
         ++end_;
     }
@@ -128,7 +128,8 @@ public:
     }
 
 private:
-    static constexpr std::size_t block_items = std::bit_floor(std::max<std::size_t>(1, 1024 / sizeof(T)));
+    static constexpr std::size_t item_bytes = sizeof(T);  // NOLINT(bugprone-sizeof-expression): it may be a pointer
+    static constexpr std::size_t block_items = std::bit_floor(std::max<std::size_t>(1, 1024 / item_bytes));
 
     T* address_of(std::size_t number) const noexcept {
         return static_cast<T*>(blocks_[number / block_items]) + number % block_items;

@@ -422,7 +422,7 @@ private:
         callbacks.applies_later = callbacks_.applies_later;
         callbacks.send = [this](raft::message&& m) {
             const std::pair way(m.to, is_urgent(m) ? channel::urgent : channel::control);
-            send(way.first, std::move(m), way.second);
+            send(way.first, envelope_body(std::move(m)), way.second);
         };
         callbacks.apply = [this](const raft::entry& e) { apply(e); };
         if (callbacks_.install)
