@@ -242,7 +242,8 @@ inline void keep_to_machine(const world& w, tunables& t, fault_rates& rates) {
     if (random.one_in(4)) t.node.raft.lease_drift_ppm = 50'000;
     if (random.one_in(4)) t.upgraded_max = milliseconds(random.between(2000, 8000));
     t.runtime.lends_loop = random.one_in(3);
-    if (random.one_in(2)) t.policies.log.segment_size = 8 << 10;  // so that segments are used again
+    // Such segments are soon used again. The last append pads only its own block, so it often leaves old bytes.
+    if (random.one_in(2)) t.policies.log.segment_size = (8 << 10) + 512;
 }
 
 /// Adds changes of members and planned restarts to a run of a machine, and the spare machines that they need.

@@ -171,6 +171,7 @@ TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
         const tunables t = draw_scenario(seed, how).tuned;
         if (t.sessions_max != first.sessions_max) varied.emplace("sessions-max");
         if (t.machine_flaw != first.machine_flaw) varied.emplace("machine-flaw");
+        if (t.runtime.lends_loop) varied.emplace("on-loop");
     }
     for (const auto& [name, value] : usual) {
         INFO(name);
