@@ -3,7 +3,7 @@
 // that disk loses the rule. If the node has stored the rule, it also holds while `.lockstepignore` cannot be used, and
 // while an editor empties it for a moment, and after it has lost a conflict.
 // nothing_lost checks that the file survives.
-// Source: docs/ignore.md.
+// Source: docs/operating/ignore.md.
 #pragma once
 
 #include <sim/disk/sim_disk.hpp>

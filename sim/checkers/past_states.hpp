@@ -1,7 +1,7 @@
 // Reads the history of random nodes at random times. A node's tree at an index must equal the committed tree of that
 // index, or be refused. An old content must have its hash, or be refused. Without a limit or a fault of the disk, only what
 // the node has never seen may be refused. In some runs it also purges and trims.
-// Source: docs/history.md.
+// Source: docs/operating/history.md.
 #pragma once
 
 #include <sim/scenario.hpp>

@@ -1,6 +1,6 @@
 // Checks that successive edits on one node never conflict with each other, however its process was stopped in between.
 // A file that only one program saves must have no conflict copies from that node, and must end up with the last save.
-// Source: docs/replication.md, "Conflicts".
+// Source: docs/operating/replication.md, "Conflicts".
 #pragma once
 
 #include <sim/workload/saver.hpp>

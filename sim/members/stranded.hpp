@@ -1,5 +1,5 @@
-// Finds the members that cannot come back without an operator (docs/cluster.md, "Limits"). A node admits only the members
-// that it knows, so it hears of newer ones only through those.
+// Finds the members that cannot come back without an operator (docs/operating/cluster.md, "Limits"). A node admits only
+// the members that it knows, so it hears of newer ones only through those.
 #pragma once
 
 #include <sim/members/census.hpp>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# bare_hosts.sh BUILD_DIRECTORY: installs the Debian package on five bare Debian 12 hosts, and follows docs/service.md.
-# Two hosts join a cluster of three, and the first three leave it, while files are written.
+# bare_hosts.sh BUILD_DIRECTORY: installs the Debian package on five bare Debian 12 hosts, and follows
+# docs/operating/service.md. Two hosts join a cluster of three, and the first three leave it, while files are written.
 #
 # Each host is an overlay of one root from debootstrap, in a network name space of its own. LOCKSTEP_DEBIAN_MIRROR names
 # the mirror. LOCKSTEP_DEBIAN_ROOT names a root that debootstrap has made before; the test does not change it.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# package.sh BUILD_DIRECTORY: makes the Debian package, installs it, and uses it as docs/service.md describes.
+# package.sh BUILD_DIRECTORY: makes the Debian package, installs it, and uses it as docs/operating/service.md describes.
 # The test has its own mounts, network and processes. It installs into overlays, so the machine stays as it is.
 set -euo pipefail
 here=$(dirname "$(readlink -f "$0")")

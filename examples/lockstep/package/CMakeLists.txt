@@ -1,5 +1,5 @@
-# `cpack -G DEB` in the build directory makes the Debian package (docs/service.md). It holds the programs, and the
-# component `package`, which `cmake --install` leaves out.
+# `cpack -G DEB` in the build directory makes the Debian package (docs/operating/service.md). It holds the programs, and
+# the component `package`, which `cmake --install` leaves out.
 
 set(packaged COMPONENT package EXCLUDE_FROM_ALL)
 install(FILES system/lockstep@.service DESTINATION lib/systemd/system ${packaged})

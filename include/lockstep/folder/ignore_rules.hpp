@@ -1,4 +1,4 @@
-// The rules of a `.lockstepignore`, in the syntax of gitignore. See docs/ignore.md. Pure, and on bytes.
+// The rules of a `.lockstepignore`, in the syntax of gitignore. See docs/operating/ignore.md. Pure, and on bytes.
 #pragma once
 
 #include <lockstep/base/config.hpp>

@@ -1,4 +1,4 @@
-// The limits of a node's history. See docs/history.md.
+// The limits of a node's history. See docs/operating/history.md.
 #pragma once
 
 #include <lockstep/base/time.hpp>

@@ -1,4 +1,4 @@
-// How a program reads the history of a node. See docs/history.md.
+// How a program reads the history of a node. See docs/operating/history.md.
 #pragma once
 
 #include <lockstep/base/bytes.hpp>

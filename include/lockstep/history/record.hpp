@@ -1,4 +1,4 @@
-// What one command did to the directory, as people and programs read it. See docs/history.md.
+// What one command did to the directory, as people and programs read it. See docs/operating/history.md.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

@@ -1,4 +1,4 @@
-// Opens a directory by a path that no other user can have redirected. See docs/security.md.
+// Opens a directory by a path that no other user can have redirected. See docs/operating/security.md.
 #pragma once
 
 #include <lockstep/base/config.hpp>

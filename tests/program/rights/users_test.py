@@ -1,4 +1,4 @@
-"""Tests the promises of docs/security.md and docs/service.md about the users of one machine."""
+"""Tests the promises of docs/operating/security.md and docs/operating/service.md about the users of one machine."""
 import json
 import os
 import re
@@ -139,9 +139,9 @@ class Team(Host):
         self.start_unit("shared")
         self.start_unit("other", self.join("shared"))
         self.settle()
-        recipe = re.search(r"## A team's directory.*?```sh\n(.*?)```", (SOURCE / "docs/service.md").read_text(), re.S)[
-            1
-        ]
+        recipe = re.search(
+            r"## A team's directory.*?```sh\n(.*?)```", (SOURCE / "docs/operating/service.md").read_text(), re.S
+        )[1]
         for name in ("shared", "other"):
             root.does(f"dir={name}\n{recipe}")
         self.settle()
