@@ -14,7 +14,7 @@ namespace {
 /// Passes one status a second to status_changes. The cluster is healthy at first.
 struct log_of_a_node {
     log_of_a_node() {
-        status.state = "ready";
+        status.set_state(node_state::ready);
         for (const std::uint64_t id : {2u, 3u}) {
             peer_status peer;
             peer.id = node_id(id);

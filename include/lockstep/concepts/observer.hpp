@@ -7,10 +7,28 @@
 
 namespace lockstep {
 
+/// What a message is about, for a program that reacts to it or adds advice. Texts may be reworded; kinds stay.
+enum class report_kind : std::uint8_t {
+    other,
+    lost_vote,        ///< this node does not vote until it is promoted, since its state was emptied or restored
+    unknown_peer,     ///< a connection was refused because one node does not list the other
+    needs_new_state,  ///< this node cannot be a member with its present state directory
+};
+
 struct report {
     enum class level : std::uint8_t { debug, info, warning, error, fatal };
     level severity = level::info;
     std::string text;  ///< one line, without a full stop
+    report_kind kind = report_kind::other;
+};
+
+/// What messages call the options that they recommend. A program sets the names that its own users know.
+struct option_names {
+    std::string listen = "the option listen";
+    std::string advertise = "the option advertise";
+    std::string state_directory = "the option state_directory";
+    std::string state_moved = "the option state_moved";
+    std::string kept_bytes_max = "the option kept_bytes_max";
 };
 
 /// observe() runs on the event loop and must not call the node. After a `fatal` report the node has stopped for good.

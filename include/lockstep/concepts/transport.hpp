@@ -103,6 +103,8 @@ struct transport_callbacks {
     /// This peer refused a connection because another process answers it under this node's id. Called at each attempt.
     /// A transport need not detect this.
     unique_function<void(node_id by)> already_running;
+    /// In place of `problem`, if one node does not list the other. May be empty. A transport need not tell the two apart.
+    unique_function<void(std::string)> unknown_peer;
 };
 
 /// A `transport` carries frames between nodes on two channels, with one connection per channel.

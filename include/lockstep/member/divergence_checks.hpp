@@ -73,11 +73,10 @@ public:
     /// Call before the core gets a message. Returns false if the member has failed because of it.
     bool admits(const raft::message& m) {
         if (contradicts_committed(*member_.core(), m)) {
-            member_.fail(node_text(m.from) +
-                             " was restored from a backup, and lacks edits that this node has: this node "
-                             "stops, and keeps its files. Joining again merges them" +
-                             new_state_advice,
-                         errc::wrong_cluster);
+            const std::string why = node_text(m.from) +
+                                    " was restored from a backup, and lacks edits that this node has: "
+                                    "this node stops, and keeps its files. Joining again merges them";
+            member_.fail_with(needs_new_state(errc::wrong_cluster, why));
             return false;
         }
         if (const auto* answer = std::get_if<raft::append_reply>(&m.body)) watch_for_rollback(m.from, m.term, *answer);

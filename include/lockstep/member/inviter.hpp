@@ -5,6 +5,7 @@
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/member/grant.hpp>
 #include <lockstep/member/invitations.hpp>
 #include <lockstep/member/member_change.hpp>
@@ -31,10 +32,11 @@ public:
         if (!member_.core()) return {{}, "this node waits for " + member_.waiting_for(), /*is_early=*/true};
         if (!known().is_keyed()) return {{}, "only a cluster with keys takes invitations"};
         const std::string address = member_.listens() ? known().address_of(member_.id()) : std::string();
+        const option_names& names = member_.options().names;
         if (address.empty())
             return {{},
-                    "this node has no address that others can reach. Start it with node_options::listen, and with "
-                    "node_options::advertise if it listens on all addresses"};
+                    "this node has no address that others can reach. Start it with " + names.listen + ", and with " +
+                        names.advertise + " if it listens on all addresses"};
         if (replaces != no_node && !known().newest().members.contains(replaces))
             return {{}, node_text(replaces) + " is not a member"};
         if (!given_.add(secret, replaces, now + lifetime, now))

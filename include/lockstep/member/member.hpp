@@ -143,12 +143,14 @@ public:
 
     /// Stops the node after a fatal error, so that it answers no peer. One such error is a failed fsync, which leaves
     /// it unknown which log entries are durable.
-    void fail(std::string why, error_code code = errc::other) {
+    void fail(std::string why, error_code code = errc::other) { fail_with({code, std::move(why)}); }
+    void fail_with(start_result why) {
         if (stopped_) return;
-        failure_ = code;
+        failure_ = why.code;
         callbacks_.failed();
         std::string cause = callbacks_.cause_of_failure ? callbacks_.cause_of_failure() : std::string();
-        observe(report::level::fatal, cause.empty() ? std::move(why) : std::move(cause));
+        if (cause.empty()) observe(report::level::fatal, std::move(why.text), why.kind);
+        else observe(report::level::fatal, std::move(cause));
     }
 
     /// Calls fail() for a file of the state directory that cannot be written.
@@ -158,7 +160,9 @@ public:
         else fail("writing " + path + " failed, this node stops (" + why.message() + ")", why);
     }
 
-    void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
+    void observe(report::level level, std::string text, report_kind kind = report_kind::other) {
+        observer_.observe({level, std::move(text), kind});
+    }
     bool stopped() const noexcept { return stopped_; }
     /// Whether the member stopped because of an error. The observer has received the reason.
     bool failed() const noexcept { return failure_.failed(); }
@@ -310,7 +314,7 @@ public:
     }
 
     /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible.
-    std::string without_majority() const { return membership_.without_majority(options_.state_moved_option); }
+    std::string without_majority() const { return membership_.without_majority(options_.names.state_moved); }
 
     /// What the member waits for, for messages. Empty if it takes part in the cluster.
     std::string waiting_for() const { return condition_.waiting_for(); }
@@ -400,10 +404,12 @@ private:
         });
         callbacks.problem =
             alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
+        callbacks.unknown_peer = alive_.guard(
+            [this](std::string text) { observe(report::level::warning, std::move(text), report_kind::unknown_peer); });
         callbacks.another_cluster = alive_.guard([this](node_id peer) { membership_.met_another_cluster(peer); });
         callbacks.removed = alive_.guard([this](node_id) { leave(); });
         callbacks.already_running = alive_.guard([this](node_id by) {
-            if (!membership_.has_worked_with_peers()) fail(already_running_text(options_.id, by), errc::wrong_node);
+            if (!membership_.has_worked_with_peers()) fail_with(already_running_failure(options_.id, by));
         });
         callbacks.join = alive_.guard(
             [this](const public_key& key, const shared_bytes& bytes, unique_function<void(shared_bytes)> answer) {
@@ -453,7 +459,7 @@ private:
         const roster& known = membership_.known();
         if (known.is_removed()) return leave();
         if (known.is_keyed() && known.own().key.empty())
-            return rt_.post(alive_.guard([this] { fail(keyless_text(options_.id), errc::wrong_cluster); }));
+            return rt_.post(alive_.guard([this] { fail_with(keyless_failure(options_.id)); }));
         for (const node_id peer : links_.follow(known)) forget(peer);
         if (known.committed().value.is_voter(options_.id, identity().disk)) records_.forget_copy();
         if (!committed) return;
@@ -488,7 +494,7 @@ private:
     /// Stops a node that was removed. If it asked for that itself, it first gets its answer.
     void leave() {
         changes_.requests().removed();
-        rt_.post(alive_.guard([this] { fail(removed_text(options_.id), errc::removed); }));
+        rt_.post(alive_.guard([this] { fail_with(removed_failure(options_.id)); }));
     }
 
     // --- output of the consensus core --------------------------------------------------------------------------------
@@ -552,7 +558,7 @@ private:
     void received(node_id from, const standing_report& said) {
         if (!replica_ && lacks_session(said.receiver, identity())) return;  // it is asked for again
         if (!replica_ || !proves_rollback(said.receiver, identity(), *core())) return standings_.handle(from, said);
-        recovery_.retire_disk([this, from] { fail(rolled_back_text(options_.id, from), errc::rolled_back); });
+        recovery_.retire_disk([this, from] { fail_with(rolled_back_failure(options_.id, from)); });
     }
 
     // --- time -------------------------------------------------------------------------------------------------------

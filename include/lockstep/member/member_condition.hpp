@@ -31,9 +31,10 @@ public:
                         "the disk of " + directory() + " is full: this node waits for free space");
     }
     void tell_lost_vote() {
-        member_.observe(report::level::warning, directory() +
-                                                    " was emptied or replaced after the cluster was formed: " +
-                                                    node_text(member_.id()) + " replicates but does not vote");
+        member_.observe(report::level::warning,
+                        directory() + " was emptied or replaced after the cluster was formed: " +
+                            node_text(member_.id()) + " replicates but does not vote",
+                        report_kind::lost_vote);
     }
     void tell_leader(const raft::leader_changed& e) {
         member_.observe(report::level::info,

@@ -63,8 +63,7 @@ struct member_options {
     raft::options raft;
     duration turn_interval = std::chrono::milliseconds(200);
     std::uint64_t digest_interval = 1024;  ///< log entries between checks that the members' states agree
-    /// For messages: the name of the option that declares a restored state directory up to date.
-    std::string state_moved_option;
+    option_names names{};
     std::string advertise{};  ///< the address at which the others reach this member; if empty: `listen`
     /// In place of `peers`: all founders, the same list on every node. It counts only for an empty state directory. A
     /// node that it omits waits to be added.

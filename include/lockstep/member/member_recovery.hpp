@@ -135,9 +135,10 @@ private:
         changed.copied_from = std::exchange(changed.disk, random_id<disk_id>());
         records_.write(std::move(changed), [this] {
             with_.copy_reported = true;
-            callbacks_.observe(
-                {report::level::warning, lost_log_text() + ": " + node_text(options_.id) +
-                                             " catches up with the other nodes and does not vote any more"});
+            callbacks_.observe({report::level::warning,
+                                lost_log_text() + ": " + node_text(options_.id) +
+                                    " catches up with the other nodes and does not vote any more",
+                                report_kind::lost_vote});
             ready_();
         });
     }

@@ -79,23 +79,28 @@ inline bool has_lost_votes(const node_identity& identity, const recovered_log& l
     return std::ranges::find(listed, std::pair(identity.node, identity.disk)) != listed.end();
 }
 
-inline std::string removed_text(node_id self) {
-    return node_text(self) + " was removed from the cluster: it stops, and keeps its files" + new_state_advice;
+inline start_result removed_failure(node_id self) {
+    return needs_new_state(errc::removed,
+                           node_text(self) + " was removed from the cluster: it stops, and keeps its files");
 }
 
-inline std::string rolled_back_text(node_id self, node_id witness) {
-    return "the state of " + node_text(self) + " was rolled back, or a copy of it has run: " + node_text(witness) +
-           " knows a newer one. From its next start on, this node catches up and does not vote any more";
+inline start_result rolled_back_failure(node_id self, node_id witness) {
+    return {.code = errc::rolled_back,
+            .text = "the state of " + node_text(self) +
+                    " was rolled back, or a copy of it has run: " + node_text(witness) +
+                    " knows a newer one. From its next start on, this node catches up and does not vote any more",
+            .kind = report_kind::lost_vote};
 }
 
-inline std::string already_running_text(node_id self, node_id witness) {
-    return node_text(self) + " is already running: " + node_text(witness) +
-           " is connected to another process with this id. This one stops, and keeps its files" + new_state_advice;
+inline start_result already_running_failure(node_id self, node_id witness) {
+    const std::string why = node_text(self) + " is already running: " + node_text(witness) +
+                            " is connected to another process with this id. This one stops, and keeps its files";
+    return needs_new_state(errc::wrong_node, why);
 }
 
-inline std::string keyless_text(node_id self) {
-    return "the cluster has got keys, but " + node_text(self) + " has lost its key: it stops, and keeps its files" +
-           new_state_advice;
+inline start_result keyless_failure(node_id self) {
+    return needs_new_state(errc::wrong_cluster, "the cluster has got keys, but " + node_text(self) +
+                                                    " has lost its key: it stops, and keeps its files");
 }
 
 /// What a node brings to its cluster.
@@ -108,10 +113,10 @@ struct member_means {
 
 /// Why a node cannot be the member that the roster describes. `state` names its state directory.
 inline start_result check_roster(const roster& known, const member_means& means, const std::string& state) {
-    if (known.is_removed()) return {errc::removed, removed_text(known.own().node)};
+    if (known.is_removed()) return removed_failure(known.own().node);
     if ((known.is_keyed() || means.has_key) && !means.can_have_keys)
         return {errc::unsupported, state + " belongs to a cluster with keys, which needs secure streams"};
-    if (known.is_keyed() && !means.has_key) return {errc::corrupt, state + "/key is missing" + new_state_advice};
+    if (known.is_keyed() && !means.has_key) return needs_new_state(errc::corrupt, state + "/key is missing");
     if (known.waits_to_be_added() && !means.can_change_members)
         return {errc::unsupported, "the founders omit this node, and its transport has fixed peers",
                 start_option::peers};

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/raft/configuration.hpp>
 
 #include <cstdint>
@@ -28,9 +29,6 @@ enum class start_option : std::uint8_t {
 /// Advice appended to the message when a start fails because part of the state directory is missing.
 inline constexpr const char* lost_state_advice =
     ". To start over, use an empty state directory; in an existing cluster, the node then does not vote";
-
-/// Advice appended to the message of a node that cannot be a member with its present state.
-inline constexpr const char* new_state_advice = ". To use the directory again, give it a new state directory";
 
 /// Why a node has made its key. The values are stored.
 enum class key_purpose : std::uint8_t {
@@ -60,7 +58,14 @@ struct start_result {
     error_code code;
     std::string text;  ///< a one-line error message; empty on success
     start_option option = start_option::none;
+    report_kind kind = report_kind::other;
 };
+
+/// Refuses or stops a node that cannot be a member with its present state.
+inline start_result needs_new_state(error_code code, const std::string& why, start_option option = start_option::none) {
+    return {code, why + ". To use the directory again, give it a new state directory", option,
+            report_kind::needs_new_state};
+}
 
 /// Returns an error if a node with this stored identity must not start. Blocking; writes nothing.
 using start_check = std::function<start_result(const node_identity&)>;

@@ -123,20 +123,24 @@ inline copied_state adopt_copied_state(node_identity& identity, const state_orig
 
 /// The warning about a copied state directory at the path `where`. `option` names the option with which an
 /// administrator declares the copy up to date. Precondition: `what` is not `none`.
-inline std::string copied_state_text(copied_state what, const std::string& where, node_id node,
-                                     std::string_view option) {
+inline report copied_state_report(copied_state what, const std::string& where, node_id node,
+                                  const std::string& option) {
     const std::string id = "node " + std::to_string(node.value);
     if (what == copied_state::alone)
-        return where + " was restored from a backup or copied, and lists no other member: " + id +
-               " is a cluster of its own. Members that joined after the copy was made are refused";
+        return {report::level::warning,
+                where + " was restored from a backup or copied, and lists no other member: " + id +
+                    " is a cluster of its own. Members that joined after the copy was made are refused"};
     if (what == copied_state::newest)
-        return where + " was moved or restored: " + id +
-               " treats this state directory as up to date, not as an old backup. Later starts do not need " +
-               std::string(option);
-    return where + " was restored from a backup or copied: " + id +
-           " catches up with the other nodes and does not vote any more. If no node has newer data, start this node "
-           "once with " +
-           std::string(option);
+        return {report::level::warning,
+                where + " was moved or restored: " + id +
+                    " treats this state directory as up to date, not as an old backup. Later starts do not need " +
+                    option};
+    return {report::level::warning,
+            where + " was restored from a backup or copied: " + id +
+                " catches up with the other nodes and does not vote any more. If no node has newer data, "
+                "start this node once with " +
+                option,
+            report_kind::lost_vote};
 }
 
 }  // namespace lockstep

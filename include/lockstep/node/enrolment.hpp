@@ -92,10 +92,11 @@ private:
     }
 
     start_result check_addresses() {
+        const option_names& names = member_.options().names;
         if (invitation_ && member_.own_address().empty())
             return {errc::invalid_argument,
-                    "a node that joins needs an address that the others can reach. Give node_options::listen, and also "
-                    "node_options::advertise if it listens on all addresses",
+                    "a node that joins needs an address that the others can reach. Give " + names.listen +
+                        ", and also " + names.advertise + " if it listens on all addresses",
                     start_option::join};
         return member_.try_listen();
     }
@@ -130,9 +131,8 @@ private:
         key_ = streams_.set_key(streams_.new_key());
         ask([this](const result<join_answer>& answer) {
             if (!answer || answer->verdict != join_verdict::has_cluster) return examine_established();
-            refuse(errc::wrong_cluster, member_.options().directory + " is a copy of the state of " +
-                                            node_text(files_->identity()->node) + ", and cannot join as a new member" +
-                                            new_state_advice);
+            refuse_state(member_.options().directory + " is a copy of the state of " +
+                         node_text(files_->identity()->node) + ", and cannot join as a new member");
         });
     }
 
@@ -148,14 +148,13 @@ private:
         const auto& members = files_->held().members;
         const auto& key = files_->held().key;
         const auto start = [this] { finish(files_->identity()->node); };
-        if (!members || !key) return refuse(errc::wrong_cluster, explain(join_answer{join_verdict::has_cluster}));
+        if (!members || !key) return refuse_state(explain(join_answer{join_verdict::has_cluster}));
         for (const auto& [node, record] : members->value.members)
             if (hash_of(record.key) == invitation_->inviter) return start();
         if (member_.own_address().empty()) return start();
         key_ = streams_.set_key(*key);
         ask([this, start, stored = *members](const result<join_answer>& answer) {
-            if (answer && answer->verdict == join_verdict::has_cluster)
-                return refuse(errc::wrong_cluster, explain(answer));
+            if (answer && answer->verdict == join_verdict::has_cluster) return refuse_state(explain(answer));
             if (!answer || answer->verdict != join_verdict::admitted)
                 observer_.observe({report::level::warning,
                                    "this node stays in its cluster, and ignores the invitation: " + explain(answer)});
@@ -183,9 +182,7 @@ private:
         switch (answer->verdict) {
             case join_verdict::used: return "the invitation was used by another node. Ask for a new one";
             case join_verdict::expired: return "the invitation has expired. Ask for a new one";
-            case join_verdict::has_cluster:
-                return "this node belongs to another cluster, or was removed from this one" +
-                       std::string(new_state_advice);
+            case join_verdict::has_cluster: return "this node belongs to another cluster, or was removed from this one";
             case join_verdict::refused: return "the cluster refuses this node: " + answer->text;
             case join_verdict::waiting:
                 return "the cluster waits for " + answer->text + ". Try again with the same invitation";
@@ -216,12 +213,14 @@ private:
     void refuse(error_code code, std::string text) {
         member_.refuse_start({code, std::move(text), start_option::join});
     }
+    void refuse_state(const std::string& why) {
+        member_.refuse_start(needs_new_state(errc::wrong_cluster, why, start_option::join));
+    }
 
     void finish_as_listed(const raft::configuration& members) {
         const node_id id = owner_of(members, key_);
         if (id != no_node) return finish(id);
-        member_.refuse_start(
-            {errc::corrupt, "the stored members do not list this node's key" + std::string(new_state_advice)});
+        member_.refuse_start(needs_new_state(errc::corrupt, "the stored members do not list this node's key"));
     }
 
     void finish(node_id id) {

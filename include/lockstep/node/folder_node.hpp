@@ -178,11 +178,11 @@ public:
 
     node_status status() const {
         node_status s = status_of_member(member_, peer_disks_, rt_.now());
-        s.state = condition().state_text();
+        s.set_state(condition().state());
         s.waiting_for = condition().waiting_for();
         s.synced = condition().synced_index();
         if (s.works() && s.synced < missed_up_to_ && rt_.now() < ready_by_) {
-            s.state = "starting";
+            s.set_state(node_state::starting);
             s.waiting_for = "the edits that it has missed to be written";
         }
         s.behind = peer_disks_.behind(options_.id, rt_.now());
@@ -382,12 +382,13 @@ private:
         if (opened.failure.code) return member_.refuse_start(std::move(opened.failure));
         directory_ = std::make_shared<state_type>(std::move(*opened.state));
         recovery_.open(directory_, std::move(opened.disk), std::move(opened.proposed));
-        for (const std::string* text : {&opened.warning, &opened.file_system, &opened.copied, &opened.strays})
+        for (const std::string* text : {&opened.warning, &opened.file_system, &opened.strays})
             if (!text->empty()) observe(report::level::warning, *text);
+        if (!opened.copied.text.empty()) observer_.observe(opened.copied);
         for (const std::string& text : opened.permissions) observe(report::level::warning, text);
         const auto snapshot = opened.snapshot.value_or(snapshot_record{});
         member_start with = member_start_of(directory_, snapshot);
-        with.copy_reported = !opened.copied.empty();
+        with.copy_reported = !opened.copied.text.empty();
         with.see_logged = [this](const shared_bytes& command) { session_.see_logged(command); };
         if (!options_.found_anew_unasked)
             with.may_leave = [this](former_cluster former, unique_function<void(start_result)> done) {
@@ -580,7 +581,7 @@ private:
     folder_readiness readiness_;
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
-    state_guard<runtime_type, file_system_type> guard_{rt_, fs_, options_.state_check_interval, callbacks_for_guard()};
+    state_guard<runtime_type, file_system_type> guard_{rt_, fs_, options_, callbacks_for_guard()};
     std::string harm_;  ///< after stop(): the message if another program has harmed the state directory
     std::unique_ptr<mirror_type> mirror_;
     bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory

@@ -32,7 +32,7 @@ inline member_options member_options_of(const node_options& o) {
     m.raft = o.raft;
     m.turn_interval = o.formation_interval;
     m.digest_interval = o.digest_interval;
-    m.state_moved_option = "node_options::state_moved";
+    m.names = o.names;
     m.disk_lanes.insert(m.disk_lanes.end(), {lane::scan, lane::large});
     return m;
 }

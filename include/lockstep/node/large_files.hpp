@@ -1,1 +1,1 @@
-#include <lockstep/mirror/large/large_files.hpp>  // the header has moved
+#include <lockstep/mirror/folder_mirror.hpp>  // the header has moved

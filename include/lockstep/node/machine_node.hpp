@@ -277,7 +277,7 @@ private:
         if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
         member_start with = opened.start();
         if (founds_anew(with.identity, options_.found_anew)) with.copy_reported = false;  // the copy will vote
-        if (with.copy_reported) observer_.observe({report::level::warning, opened.copied});
+        if (with.copy_reported) observer_.observe(opened.copied);
         with.snapshot = opened.snapshot.at;
         with.configuration = opened.snapshot.configuration;
         with.committed = opened.applied;

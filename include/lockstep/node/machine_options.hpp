@@ -45,7 +45,6 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.log_format = tuning.log_format;
     m.raft = o.raft;
     m.turn_interval = tuning.turn_interval;
-    m.state_moved_option = "state_moved";
     return m;
 }
 

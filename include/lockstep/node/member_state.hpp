@@ -35,7 +35,7 @@ public:
     struct opened {
         start_result trouble;
         std::shared_ptr<member_state> state;
-        std::string copied;  ///< a warning if the state directory is a copy; otherwise empty
+        report copied;  ///< a warning if the state directory is a copy; otherwise empty
 
         /// Precondition: there is no trouble.
         member_start start() const {
@@ -45,7 +45,7 @@ public:
             with.files = state->files();
             with.write_members = [to = state](const raft::configuration_at& c) { return to->write(c); };
             with.write_key = [to = state](const private_key& key) { return to->write(key); };
-            with.copy_reported = !copied.empty();
+            with.copy_reported = !copied.text.empty();
             return with;
         }
     };
@@ -97,7 +97,8 @@ public:
                 return failed(written.error(), "identity file: " + written.error().message());
         return {{},
                 std::move(state),
-                what == copied_state::none ? std::string() : copied_state_text(what, path, self, "state_moved")};
+                what == copied_state::none ? report{}
+                                           : copied_state_report(what, path, self, option_names{}.state_moved)};
     }
 
     member_state(FileSystem& fs, typename FileSystem::directory directory, typename FileSystem::lock lock)

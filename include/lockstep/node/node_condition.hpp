@@ -9,6 +9,7 @@
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
 #include <lockstep/node/folder_options.hpp>
+#include <lockstep/node/status.hpp>
 
 #include <string>
 #include <vector>
@@ -24,18 +25,18 @@ struct node_condition {
     const Recovery& recovery;
     const Mirror* mirror;  ///< null until recovery has finished and replication runs
 
-    /// The value of node_status::state.
-    std::string state_text() const {
-        if (member.stopped()) return "stopped";
-        if (member.disk().hangs()) return "disk_failing";
-        if (!member.core() && !member.waits_for_room()) return member.members().is_open() ? "waiting" : "starting";
+    node_state state() const {
+        if (member.stopped()) return node_state::stopped;
+        if (member.disk().hangs()) return node_state::disk_failing;
+        if (!member.core() && !member.waits_for_room())
+            return member.members().is_open() ? node_state::waiting : node_state::starting;
         if (const error_code why = disk_trouble())
-            return why == errc::no_space              ? "disk_full"
-                   : why == errc::too_many_open_files ? "too_many_open_files"
-                                                      : "disk_failing";
-        if (!mirror) return recovery.error() ? "root_missing" : "starting";
-        if (mirror->root_missing()) return "root_missing";
-        return member.members().follows_only() ? "following" : "ready";
+            return why == errc::no_space              ? node_state::disk_full
+                   : why == errc::too_many_open_files ? node_state::too_many_open_files
+                                                      : node_state::disk_failing;
+        if (!mirror) return recovery.error() ? node_state::root_missing : node_state::starting;
+        if (mirror->root_missing()) return node_state::root_missing;
+        return member.members().follows_only() ? node_state::following : node_state::ready;
     }
 
     /// The error that prevents writes to one of this node's disks, if any. A missing replicated directory does not

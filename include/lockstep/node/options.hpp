@@ -3,6 +3,7 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/time.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/content/chunk.hpp>
 #include <lockstep/content/pull_options.hpp>
@@ -112,6 +113,8 @@ struct node_options {
     // Only for a shared_folder. cluster_options describes both.
     bool may_found = true;
     duration founding_wait = std::chrono::seconds(3);
+
+    option_names names{};  ///< for messages
 };
 
 }  // namespace lockstep

@@ -123,7 +123,6 @@ private:
         m.raft = o.raft;
         m.turn_interval = o.formation_interval;
         m.digest_interval = o.digest_interval;
-        m.state_moved_option = "state_moved";
         return m;
     }
     static command_origin_options of_origin(const replicated_options& o) {
@@ -169,7 +168,7 @@ private:
         if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
         member_start with = opened.start();
         if (founds_anew(with.identity, options_.found_anew)) with.copy_reported = false;  // the copy will vote
-        if (with.copy_reported) observer_.observe({report::level::warning, std::move(opened.copied)});
+        if (with.copy_reported) observer_.observe(opened.copied);
         member_.open_log({}, [this, with = std::move(with)]() mutable { member_.start(std::move(with)); });
     }
 

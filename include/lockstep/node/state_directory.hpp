@@ -44,11 +44,11 @@ public:
         std::vector<sync::proposed_edit> proposed;  ///< proposed edits whose results are not in the journal
         /// A warning if the journal was damaged and has been replaced.
         std::string warning;
-        std::string copied;                       ///< a warning if a copied or restored directory was detected
-        std::string file_system;                  ///< a warning if the file system lacks a feature
-        std::string strays;                       ///< a warning if staging contains files of unknown origin
-        std::vector<std::string> permissions;     ///< warnings if other users had or have access
-        std::optional<snapshot_record> snapshot;  ///< the snapshot that the log continues from, if any
+        report copied{report::level::warning, {}};  ///< a warning if a copied or restored directory was detected
+        std::string file_system;                    ///< a warning if the file system lacks a feature
+        std::string strays;                         ///< a warning if staging contains files of unknown origin
+        std::vector<std::string> permissions;       ///< warnings if other users had or have access
+        std::optional<snapshot_record> snapshot;    ///< the snapshot that the log continues from, if any
     };
 
     /// `check` may refuse the start before anything is written. `enrolled`: a new state belongs to a cluster with keys.
@@ -92,9 +92,10 @@ public:
             // The restored files are older than the journal, and must not be mistaken for new edits. Files that differ
             // from the cluster's version become conflict copies, and missing files are written again.
             sync::doubt_contents(out.disk);
-            if (out.copied.empty())
-                out.copied = options.directory + " was restored from a backup: files that differ from the cluster's "
-                                                 "version are kept as conflict copies";
+            if (out.copied.text.empty())
+                out.copied.text = options.directory +
+                                  " was restored from a backup: files that differ from the cluster's "
+                                  "version are kept as conflict copies";
         }
         if (s.fresh_ || s.is_copy_ || s.rescued_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
@@ -314,13 +315,15 @@ private:
         return {};
     }
 
-    start_result adopt_rescued(std::string& told) {
+    start_result adopt_rescued(report& told) {
         if (!rescued_) return {};
         if (auto adopted = adopt_rescued_state(fs_, home(), *rescued_); !adopted)
             return locks_.about_state(adopted.error(), "/rescued: ");
-        told = "another program removed or replaced files in " + locks_.state_path() +
-               ": this node continues with the records that it rescued" +
-               (rescued_->has_log ? "" : ". It has lost its Raft log, so it catches up and does not vote any more");
+        if (!rescued_->has_log) told.kind = report_kind::lost_vote;
+        told.text =
+            "another program removed or replaced files in " + locks_.state_path() +
+            ": this node continues with the records that it rescued" +
+            (rescued_->has_log ? "" : ". It has lost its Raft log, so it catches up and does not vote any more");
         return {};
     }
 
@@ -331,7 +334,7 @@ private:
     }
 
     /// If the state directory is a copy, updates the identity file and the marker file, and sets `told` to a warning.
-    start_result handle_copy(const node_options& options, disk_id fresh, std::string& told) {
+    start_result handle_copy(const node_options& options, disk_id fresh, report& told) {
         const copied_state what =
             adopt_copied_state(identity_, {.is_copy = is_copy_, .moved = options.state_moved, .files = files_}, fresh);
         if (what == copied_state::none) return {};
@@ -346,7 +349,7 @@ private:
         if (auto known = remember_marker(identity_.disk.to_string()); !known)
             return locks_.about_root(known.error(), "/.lockstep/former: ");
         if (auto written = write(identity_); !written) return locks_.about_state(written.error(), "/identity: ");
-        told = copied_state_text(what, locks_.state_path(), options.id, "node_options::state_moved");
+        told = copied_state_report(what, locks_.state_path(), options.id, options.names.state_moved);
         return mark();
     }
 

@@ -33,8 +33,8 @@ class state_guard {
     using file = typename FileSystem::file;
 
 public:
-    state_guard(Runtime& rt, FileSystem& fs, duration interval, state_guard_callbacks callbacks)
-        : rt_(rt), fs_(fs), interval_(interval), callbacks_(std::move(callbacks)) {}
+    state_guard(Runtime& rt, FileSystem& fs, const node_options& options, state_guard_callbacks callbacks)
+        : rt_(rt), fs_(fs), options_(options), callbacks_(std::move(callbacks)) {}
 
     /// Call once the log and the chunk store are open.
     void begin(std::shared_ptr<state_type> state) {
@@ -51,7 +51,7 @@ public:
     }
     void check_now() {
         if (!state_) return;
-        check_at_ = rt_.now() + interval_;
+        check_at_ = rt_.now() + options_.state_check_interval;
         check_records();
         check_log();
         check_packs();
@@ -178,14 +178,14 @@ private:
         return "another program removed or replaced " + locks.state_path() + "/" + found.path + ": this node stops. " +
                (starts_over ? "Empty " + locks.state_path() + " and start the node again"
                             : "Start it again as it is; your files keep their names") +
-               (locks.is_apart()
-                    ? ""
-                    : ". The manual says how to move the state to a safe place (node_options::state_directory)");
+               (locks.is_apart() ? ""
+                                 : ". The manual says how to move the state to a safe place (" +
+                                       options_.names.state_directory + ")");
     }
 
     Runtime& rt_;
     FileSystem& fs_;
-    const duration interval_;
+    const node_options& options_;
     state_guard_callbacks callbacks_;
     std::shared_ptr<state_type> state_;  ///< null unless the guard runs
     std::shared_ptr<file> journal_;      ///< stays readable after its name is gone

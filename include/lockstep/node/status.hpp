@@ -42,11 +42,28 @@ struct conflict_copy {
     duration age{};
 };
 
+enum class node_state : std::uint8_t {
+    starting,
+    waiting,
+    following,
+    ready,
+    root_missing,
+    disk_full,
+    disk_failing,
+    too_many_open_files,
+    stopped
+};
+
+inline const char* to_string(node_state state) {
+    constexpr const char* names[] = {"starting",  "waiting",      "following",           "ready",  "root_missing",
+                                     "disk_full", "disk_failing", "too_many_open_files", "stopped"};
+    return names[static_cast<std::size_t>(state)];
+}
+
 struct node_status : mirror_status {
     node_id id;
     std::string role;         ///< leader, follower, candidate
-    std::string state;        ///< starting, waiting, following, ready, root_missing, disk_full, disk_failing,
-                              ///< too_many_open_files, stopped
+    std::string state;        ///< to_string(state_kind)
     std::string waiting_for;  ///< what keeps the node from replicating, such as "a leader"; or empty
     lockstep::term term;
     node_id leader;
@@ -88,9 +105,15 @@ struct node_status : mirror_status {
     std::uint64_t history_bytes = 0;
     std::int64_t history_oldest_ms = 0;  ///< when the history begins, since the Unix epoch
     std::string machine{};               ///< node_options::machine_name
+    node_state state_kind = node_state::starting;
 
+    void set_state(node_state to) {
+        state_kind = to;
+        state = to_string(to);
+    }
     /// Whether the node reads and writes its directory.
-    bool works() const { return state == "ready" || state == "following"; }
+    bool works() const { return state_kind == node_state::ready || state_kind == node_state::following; }
+    bool leads() const { return leader != no_node && leader == id; }
 };
 
 }  // namespace lockstep

@@ -88,7 +88,7 @@ private:
         key_ = connection_->peer_key();
         if (const auto rejected = judge_hello(*m, key_, hub_->self, hub_->peers)) {
             refuse(rejected->answer);
-            if (!rejected->problem.empty()) hub_->problem(rejected->problem);
+            if (!rejected->problem.empty()) hub_->problem(rejected->problem, rejected->answer.reason);
             if (rejected->answer.reason == refusal_reason::wrong_cluster) hub_->another_cluster(m->from.node);
             return;
         }

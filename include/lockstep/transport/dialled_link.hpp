@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -226,7 +227,7 @@ private:
         // The cluster has got keys. If no member can dial this node, only an encrypted connection of its own tells it.
         asked_for_keys_ = why.reason == refusal_reason::keys_required && hub_->peers.has_key;
         if (asked_for_keys_) return retry("it asks for encryption");
-        give_up(describe(why, hub_->self, peer_));
+        give_up(describe(why, hub_->self, peer_), why.reason);
         // Another cluster may have taken over an outdated address.
         if (why.reason == refusal_reason::wrong_cluster && !addresses_.has_two()) hub_->another_cluster(peer_.node);
         if (why.reason == refusal_reason::already_running && !hub_->stopped)
@@ -234,10 +235,10 @@ private:
     }
 
     /// Ends this attempt because one end does not admit the other.
-    void give_up(std::string problem) {
+    void give_up(std::string problem, std::optional<refusal_reason> reason = {}) {
         ++hub_->counters.rejected;
         retry(problem);
-        hub_->problem(std::move(problem));
+        hub_->problem(std::move(problem), reason);
     }
 
     void up(const hello& from) {

@@ -4,10 +4,12 @@
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/options.hpp>
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -70,13 +72,14 @@ struct hub {
     }
 
     /// Reports a problem, unless the same text was reported recently.
-    void problem(std::string text) {
+    void problem(std::string text, std::optional<refusal_reason> reason = {}) {
         if (stopped) return;
         const time_point now = runtime.now();
         thin::erase_if(told_, [&](const auto& reported) { return reported.second + options.problem_interval <= now; });
         if (told_.contains(text) || told_.size() >= options.problems_max) return;
         told_.emplace(text, now);
-        callbacks.problem(std::move(text));
+        if (reason == refusal_reason::unknown_node && callbacks.unknown_peer) callbacks.unknown_peer(std::move(text));
+        else callbacks.problem(std::move(text));
     }
 
     void another_cluster(node_id peer) {
