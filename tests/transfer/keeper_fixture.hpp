@@ -34,8 +34,9 @@ public:
                          return sync::root_location{directory.path(), "m"};
                      },
                      [](const tree_snapshot*, const unique_function<void()>& done) { done(); }}),
-          compact(*this, *this, w.loop(), snapshots, c, [this](const std::string&) { ++compactions_failed; }),
-          catching(*this, *this, w.loop(), *box.exchange, snapshots, callbacks_for_catch_up()),
+          compact(*this, *this, w.loop(), snapshots, c),
+          catching(*this, *this, w.loop(), *box.exchange, snapshots,
+                   [this](log_position at) { installed.push_back(at.index); }),
           collect(*this, w.loop(), *box.exchange, *box.store, k, callbacks_for_collection()) {
         std::filesystem::create_directories(directory.path() + "/.lockstep");
         std::ofstream(directory.path() + "/.lockstep/marker") << "m";
@@ -72,6 +73,8 @@ public:
     }
     void step(const raft::input::install_failed& what) { failed.push_back(what.what.at.index); }
     void send(node_id to, const snapshot_query& q) { asked.emplace_back(to, q.at); }
+    void observe(report::level, const std::string&) { ++compactions_failed; }
+    void fail(std::string why, error_code) { ended_for = std::move(why); }
     duration round_trip(node_id) const { return {}; }
     log_index log_end() const { return history.last; }
     log_index log_durable() const { return history.last; }
@@ -79,12 +82,6 @@ public:
 
     // --- callbacks of the parts under test ---
 
-    catch_up_callbacks callbacks_for_catch_up() {
-        catch_up_callbacks told;
-        told.install = [this](log_position at) { installed.push_back(at.index); };
-        told.fail = [this](std::string why, error_code) { ended_for = std::move(why); };
-        return told;
-    }
     collection_callbacks callbacks_for_collection() {
         collection_callbacks told;
         told.add_roots = [this](content_roots& roots) { add_roots(roots); };

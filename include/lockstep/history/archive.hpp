@@ -26,7 +26,7 @@ public:
         log_index purged{};             ///< see note_purged()
     };
     /// Continues the stored chain if it leads through `snapshot`, whose tree is `tree`. Otherwise begins a new one there.
-    /// Drops the records beyond `log_end`. Precondition: called once, before all other calls.
+    /// Drops the records beyond `log_end`.
     LOCKSTEP_DECL opened open(const point& snapshot, const folder::tree& tree, log_index log_end);
     /// Drops all records.
     LOCKSTEP_DECL void begin_anew(const point& at);
@@ -55,6 +55,7 @@ public:
     /// What went wrong since the last call, for the operator.
     std::string take_trouble() { return std::exchange(trouble_, {}); }
     files& place() noexcept { return *files_; }
+    LOCKSTEP_DECL void check_invariants() const;
 
 private:
     /// Counted in edits. Followers of the history read the newest records without a look at the disk.

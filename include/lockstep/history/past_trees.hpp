@@ -2,6 +2,7 @@
 // loop; the undoing does not.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/history/recorder.hpp>
 
 #include <algorithm>
@@ -15,8 +16,9 @@ class past_trees {
 public:
     past_trees(host& node, recorder& records) : host_(node), records_(records) {}
 
-    /// `done` may run inside the call. Precondition: the recorder is open.
+    /// `done` may run inside the call.
     void find(const moment& at, unique_function<void(past_tree)> done) {
+        LOCKSTEP_ASSERT(records_.is_open());
         const log_index newest = records_.newest();
         if (at.index > newest) return done({refusal::not_yet});
         if (!at.time_ms && at.index.value_or(newest) >= records_.end().index)

@@ -86,6 +86,9 @@ public:
     /// Gives `found` all its passes. `done` may run inside the call.
     LOCKSTEP_DECL void fill(const std::shared_ptr<purged_contents>& found, unique_function<void(bool)> done);
 
+    /// Reads the archive, so no job may run meanwhile.
+    void check_invariants() const { archive_->check_invariants(); }
+
 private:
     /// A node that is killed loses the records of this time, if a snapshot then replaces its log.
     static constexpr duration write_after = std::chrono::milliseconds(10);

@@ -37,6 +37,7 @@ public:
     std::vector<std::string> warnings() const { return retention_.doubts(); }
     /// The size of the old chunks that are kept.
     std::uint64_t chunk_bytes() const noexcept { return retention_.chunk_bytes(); }
+    void check_invariants() const { records_.check_invariants(); }
 
     /// Up to which index this node has carried out the purges.
     log_index purged() const noexcept { return eraser_.purged(); }

@@ -141,6 +141,9 @@ public:
                 length);
     }
 
+    /// Reads the state, so no job may run meanwhile.
+    void check_invariants() const { state_->check_invariants(); }
+
 private:
     static constexpr std::size_t brief_entries_max = 16;
     static constexpr std::size_t brief_bytes_max = 64 << 10;

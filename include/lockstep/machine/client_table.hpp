@@ -2,6 +2,7 @@
 // on every node at every index. Pure.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/machine/calls.hpp>
 
@@ -54,6 +55,17 @@ public:
     }
 
     std::size_t size() const noexcept { return sessions_.size(); }
+
+    void check_invariants() const {
+        // `by_use_` is not saved. Unless it follows from `sessions_`, nodes end different sessions after a load.
+        LOCKSTEP_ASSERT(by_use_.size() == sessions_.size());
+        for (const auto& [client, s] : sessions_) {
+            LOCKSTEP_ASSERT(by_use_.contains(s.used_at) && by_use_.at(s.used_at) == client);
+            const log_index opened_at(client.value);
+            LOCKSTEP_ASSERT(opened_at <= s.used_at && s.answer.index <= s.used_at);
+            LOCKSTEP_ASSERT(s.answer.index == log_index{} || s.answer.index > opened_at);
+        }
+    }
 
     template <class Archive>
     void save(Archive& ar) const {

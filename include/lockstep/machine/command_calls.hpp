@@ -6,6 +6,7 @@
 // later command of this node is answered, all earlier ones are settled.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/batch_timer.hpp>
 #include <lockstep/machine/command_format.hpp>
@@ -36,8 +37,9 @@ public:
     command_calls& operator=(const command_calls&) = delete;
     ~command_calls() { stop(); }
 
-    /// Precondition: `ticket` is higher than all before. May call `done` inside this call.
+    /// May call `done` inside this call.
     void add(std::uint64_t ticket, const machine_command& command, time_point deadline, answer_handler done) {
+        LOCKSTEP_ASSERT(calls_.empty() || ticket > calls_.back().ticket);
         const std::size_t bytes = command.bytes.size();
         if (bytes > limits_.command_bytes_max) return done(errc::too_large, {});
         if (command.version > machine_version_) return done(errc::newer_format, {});

@@ -12,7 +12,6 @@
 namespace lockstep {
 
 inline constexpr std::uint8_t machine_commands_version = 2;
-inline constexpr std::size_t machine_command_header_max = 21;
 
 /// The result is never empty, since an empty payload withdraws a command.
 inline shared_bytes encode_machine_command(const machine_command& c, byte_arena& in) {

@@ -93,6 +93,7 @@ public:
     std::uint32_t version_reached() const noexcept { return tables_.versions.reached(); }
     const void* machine() const noexcept { return machine_->get(); }
     mark_state marks() const { return {shapes_, is_window_empty() ? std::nullopt : std::optional(window_begin_)}; }
+    void check_invariants() const { tables_.clients.check_invariants(); }
 
 private:
     struct tables {

@@ -2,6 +2,7 @@
 // the reason why other nodes differ. Lets no exception of the copy out.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/machine/any_machine.hpp>
 #include <lockstep/machine/calls.hpp>
 
@@ -37,8 +38,9 @@ public:
         });
     }
 
-    /// `answer` is that of the machine. Precondition: is_running().
+    /// `answer` is that of the machine.
     void apply(log_index index, const machine_command& command, const byte_buffer& answer) {
+        LOCKSTEP_ASSERT(is_running());
         has_commands_ = true;
         expect([&] {
             byte_sink of_copy;

@@ -3,6 +3,7 @@
 // configuration comes from the log alone.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/thin_algorithms.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/node_messages.hpp>
@@ -179,6 +180,18 @@ public:
             if (is_taken && (is_keyed() || is_replaced(peer->node))) peer->address.clear();
         }
         return list;
+    }
+
+    void check_invariants() const {
+        // peers() and newest() let the last configuration win. An outdated one would admit removed members.
+        log_index before = committed_.index;
+        for (const raft::configuration_at& c : later_) {
+            LOCKSTEP_ASSERT(c.index > before);
+            before = c.index;
+        }
+        // A told address replaces the listed one, and a leader writes it into a configuration.
+        for (const auto& [node, address] : told_)
+            LOCKSTEP_ASSERT(!address.empty() && address.size() <= raft::address_bytes_max);
     }
 
 private:

@@ -33,11 +33,6 @@ inline std::string unusable_snapshot_text(const std::string& name, const storage
     return error.code == errc::machine_failed ? name + " cannot be loaded: " + error.detail : std::string();
 }
 
-struct catch_up_callbacks {
-    unique_function<void(log_position)> install;          ///< replaces the applied state by the newest snapshot
-    unique_function<void(std::string, error_code)> fail;  ///< this program cannot load the snapshot, and must stop
-};
-
 /// `Member` is a lockstep::member, `State` a kept_snapshot and `Exchange` a content_exchange. snapshot_keeper describes
 /// `Snapshots`. Runs on the event loop.
 template <class Member, class State, runtime Runtime, class Exchange, class Snapshots>
@@ -45,10 +40,11 @@ class catch_up {
     using snapshot_type = typename Snapshots::snapshot_type;
 
 public:
+    /// `install` replaces the applied state by the newest snapshot.
     catch_up(Member& member, State& state, Runtime& rt, Exchange& exchange, Snapshots& snapshots,
-             catch_up_callbacks callbacks)
+             unique_function<void(log_position)> install)
         : member_(member), state_(state), rt_(rt), exchange_(exchange), snapshots_(snapshots),
-          callbacks_(std::move(callbacks)) {}
+          install_(std::move(install)) {}
     catch_up(const catch_up&) = delete;
     catch_up& operator=(const catch_up&) = delete;
 
@@ -152,7 +148,7 @@ private:
                                                      std::to_string(job_->wanted.at.index.value) +
                                                      " received from another node";
                             if (auto why = unusable_snapshot_text(name, error); !why.empty())
-                                return callbacks_.fail(std::move(why), error.code);
+                                return member_.fail(std::move(why), error.code);
                             if (error.code) return fail();
                             job_->snapshot = std::move(loaded);
                             gather();
@@ -193,7 +189,7 @@ private:
             const raft::install_request wanted = job_->wanted;
             const auto next = job_->next;
             job_.reset();
-            if (kept) callbacks_.install(wanted.at);
+            if (kept) install_(wanted.at);
             else member_.step(raft::input::install_failed{wanted});
             if (next) begin(*next);
         });
@@ -204,7 +200,7 @@ private:
     Runtime& rt_;
     Exchange& exchange_;
     Snapshots& snapshots_;
-    catch_up_callbacks callbacks_;
+    unique_function<void(log_position)> install_;
     std::shared_ptr<job> job_;
 };
 

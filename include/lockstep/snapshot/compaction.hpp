@@ -3,8 +3,10 @@
 // blocks nothing.
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/raft/io.hpp>
 #include <lockstep/snapshot/log_extent.hpp>
@@ -31,10 +33,8 @@ class compaction {
     using snapshot_type = typename Snapshots::snapshot_type;
 
 public:
-    /// Calls `failed` with the reason if a compaction fails. A later turn() retries.
-    compaction(Member& member, State& state, Runtime& rt, Snapshots& snapshots, compaction_options options,
-               unique_function<void(const std::string&)> failed)
-        : member_(member), state_(state), rt_(rt), snapshots_(snapshots), options_(options), failed_(std::move(failed)),
+    compaction(Member& member, State& state, Runtime& rt, Snapshots& snapshots, compaction_options options)
+        : member_(member), state_(state), rt_(rt), snapshots_(snapshots), options_(options),
           extent_(options.log_tail_bytes / 64 + 1) {}
     compaction(const compaction&) = delete;
     compaction& operator=(const compaction&) = delete;
@@ -44,7 +44,7 @@ public:
     /// Call when a snapshot of another member has replaced the applied state.
     void installed(log_index index) { extent_.cut(index); }
 
-    /// Begins a compaction if one is due.
+    /// Begins a compaction if one is due, or retries one that has failed.
     void turn() {
         if (under_way_) return;
         if (release_to_ && rt_.now() >= retry_at_) return begin_release();
@@ -87,6 +87,16 @@ public:
     std::uint64_t count() const noexcept { return count_; }
     /// The snapshot that is being saved.
     const snapshot_type& saving() const noexcept { return saving_; }
+
+    void check_invariants() const {
+        const log_index base = member_.log_base(), applied = state_.applied().index;
+        // A durable snapshot covers every dropped entry.
+        LOCKSTEP_ASSERT(base <= state_.newest_snapshot().at.index);
+        LOCKSTEP_ASSERT(extent_.fits(base, applied));
+        LOCKSTEP_ASSERT(saving_.at.index <= applied);
+        // A compaction that has ended protects no chunks, and has answered or requeued its release().
+        LOCKSTEP_ASSERT(under_way_ || (saving_.at.index == log_index{} && saving_.manifest.empty() && !releasing_to_));
+    }
 
 private:
     static constexpr std::size_t entry_overhead = 32;  ///< estimated size of a log entry without its data
@@ -140,7 +150,7 @@ private:
         doubtful_ |= doubted_;
         end();
         release_later();
-        failed_(why);
+        member_.observe(report::level::warning, "the Raft log could not be compacted: " + why);
     }
     void release_later() {
         if (!releasing_to_) return;
@@ -158,7 +168,6 @@ private:
     Runtime& rt_;
     Snapshots& snapshots_;
     compaction_options options_;
-    unique_function<void(const std::string&)> failed_;
     log_extent extent_;  ///< measures the log in steps of 1/64 of log_tail_bytes
     log_index lacking_;  ///< index of our snapshot when a follower last requested a missing chunk
     time_point lacking_since_{};

@@ -2,6 +2,7 @@
 // running total only at some entries ("marks").
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/thin_deque.hpp>
 
@@ -14,8 +15,9 @@ public:
     /// `grain` is the distance between marks in bytes. A cut may keep that many bytes more than requested.
     explicit log_extent(std::uint64_t grain = 16 << 10) : grain_(grain) {}
 
-    /// Call when an entry was applied. Precondition: indexes increase from call to call.
+    /// Call when an entry was applied.
     void add(log_index index, std::uint64_t bytes) {
+        LOCKSTEP_ASSERT(marks_.empty() || index > marks_.back().index);
         end_ += bytes;
         // The last mark moves to the new entry until it is `grain_` away from the mark before it.
         const std::size_t count = marks_.size();
@@ -43,6 +45,11 @@ public:
             begin_ = marks_.front().end;
             marks_.pop_front();
         }
+    }
+
+    /// Whether the counted entries, if any, lie after `base` and end at `last`.
+    bool fits(log_index base, log_index last) const noexcept {
+        return marks_.empty() || (marks_.front().index > base && marks_.back().index == last);
     }
 
 private:

@@ -182,15 +182,16 @@ public:
     const lockstep::history::service& history() const noexcept { return history_.service(); }
     const gate_type& gate() const noexcept { return gate_; }
     const content_cache& cache() const noexcept { return contents_.cache(); }
+    void check_invariants() const {
+        keeper_.check_invariants();
+        history().check_invariants();
+    }
 
 private:
-    void observe(report::level level, std::string text) { callbacks_.observe({level, std::move(text)}); }
-
     snapshot_keeper_callbacks callbacks_for_keeper() {
         snapshot_keeper_callbacks callbacks;
         callbacks.install = [this](log_position at) { install(at); };
         callbacks.room_changed = [this](bool has_room) { room_changed(has_room); };
-        callbacks.observe = [this](report r) { callbacks_.observe(std::move(r)); };
         callbacks.add_roots = [this](content_roots& roots) { add_roots(roots); };
         callbacks.logged_manifest = &logged_manifest;
         callbacks.damaged = [this] { damaged(); };
@@ -232,10 +233,11 @@ private:
     }
     void room_changed(bool has_room) {
         if (has_room)
-            observe(report::level::info, options_.directory + " is writable again: replication of large files resumes");
+            member_.observe(report::level::info,
+                            options_.directory + " is writable again: replication of large files resumes");
         else
-            observe(report::level::error,
-                    explain_full() + ": replication of large files is paused, and resumes once this is fixed");
+            member_.observe(report::level::error,
+                            explain_full() + ": replication of large files is paused, and resumes once this is fixed");
     }
 
     static constexpr duration yield_pause = std::chrono::seconds(30);

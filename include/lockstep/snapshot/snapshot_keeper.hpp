@@ -69,11 +69,8 @@ public:
           store_(rt, fs, options.directory, options.store),
           exchange_(member, rt, fs, store_, callbacks_for_exchange(), options.pulls),
           snapshots_(member, state, rt, fs, exchange_, std::move(for_snapshots)),
-          compaction_(member, state, rt, snapshots_, options.compaction,
-                      [this](const std::string& why) {
-                          callbacks_.observe({report::level::warning, "the Raft log could not be compacted: " + why});
-                      }),
-          catch_up_(member, state, rt, exchange_, snapshots_, callbacks_for_catch_up()),
+          compaction_(member, state, rt, snapshots_, options.compaction),
+          catch_up_(member, state, rt, exchange_, snapshots_, std::move(callbacks_.install)),
           collection_(member, rt, exchange_, store_, options.collection, callbacks_for_collection()) {}
     snapshot_keeper(const snapshot_keeper&) = delete;
     snapshot_keeper& operator=(const snapshot_keeper&) = delete;
@@ -89,7 +86,7 @@ public:
             if (error.code)
                 return member_.refuse_start(
                     {error.code, "the chunk store cannot be opened: " + member_.text_of(error)});
-            for (const auto& text : found.damage) callbacks_.observe({report::level::warning, text});
+            for (const auto& text : found.damage) member_.observe(report::level::warning, text);
             if (found.damaged != 0) damaged();
             member_.open_log(base, std::move(log_opened));
         }));
@@ -164,6 +161,7 @@ public:
     exchange_type& exchange() noexcept { return exchange_; }
     const exchange_type& exchange() const noexcept { return exchange_; }
     const store_type& chunks() const noexcept { return store_; }
+    void check_invariants() const { compaction_.check_invariants(); }
 
 private:
     exchange_callbacks callbacks_for_exchange() {
@@ -171,13 +169,6 @@ private:
         callbacks.failed = [this](const storage_error& error) { store_failed(error); };
         callbacks.damaged = [this] { damaged(); };
         callbacks.room = [this](bool has_room) { room_changed(has_room); };
-        return callbacks;
-    }
-
-    catch_up_callbacks callbacks_for_catch_up() {
-        catch_up_callbacks callbacks;
-        callbacks.install = [this](log_position at) { callbacks_.install(at); };
-        callbacks.fail = [this](std::string why, error_code code) { member_.fail(std::move(why), code); };
         return callbacks;
     }
 

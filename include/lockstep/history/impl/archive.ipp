@@ -1,5 +1,6 @@
 #pragma once
 
+#include <lockstep/base/assert.hpp>
 #include <lockstep/history/archive.hpp>
 
 #include <algorithm>
@@ -37,9 +38,32 @@ inline std::vector<stored_record> with_rising_times(std::vector<stored_record> r
 
 }  // namespace detail
 
+/// Older segments are not checked: their heads come from the disk, and reading finds a break between them.
+LOCKSTEP_DECL void archive::check_invariants() const {
+    // The next write continues the last file at its end.
+    LOCKSTEP_ASSERT(open_.has_value() == !stored_.empty());
+    if (open_) {
+        LOCKSTEP_ASSERT(open_->head().start == stored_.back().head.start && open_->end() == written_);
+        LOCKSTEP_ASSERT(open_->bytes() == stored_.back().bytes);
+    }
+    // The tail is one chain up to end(). Its unwritten records continue the chain on the disk.
+    LOCKSTEP_ASSERT(unwritten_ <= tail_.size());
+    LOCKSTEP_ASSERT(unwritten_ == 0 || tail_[tail_.size() - unwritten_].previous == written_.index);
+    log_index reached = tail_.empty() ? end() : tail_.front().previous;
+    std::size_t weight = 0;
+    for (const stored_record& r : tail_) {
+        LOCKSTEP_ASSERT(r.previous == reached && r.at.index > reached);
+        reached = r.at.index;
+        weight += detail::weight_of(r);
+    }
+    LOCKSTEP_ASSERT(reached == end() && weight == tail_weight_);
+    LOCKSTEP_ASSERT(weight <= (unwritten_ == tail_.size() ? unwritten_weight_max : tail_weight_max));
+}
+
 // --- starting -------------------------------------------------------------------------------------------------------
 
 LOCKSTEP_DECL archive::opened archive::open(const point& snapshot, const folder::tree& tree, log_index log_end) {
+    LOCKSTEP_ASSERT(stored_.empty() && tail_.empty());
     const log_index purged = find_files();
     adopt_prepared_gap(snapshot.index);
     const log_index last = std::max(snapshot.index, log_end);
@@ -220,8 +244,9 @@ LOCKSTEP_DECL result<archive::loaded> archive::load(std::size_t number, log_inde
     return out;
 }
 
-/// Reads the segment that covers this index. Precondition: start() < `inside` <= `written_`.
+/// Reads the segment that covers this index.
 LOCKSTEP_DECL result<std::vector<stored_record>> archive::read_segment(log_index inside) {
+    LOCKSTEP_ASSERT(start().index < inside && inside <= written_.index);
     std::size_t number = stored_.size() - 1;
     while (stored_[number].head.start.index >= inside) --number;
     const point& last = number + 1 < stored_.size() ? stored_[number + 1].head.start : written_;
