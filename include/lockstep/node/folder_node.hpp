@@ -216,6 +216,12 @@ public:
     const auto& gate() const noexcept { return tree_.gate(); }
     const content_cache& contents() const noexcept { return tree_.cache(); }
     const typename P::transport& transport() const noexcept { return member_.transport(); }
+    /// Call only while no background job runs.
+    void check_invariants() const {
+        if (!core()) return;
+        member_.members().known().check_invariants();
+        tree_.check_invariants();
+    }
 
 private:
     /// A node counts as starting until its directory has the edits that it has missed, but no longer than this.
@@ -278,7 +284,6 @@ private:
         callbacks.damaged = [this] {
             if (mirror_) mirror_->content_damaged();
         };
-        callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.history.arrived = [this] { return condition().arrived(); };
         callbacks.history.kept_files = [this] { return condition().kept_files(); };
         return callbacks;

@@ -181,6 +181,13 @@ public:
     // For tests and the simulator's invariant checks.
     const raft::core* core() const noexcept { return member_.core(); }
     const typename P::transport& transport() const noexcept { return member_.transport(); }
+    /// Call only while no background job runs.
+    void check_invariants() const {
+        if (!core()) return;
+        member_.members().known().check_invariants();
+        keeper_.check_invariants();
+        machine_.check_invariants();
+    }
     bool has_marks_to_propose() const { return !marks_.is_settled(); }
     /// Test hook: called on the event loop for each log entry, once it is applied.
     std::function<void(const raft::entry&)> on_applied;
@@ -229,7 +236,6 @@ private:
     snapshot_keeper_callbacks callbacks_for_keeper() {
         snapshot_keeper_callbacks callbacks;
         callbacks.install = [this](log_position) { install(); };
-        callbacks.observe = [this](const report& r) { observer_.observe(r); };
         callbacks.room_changed = [this](bool has_room) {
             keep_log_space(has_room ? options_.log_bytes_max : 0);
             if (!has_room) fail_snapshot_calls(errc::no_space);
