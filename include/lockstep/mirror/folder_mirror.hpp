@@ -7,25 +7,18 @@
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
-#include <lockstep/mirror/barrier/edit_flushes.hpp>
+#include <lockstep/mirror/context.hpp>
 #include <lockstep/mirror/disk_turns.hpp>
 #include <lockstep/mirror/displaced/displaced_edits.hpp>
 #include <lockstep/mirror/edits/doubtful_edits.hpp>
-#include <lockstep/mirror/edits/edit_tracker.hpp>
-#include <lockstep/mirror/edits/mirror_reports.hpp>
-#include <lockstep/mirror/edits/proposal_log.hpp>
 #include <lockstep/mirror/edits/temporary_names.hpp>
 #include <lockstep/mirror/large/large_files.hpp>
-#include <lockstep/mirror/local/callbacks.hpp>
-#include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/path_judge.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
 #include <lockstep/mirror/scan/folder_reader.hpp>
 #include <lockstep/mirror/scan/ignore_keeper.hpp>
-#include <lockstep/mirror/scan/scan_records.hpp>
 #include <lockstep/mirror/write/folder_writer.hpp>
-#include <lockstep/mirror/write/step_scans.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -41,24 +34,14 @@ namespace lockstep {
 template <runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Exchange>
 class folder_mirror {
     using large_type = large_files<Runtime, FileSystem, Exchange>;
-    using reader_type = folder_reader<Runtime, FileSystem, Watcher, Journal, large_type>;
-    using writer_type = folder_writer<Runtime, FileSystem, Journal, large_type>;
+    using context_type = mirror_context<Runtime, FileSystem, Watcher, Journal, Exchange>;
 
 public:
     folder_mirror(Runtime& rt, FileSystem& fs, Watcher& watch, std::shared_ptr<Journal> journal, Exchange& exchange,
                   sync::root_location root, const mirror_options& options, const folder::tree& committed,
                   folder_mirror_callbacks callbacks)
-        : rt_(rt), fs_(fs), watcher_(watch), root_(std::move(root)), options_(options), committed_(committed),
-          callbacks_(std::move(callbacks)), tracker_(tracker_options_of(options)), turns_(rt, callbacks_for_turns()),
-          proposals_(rt), displaced_(rt, fs, journal, root_, options_, committed_, tracker_, callbacks_for_displaced()),
-          doubtful_(rt, exchange, tracker_),
-          reports_(root_.native_path, [this](report what) { callbacks_.observe(std::move(what)); }),
-          scan_records_(rt, journal, unconfirmed_, [this](std::string why) { callbacks_.fatal(std::move(why)); }),
-          reader_(rt, fs, watch, root_, options_, committed_, tracker_, large_, reports_, scan_records_, flushes_,
-                  link_targets_, ignore_, callbacks_for_reader()),
-          writer_(rt, fs, journal, root_, options_, committed_, tracker_, large_, unconfirmed_, step_scans_,
-                  link_targets_, callbacks_for_writer()),
-          large_(rt, fs, exchange, root_, large_files_options_of(options), rt.random(), callbacks_for_large_files()) {}
+        : context_{
+              rt, fs, watch, std::move(journal), exchange, std::move(root), options, committed, std::move(callbacks)} {}
     folder_mirror(const folder_mirror&) = delete;
     folder_mirror& operator=(const folder_mirror&) = delete;
 
@@ -74,7 +57,7 @@ public:
         committed_.for_each([&](const folder::entry& e) {
             if (needs_only_scan(e)) {
                 awaits_first_scan_ = true;
-                return names_.changed(e.id, &e, session.node, rt_.now());
+                return names_.changed(e.id, &e, session.node, context_.now());
             }
             changed(e.id, log_index{1});
             writer_.publications().add_unordered(e.id, log_index{1});
@@ -83,7 +66,7 @@ public:
             if (!committed_.find(r.id)) writer_.add(r.id, log_index{1});
         });
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
-        proposals_.start(std::move(proposals), std::move(recovered.unsynced));
+        context_.proposals.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
         large_.begin_drafts();
         turns_.start();
@@ -110,7 +93,7 @@ public:
 
     /// Call when the log entry at `index` has changed these files or directories in the committed tree.
     void stale(const std::vector<entry_id>& entries, log_index index) {
-        committed_index_ = index;
+        context_.committed_index = index;
         for (entry_id id : entries) {
             changed(id, index);
             writer_.publications().add(id, index);
@@ -119,15 +102,15 @@ public:
         turns_.turn_soon();
     }
     /// Call with the target of each symbolic link that is committed.
-    void linked(std::string_view target) { link_targets_.remember(target); }
+    void linked(std::string_view target) { context_.link_targets.remember(target); }
 
     /// Call when a command that this session proposed was committed and applied.
     void decided(log_index index, const folder::command& command, const folder::outcome& outcome) {
-        committed_index_ = index;
+        context_.committed_index = index;
         if (command.what == folder::operation::move && outcome.kind == folder::outcome_kind::refused)
-            reports_.refused_move(command, committed_);
+            context_.reports.refused_move(command, committed_);
         tracker_.decided(index, command, outcome, committed_);
-        names_.changed_by_this_node(outcome.entry, rt_.now());
+        names_.changed_by_this_node(outcome.entry, context_.now());
         collect();
         large_.resume();
         turns_.turn();
@@ -137,15 +120,15 @@ public:
     /// directories. The snapshot includes this session's commands up to sequence number `decided_last`.
     void installed(const std::vector<entry_id>& entries, log_index index, std::uint64_t decided_last) {
         // Each change may date from the first log entry that the snapshot skips. Barriers from there on must wait.
-        committed_index_ = std::min(committed_index_ + 1, index);
+        context_.committed_index = std::min(context_.committed_index + 1, index);
         tracker_.decided_in_snapshot(index, decided_last, committed_);
         for (entry_id id : entries) {
-            changed(id, committed_index_);
-            writer_.publications().add_unordered(id, committed_index_);
+            changed(id, context_.committed_index);
+            writer_.publications().add_unordered(id, context_.committed_index);
             reader_.scan_skipped(id);
         }
         collect();
-        committed_index_ = index;
+        context_.committed_index = index;
         large_.resume();
         turns_.turn();
     }
@@ -167,13 +150,15 @@ public:
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
     /// is never called. `*until` may move to an earlier time; null means no deadline.
     void flush(unique_function<void()> done, std::shared_ptr<const time_point> until = {}) {
-        watcher_.flush(alive_.guard([this, until = std::move(until), done = std::move(done)](error_code) mutable {
-            const bool small = tracker_.local().size() <= options_.barrier_files_max;
-            if (!small || watcher_.counters().polling) return begin_flush(std::move(done), std::move(until));
-            reader_.find_unseen_changes([this, until = std::move(until), done = std::move(done)]() mutable {
-                begin_flush(std::move(done), std::move(until));
-            });
-        }));
+        context_.watcher.flush(
+            alive_.guard([this, until = std::move(until), done = std::move(done)](error_code) mutable {
+                const bool small = tracker_.local().size() <= context_.options.barrier_files_max;
+                if (!small || context_.watcher.counters().polling)
+                    return begin_flush(std::move(done), std::move(until));
+                reader_.find_unseen_changes([this, until = std::move(until), done = std::move(done)]() mutable {
+                    begin_flush(std::move(done), std::move(until));
+                });
+            }));
     }
 
     /// Whether saves of some file wait, because it is saved all the time. flush() sends them.
@@ -181,7 +166,8 @@ public:
     /// Call while a barrier waits for this disk. An edit whose file was replaced before its fsync keeps the disk behind
     /// until the next save is decided, so that save must not wait.
     void disk_awaited() {
-        if (reader_.release_saves([this](entry_id id) { return unconfirmed_.was_missed(id); })) turns_.turn_soon();
+        if (reader_.release_saves([this](entry_id id) { return context_.unconfirmed.was_missed(id); }))
+            turns_.turn_soon();
     }
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
@@ -220,8 +206,8 @@ public:
     /// Calls `done` with how `path` stands on this node.
     void standing_of(const std::string& path, unique_function<void(path_standing)> done) {
         offload(
-            rt_, lane::scan,
-            [&fs = fs_, root = root_, path, ignore = ignore_.view()] {
+            context_.rt, lane::scan,
+            [&fs = context_.fs, root = context_.root, path, ignore = ignore_.view()] {
                 return sync::look_at_path(fs, root, path, ignore);
             },
             alive_.guard([this, path, done = std::move(done)](const sync::path_on_disk& disk) {
@@ -237,11 +223,12 @@ public:
         const auto id = tracker_.local().resolve(path);
         if (choice == removal_choice::restore && id && writer_.obstacles().is_left_over(*id) &&
             !tracker_.is_busy(*id)) {
-            tracker_.propose_again(*id, generation_);
+            tracker_.propose_again(*id, context_.generation);
             return collect() ? 1 : 0;
         }
-        const std::size_t decided = choice == removal_choice::accept ? tracker_.accept_removals(path, generation_)
-                                                                     : tracker_.restore_removals(path);
+        const std::size_t decided = choice == removal_choice::accept
+                                        ? tracker_.accept_removals(path, context_.generation)
+                                        : tracker_.restore_removals(path);
         collect();
         writer_.plan_deferred();
         turns_.turn();
@@ -258,16 +245,16 @@ public:
     }
     /// Whether no work is pending. Scans scheduled for later, such as the second scan of a new file, do not count.
     bool idle() const {
-        return turns_.is_started() && !turns_.is_busy() && reader_.idle() && writer_.idle() && displaced_.idle() &&
-               tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_.idle() &&
-               ignore_.rules().next_due() == never;
+        return turns_.is_started() && !turns_.is_busy() && context_.scans.idle() && writer_.idle() &&
+               displaced_.idle() && tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() &&
+               large_.idle() && ignore_.rules().next_due() == never;
     }
     void stop() { turns_.stop(); }
 
     /// Describes the pending work, for debugging a disk that does not catch up.
     std::string explain() const {
         std::string text = turns_.is_busy() ? "busy" : "idle";
-        text += ", queued scans " + std::to_string(reader_.queued_scans()) + ", displaced files " +
+        text += ", queued scans " + std::to_string(context_.scans.size()) + ", displaced files " +
                 std::to_string(displaced_.size());
         return text + writer_.explain();
     }
@@ -279,14 +266,6 @@ public:
     }
 
 private:
-    static sync::tracker_options tracker_options_of(const mirror_options& o) {
-        return {.settle = o.settle,
-                .open_file_interval = o.open_file_interval,
-                .racy = o.racy,
-                .unreadable = o.unreadable,
-                .changing_scans_max = o.changing_scans_max,
-                .inline_max = o.inline_max};
-    }
     static large_files_options large_files_options_of(const mirror_options& o) {
         return {.piece_bytes = o.piece_bytes,
                 .at_once = o.large_files_at_once,
@@ -304,12 +283,12 @@ private:
     /// Starts the scans that a flush waits for. Call once the watcher has reported all earlier changes.
     void begin_flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
         reader_.scan_for_barrier();
-        displaced_.barrier_begins(generation_);
+        displaced_.barrier_begins(context_.generation);
         auto flushed = [this, then = std::move(done)] {
             ignore_.removals().end_decided();
             then();
         };
-        flushes_.add(generation_++, std::move(flushed), std::move(until));
+        context_.flushes.add(context_.generation++, std::move(flushed), std::move(until));
         turns_.turn();
     }
 
@@ -318,16 +297,16 @@ private:
     disk_turns_callbacks callbacks_for_turns() {
         disk_turns_callbacks callbacks;
         callbacks.prepare = [this] {
-            if (doubtful_.next_due() <= rt_.now()) {
+            if (doubtful_.next_due() <= context_.now()) {
                 if (auto why = doubtful_.failure()) {
                     turns_.stop();
-                    callbacks_.fatal(std::move(*why));
+                    context_.node.fatal(std::move(*why));
                     return false;
                 }
             }
             reader_.prepare();
-            const bool moves = !tracker_.delayed().empty() || names_.next_due() <= rt_.now();
-            if (moves && room_for_proposals() != 0) propose_moves();
+            const bool moves = !tracker_.delayed().empty() || names_.next_due() <= context_.now();
+            if (moves && context_.room_for_proposals() != 0) propose_moves();
             finish_flushes();
             return true;
         };
@@ -336,27 +315,31 @@ private:
                 case disk_work::scan: return ignore_.may_scan() && reader_.scan();
                 case disk_work::write:
                     ignore_.store();
-                    step_scans_.batch_begins(generation_);
-                    return reader_.scanned_once() ? writer_.write() : writer_.confirm_some();
-                case disk_work::displaced: return room_for_proposals() != 0 && displaced_.check();
+                    return context_.scanned_once ? writer_.write() : writer_.confirm_some();
+                case disk_work::displaced: return context_.room_for_proposals() != 0 && displaced_.check();
             }
             return false;
         };
         callbacks.all_done = [this] {
-            if (reader_.end_first_pass(bool(turns_.paused_for()))) {
-                if (std::exchange(awaits_first_scan_, false)) callbacks_.progress();
+            if (context_.scanned_once) {
+                if (large_.idle()) reader_.all_files_read();
+                // Listings wait for the end of all edits. Record them here, since the next scan can be far off.
+                if (!turns_.paused_for()) reader_.write_records();
+            } else if (!turns_.paused_for() && context_.scans.idle()) {
+                context_.scanned_once = true;
+                if (std::exchange(awaits_first_scan_, false)) context_.node.progress();
                 return true;
             }
-            if (reader_.idle() && !turns_.paused_for()) ignore_.scans_ended();
+            if (context_.scans.idle() && !turns_.paused_for()) ignore_.scans_ended();
             finish_flushes();
             return false;
         };
         callbacks.next_due = [this] {
             // At the limit of pending proposals, set no timer for work that proposes more. decided() resumes that work.
             const time_point proposal_due =
-                room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;
+                context_.room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;
             return std::min({reader_.next_due(), proposal_due, writer_.next_due(), doubtful_.next_due(),
-                             tracker_.delayed().next_due(rt_.now())});
+                             tracker_.delayed().next_due(context_.now())});
         };
         callbacks.wake = [this](time_point now) { writer_.wake(now); };
         callbacks.resume = [this] { reader_.scan_everything(); };
@@ -367,16 +350,9 @@ private:
         turns_.ended();
         if (why == errc::halted) return;
         if (why == errc::too_many_open_files) reader_.open_fewer();
-        reports_.root_trouble(why);
-        turns_.pause(why, options_.retry_after);
-        callbacks_.progress();
-    }
-
-    /// The number of edits that may be proposed now.
-    std::size_t room_for_proposals() const {
-        const std::size_t undecided = tracker_.proposals().size();
-        if (undecided >= options_.proposals_max || tracker_.proposal_bytes() >= options_.proposal_bytes_max) return 0;
-        return options_.proposals_max - undecided;
+        context_.reports.root_trouble(why);
+        turns_.pause(why, context_.options.retry_after);
+        context_.node.progress();
     }
 
     /// Carries out the proposals, scans and writes that the edit tracker has queued. Call after each change of the
@@ -387,24 +363,16 @@ private:
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         for (const folder::command& command : commands) ignore_.proposed(command);
         if (proposed)
-            proposals_.propose(std::move(commands), tracker_.local(),
-                               [this](const folder::command& command) { callbacks_.submit(command); });
-        for (auto& again : tracker_.take_scans()) {
-            if (again.after == duration{}) {
-                reader_.request_scan(std::move(again.target), again.generation);
-                continue;
-            }
-            // A missing file may have been renamed. Give a polling watcher time to report the new path first.
-            if (again.target.grace_over) again.after += watcher_.counters().told_within;
-            reader_.scan_after(again.after, std::move(again.target), again.generation);
-        }
+            context_.proposals.propose(std::move(commands), tracker_.local(),
+                                       [this](const folder::command& command) { context_.node.submit(command); });
+        context_.collect_scans();
         for (entry_id id : tracker_.take_stale()) {
-            writer_.add(id, reader_.scanned_once() ? committed_index_ : log_index{1});
+            writer_.add(id, context_.scanned_once ? context_.committed_index : log_index{1});
             writer_.plan_deferred();
         }
         for (entry_id id : tracker_.take_unconfirmed()) {
-            writer_.confirm(id, committed_index_);
-            if (!reader_.scanned_once()) writer_.confirm_early(id);
+            writer_.confirm(id, context_.committed_index);
+            if (!context_.scanned_once) writer_.confirm_early(id);
         }
         for (const auto& edit : tracker_.take_released()) displaced_.release(edit);
         for (const auto& staged : tracker_.take_refused()) displaced_.refuse(staged);
@@ -413,9 +381,9 @@ private:
 
     /// Proposes delayed renames. Call only between scans: it looks for edits in the scan queue, not in a running scan.
     void propose_moves() {
-        for (entry_id id : names_.take_due(rt_.now())) tracker_.restore_name(id, committed_, generation_);
+        for (entry_id id : names_.take_due(context_.now())) tracker_.restore_name(id, committed_, context_.generation);
         const auto wait_max = [this](const std::string& path) { return reader_.wait_for_changes_in(path); };
-        if (!turns_.paused_for()) tracker_.propose_moves(rt_.now(), wait_max);
+        if (!turns_.paused_for()) tracker_.propose_moves(context_.now(), wait_max);
         collect();
     }
 
@@ -423,16 +391,16 @@ private:
         tracker_.set_holds_ignored(id, false);
         if (const folder::entry* const e = committed_.find(id)) ignore_.changed(*e);
         writer_.add(id, index);
-        names_.changed(id, committed_.find(id), tracker_.session().node, rt_.now());
+        names_.changed(id, committed_.find(id), tracker_.session().node, context_.now());
     }
 
     void finish_flushes() {
-        flushes_.finish(rt_.now(), tracker_, reader_.oldest_generation(), [this] {
+        context_.flushes.finish(context_.now(), tracker_, context_.scans.oldest_generation(), [this] {
             std::optional<std::uint64_t> oldest = tracker_.oldest_generation();
             const auto take = [&](std::optional<std::uint64_t> g) {
                 if (g) oldest = std::min(oldest.value_or(*g), *g);
             };
-            if (!reader_.scanned_once()) take(0);
+            if (!context_.scanned_once) take(0);
             take(displaced_.oldest_generation());
             take(large_.oldest_generation());
             take(ignore_.rules().oldest_generation());
@@ -444,17 +412,14 @@ private:
 
     folder_reader_callbacks callbacks_for_reader() {
         folder_reader_callbacks callbacks;
-        callbacks.generation = [this] { return generation_; };
-        callbacks.room_for_proposals = [this] { return room_for_proposals(); };
         callbacks.collect = [this] { return collect(); };
         callbacks.plan_deferred = [this] { writer_.plan_deferred(); };
         callbacks.turn = [this] { turns_.turn(); };
-        callbacks.progress = [this] { callbacks_.progress(); };
         callbacks.begun = [this] { turns_.begun(); };
         callbacks.ended = [this] {
             turns_.ended();
             turns_.turn();
-            callbacks_.progress();
+            context_.node.progress();
         };
         callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
         return callbacks;
@@ -464,16 +429,10 @@ private:
 
     folder_writer_callbacks callbacks_for_writer() {
         folder_writer_callbacks callbacks;
-        callbacks.committed_index = [this] { return committed_index_; };
-        callbacks.read_content = [this](log_index index, content::chunk_ref content, auto done) {
-            callbacks_.read_content(index, content, std::move(done));
-        };
         callbacks.collect = [this] { collect(); };
-        callbacks.recorded = [this](entry_id id) { proposals_.recorded(id); };
-        callbacks.add_displaced = [this](sync::displaced_item item) {
-            displaced_.add(std::move(item), step_scans_.oldest_waited_for(), !flushes_.empty());
+        callbacks.add_displaced = [this](sync::displaced_item item, std::uint64_t generation) {
+            displaced_.add(std::move(item), generation, !context_.flushes.empty());
         };
-        callbacks.renames = [this](std::set<std::string> paths) { reader_.expect_renames(std::move(paths)); };
         callbacks.is_returning = [this](entry_id id) { return displaced_.is_returning(id); };
         callbacks.begun = [this] { turns_.begun(); };
         callbacks.written = [this] {
@@ -481,21 +440,6 @@ private:
             turns_.turn();
         };
         callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
-        callbacks.progress = [this] { callbacks_.progress(); };
-        callbacks.observe = [this](report what) { callbacks_.observe(std::move(what)); };
-        callbacks.fatal = [this](std::string why) { callbacks_.fatal(std::move(why)); };
-        return callbacks;
-    }
-
-    step_scans_callbacks callbacks_for_step_scans() {
-        step_scans_callbacks callbacks;
-        callbacks.scan = [this](sync::scan_target target, std::uint64_t generation) {
-            reader_.request_scan(std::move(target), generation);
-        };
-        callbacks.scan_after = [this](duration wait, sync::scan_target target, std::uint64_t generation) {
-            reader_.scan_after(wait, std::move(target), generation);
-        };
-        callbacks.clock_ns = [this] { return fs_.clock_ns(); };
         return callbacks;
     }
 
@@ -507,27 +451,22 @@ private:
         callbacks.checked = [this] {
             turns_.ended();
             turns_.turn();
-            callbacks_.progress();
+            context_.node.progress();
         };
         callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
         callbacks.told = [this] {
             turns_.turn();
-            callbacks_.progress();
+            context_.node.progress();
         };
-        callbacks.generation = [this] { return generation_; };
         callbacks.collect = [this] { collect(); };
         callbacks.read_large = [this](sync::finding found, std::uint64_t generation, const std::string& staged) {
             large_.read(std::move(found), generation, {}, staged);
         };
-        callbacks.scan = [this](const std::string& path, std::uint64_t generation) {
-            reader_.request_scan({.path = path}, generation);
-        };
         callbacks.returned = [this](const sync::local_record& record) {
             tracker_.placed(record);
-            writer_.confirm(record.id, committed_index_);  // fsyncs the file, then writes its journal record
+            writer_.confirm(record.id, context_.committed_index);  // fsyncs the file, then writes its journal record
             writer_.plan_deferred();
         };
-        callbacks.observe = [this](report what) { callbacks_.observe(std::move(what)); };
         return callbacks;
     }
 
@@ -542,48 +481,41 @@ private:
             else displaced_.was_read(std::move(found), staged);
         };
         callbacks.scan_again = [this](const std::string& path, bool grace_over, std::uint64_t generation) {
-            reader_.request_scan({.path = path, .grace_over = grace_over}, generation);
+            context_.scans.add({.path = path, .grace_over = grace_over}, generation);
         };
         callbacks.built = [this](entry_id entry, error_code error) {
             writer_.built(entry, error);
             turns_.turn();
         };
         callbacks.sync_failed = [this](const std::string& path, error_code error) {
-            callbacks_.fatal("writing to " + root_.native_path + " failed, this node stops (" + path + ": " +
-                             error.message() + ")");
+            context_.node.fatal("writing to " + context_.root.native_path + " failed, this node stops (" + path + ": " +
+                                error.message() + ")");
         };
-        callbacks.progress = [this] { callbacks_.progress(); };
-        callbacks.has_room = [this] { return room_for_proposals() != 0; };
+        callbacks.progress = [this] { context_.node.progress(); };
+        callbacks.has_room = [this] { return context_.room_for_proposals() != 0; };
         return callbacks;
     }
 
-    Runtime& rt_;
-    FileSystem& fs_;
-    Watcher& watcher_;
-    sync::root_location root_;
-    const mirror_options& options_;
-    const folder::tree& committed_;
-    folder_mirror_callbacks callbacks_;
-    log_index committed_index_{1};
-    bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
-    std::uint64_t generation_ = 1;    ///< barrier generation of new scans (see edit_flushes.hpp)
+    context_type context_;
+    const folder::tree& committed_ = context_.committed;
+    sync::edit_tracker& tracker_ = context_.tracker;
 
-    sync::link_targets link_targets_{root_.native_path};
-    sync::edit_tracker tracker_;
-    ignore_keeper ignore_{committed_, tracker_, callbacks_};
-    disk_turns<Runtime> turns_;
-    proposal_log<Runtime, Journal> proposals_;
-    displaced_edits<Runtime, FileSystem, Journal> displaced_;
-    edit_flushes flushes_;
-    step_scans step_scans_{options_, flushes_, callbacks_for_step_scans()};
-    unconfirmed_edits unconfirmed_;
+    ignore_keeper ignore_{committed_, tracker_, context_.node};
     temporary_names names_;
-    doubtful_edits<Runtime, Exchange> doubtful_;
-    mirror_reports reports_;
-    scan_records<Runtime, Journal> scan_records_;
-    reader_type reader_;
-    writer_type writer_;
-    large_type large_;
+    doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_};
+    displaced_edits<context_type> displaced_{context_, callbacks_for_displaced()};
+    folder_reader<context_type, large_type> reader_{context_, large_, ignore_, callbacks_for_reader()};
+    folder_writer<context_type, large_type> writer_{context_, large_, callbacks_for_writer()};
+    large_type large_{context_.rt,
+                      context_.fs,
+                      context_.exchange,
+                      context_.root,
+                      large_files_options_of(context_.options),
+                      context_.rt.random(),
+                      callbacks_for_large_files()};
+
+    bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
+    disk_turns<Runtime> turns_{context_.rt, callbacks_for_turns()};
     lifetime alive_;
 };
 

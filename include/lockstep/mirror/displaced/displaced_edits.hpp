@@ -7,7 +7,6 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/probe.hpp>
-#include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/tree.hpp>
@@ -22,7 +21,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -35,39 +33,32 @@ struct displaced_edits_callbacks {
     unique_function<void()> checked;                 ///< the check has ended
     unique_function<void(error_code)> root_trouble;  ///< called instead of checked() if the root is missing
     unique_function<void()> told;                    ///< was_read() has finished, so new work may be due
-    unique_function<std::uint64_t()> generation;     ///< returns the current barrier generation
     unique_function<void()> collect;                 ///< the tracker has new proposals to collect
     /// Reads a large file in pieces, and passes the result to was_read().
     unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged)> read_large;
-    /// Requests a scan of `path`, which is another hard link of an edited file in staging.
-    unique_function<void(const std::string& path, std::uint64_t generation)> scan;
     /// An edited file is ready to be moved from staging back into the replicated directory.
     unique_function<void(const sync::local_record&)> returned;
-    unique_function<void(report)> observe;
 };
 
-/// Runs on the event loop of `rt`.
-template <runtime Runtime, file_system FileSystem, class Journal>
+/// `Context` is a mirror_context. Runs on the event loop.
+template <class Context>
 class displaced_edits {
 public:
-    displaced_edits(Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
-                    const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
-                    displaced_edits_callbacks callbacks)
-        : rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
-          committed_(committed), tracker_(tracker), callbacks_(std::move(callbacks)), kept_(options.kept_for) {}
+    displaced_edits(Context& context, displaced_edits_callbacks callbacks)
+        : context_(context), callbacks_(std::move(callbacks)) {}
     displaced_edits(const displaced_edits&) = delete;
     displaced_edits& operator=(const displaced_edits&) = delete;
 
     /// Adds a displaced file. Barriers of `generation` and later wait until it is checked. `asked` is true if such a
     /// barrier is already waiting.
     void add(sync::displaced_item item, std::uint64_t generation, bool asked) {
-        if (item.kept) kept_.add(std::move(item), asked ? std::optional(generation) : std::nullopt, rt_.now());
-        else files_.add(std::move(item), generation, rt_.now());
+        if (item.kept) kept_.add(std::move(item), asked ? std::optional(generation) : std::nullopt, context_.now());
+        else files_.add(std::move(item), generation, context_.now());
     }
 
     /// Starts a check of the files that are due. Returns false if there are none.
     bool check() {
-        const time_point now = rt_.now();
+        const time_point now = context_.now();
         if (const sync::displaced_file* due = files_.due(now)) {
             callbacks_.begun();
             if (due->returning) put_back(*due);
@@ -80,11 +71,12 @@ public:
         for (auto& request : requests) request.item = located(std::move(request.item));
         callbacks_.begun();
         offload(
-            rt_, lane::files,
-            [&fs = fs_, journal = journal_, root = root_, requests = std::move(requests)]() mutable {
-                return sync::kept_examiner<FileSystem, Journal>(fs, *journal).run(root, std::move(requests));
+            context_.rt, lane::files,
+            [&fs = context_.fs, journal = context_.journal, root = context_.root,
+             requests = std::move(requests)]() mutable {
+                return sync::kept_examiner(fs, *journal).run(root, std::move(requests));
             },
-            alive_.guard([this, began = callbacks_.generation()](sync::kept_checks result) {
+            alive_.guard([this, began = context_.generation](sync::kept_checks result) {
                 checked_kept(std::move(result), began);
             }));
         return true;
@@ -97,7 +89,7 @@ public:
         const bool read = found.what == sync::finding::kind::large;
         const bool unreadable = found.what == sync::finding::kind::unreadable;
         file->proposed = read && propose(*file, std::move(found));
-        file->check_at = rt_.now() + options_.retry_after;
+        file->check_at = context_.now() + options_.retry_after;
         if (unreadable) give_up(staged, file->check_at);
         callbacks_.collect();
         callbacks_.told();
@@ -108,9 +100,9 @@ public:
     void release(const sync::released_edit& edit) {
         sync::displaced_file* const file = files_.find(edit.staged);
         if (!file) return;
-        if (!file->maybe_open) return files_.release(edit.staged, rt_.now());
+        if (!file->maybe_open) return files_.release(edit.staged, context_.now());
         file->proposed = false;
-        file->check_at = rt_.now();
+        file->check_at = context_.now();
         const folder::entry* const now = committed_.find(edit.entry);
         sync::local_record& known = file->item.expected;
         known.id = edit.entry;
@@ -131,8 +123,8 @@ public:
     /// Call when a barrier of this generation begins. Schedules a new check of all files that programs may have written
     /// to since the last check.
     void barrier_begins(std::uint64_t generation) {
-        files_.check_open_ones(rt_.now());
-        kept_.ask(generation, rt_.now());
+        files_.check_open_ones(context_.now());
+        kept_.ask(generation, context_.now());
     }
 
     const sync::kept_files& kept() const noexcept { return kept_; }
@@ -178,12 +170,13 @@ private:
         const sync::displaced_request request{located(due.item), due.safe, due.closed,
                                               due.changing >= options_.changing_scans_max};
         offload(
-            rt_, lane::files,
-            [&fs = fs_, journal = journal_, root = root_, request, most = options_.inline_max] {
+            context_.rt, lane::files,
+            [&fs = context_.fs, journal = context_.journal, root = context_.root, request, most = options_.inline_max] {
                 return sync::examine_displaced(fs, *journal, root, request, most);
             },
-            alive_.guard([this, staged = due.item.staged, began = callbacks_.generation()](
-                             sync::displaced_result result) { examined(staged, std::move(result), began); }));
+            alive_.guard([this, staged = due.item.staged, began = context_.generation](sync::displaced_result result) {
+                examined(staged, std::move(result), began);
+            }));
     }
 
     void examined(const std::string& staged, sync::displaced_result result, std::uint64_t began) {
@@ -192,19 +185,19 @@ private:
         sync::displaced_file& file = *files_.find(staged);
         // A program may have closed the file after this check saw it open, and then started a barrier. So if a barrier
         // began during the check, check again at once. Older barriers need not wait for that second check.
-        const bool asked_again = began != callbacks_.generation();
+        const bool asked_again = began != context_.generation;
         if (result.what == state::open || result.what == state::stuck)
             file.generation = std::max(file.generation, began);
         file.open = result.what == state::open && !asked_again;
-        file.check_at = asked_again ? rt_.now() : rt_.now() + options_.retry_after;
+        file.check_at = asked_again ? context_.now() : context_.now() + options_.retry_after;
         if (result.what == state::gone) {
             files_.erase(staged);
         } else if (result.what == state::kept) {
-            kept_.add(std::move(result.item), asked_again ? std::optional(began) : std::nullopt, rt_.now());
+            kept_.add(std::move(result.item), asked_again ? std::optional(began) : std::nullopt, context_.now());
             files_.erase(staged);
         } else if (result.what == state::changing) {
             ++file.changing;
-            file.check_at = rt_.now() + std::chrono::nanoseconds(sync::displaced_quiet_ns);
+            file.check_at = context_.now() + std::chrono::nanoseconds(sync::displaced_quiet_ns);
         } else if ((result.what == state::edited || result.what == state::large) &&
                    defer_to_hard_link(file, result.found)) {
             files_.erase(staged);
@@ -229,11 +222,11 @@ private:
             found.has_writer && found.disk.links > 1 ? tracker_.local().find_inode(found.disk, top) : std::nullopt;
         const auto path = other ? tracker_.local().path_of(other->id) : std::nullopt;
         if (!path) return false;
-        callbacks_.scan(*path, file.generation);
+        context_.scans.add({.path = *path}, file.generation);
         sync::displaced_item item = file.item;
         item.kept = item.expected.stamps_trusted = true;
         item.expected.disk = found.disk;
-        kept_.add(std::move(item), std::nullopt, rt_.now());
+        kept_.add(std::move(item), std::nullopt, context_.now());
         return true;
     }
 
@@ -261,8 +254,8 @@ private:
 
     void put_back(const sync::displaced_file& due) {
         offload(
-            rt_, lane::files,
-            [&fs = fs_, root = root_, item = located(due.item), entry = due.returning->id] {
+            context_.rt, lane::files,
+            [&fs = context_.fs, root = context_.root, item = located(due.item), entry = due.returning->id] {
                 return sync::return_displaced(fs, root, item, entry);
             },
             alive_.guard([this, staged = due.item.staged](sync::displaced_result result) {
@@ -285,7 +278,7 @@ private:
     void give_up(const std::string& staged, time_point check_at) {
         if (!files_.keep(staged, check_at)) return;
         const sync::displaced_item item = located(files_.find(staged)->item);
-        callbacks_.observe(
+        context_.node.observe(
             {report::level::error, item.path + ": an edit of this file is kept in " +
                                        folder::join(item.volume, ".lockstep/staging/" + staged) +
                                        " because it cannot be replicated. Copy it from there if you need it"});
@@ -298,7 +291,7 @@ private:
         for (auto& check : result.checks) {
             if (check.what == sync::kept_check::state::changed) changed(check);
             if (check.gave_way) gave_way(check.item);
-            kept_.checked(std::move(check), began, rt_.now());
+            kept_.checked(std::move(check), began, context_.now());
         }
         for (const auto& [volume, available] : result.available_bytes) kept_.measured(volume, available);
         // Choose now, while the disk space of every file is known. The next batch of writes may add files.
@@ -310,13 +303,13 @@ private:
         const auto is_removed = [this](const sync::displaced_item& item) {
             return !committed_.find(item.expected.id) && !committed_.resolve(item.path);
         };
-        kept_.make_room(options_.kept_bytes_max, is_removed, rt_.now());
+        kept_.make_room(options_.kept_bytes_max, is_removed, context_.now());
     }
 
     void gave_way(const sync::displaced_item& item) {
         sometimes(probe::kept_file_gave_way);
         if (std::exchange(told_of_limit_, true)) return;
-        callbacks_.observe(
+        context_.node.observe(
             {report::level::warning,
              "old versions of files have reached their limit (node_options::kept_bytes_max, or a quarter of the free "
              "space): this node deletes unchanged ones early, beginning with one of " +
@@ -331,20 +324,17 @@ private:
         sync::displaced_item item = check.item;
         item.kept = false;
         const std::uint64_t generation =
-            std::min(kept_.oldest_generation().value_or(callbacks_.generation()), callbacks_.generation());
-        files_.add(std::move(item), generation, rt_.now()).closed = check.closed;
+            std::min(kept_.oldest_generation().value_or(context_.generation), context_.generation);
+        files_.add(std::move(item), generation, context_.now()).closed = check.closed;
     }
 
-    Runtime& rt_;
-    FileSystem& fs_;
-    std::shared_ptr<Journal> journal_;
-    sync::root_location root_;
-    const mirror_options& options_;
-    const folder::tree& committed_;
-    sync::edit_tracker& tracker_;
+    Context& context_;
+    const mirror_options& options_ = context_.options;
+    const folder::tree& committed_ = context_.committed;
+    sync::edit_tracker& tracker_ = context_.tracker;
     displaced_edits_callbacks callbacks_;
     sync::displaced_files files_;
-    sync::kept_files kept_;
+    sync::kept_files kept_{options_.kept_for};
     /// Edited files on their way from staging back into the replicated directory, each with the oldest barrier
     /// generation that must wait for the move.
     std::map<entry_id, std::uint64_t> returned_;

@@ -4,27 +4,21 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/base/unique_function.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
-#include <lockstep/mirror/edits/unconfirmed_edits.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
 
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace lockstep {
 
-/// Runs on the event loop of `rt`.
-template <runtime Runtime, class Journal>
+/// `Context` is a mirror_context. Runs on the event loop.
+template <class Context>
 class scan_records {
 public:
-    /// `failed` is called if the journal cannot be written, and the node must stop.
-    scan_records(Runtime& rt, std::shared_ptr<Journal> journal, const unconfirmed_edits& unconfirmed,
-                 unique_function<void(std::string)> failed)
-        : rt_(rt), journal_(std::move(journal)), unconfirmed_(unconfirmed), failed_(std::move(failed)) {}
+    explicit scan_records(Context& context) : context_(context) {}
     scan_records(const scan_records&) = delete;
     scan_records& operator=(const scan_records&) = delete;
 
@@ -33,19 +27,20 @@ public:
     ///
     /// `all_seen` is false during the first full scan of a node that started without local records. Listings are not
     /// written then, because the next start would take the root's listing as proof that this scan had finished.
-    void write(sync::edit_tracker& tracker, bool all_seen) {
+    void write(bool all_seen) {
+        sync::edit_tracker& tracker = context_.tracker;
         std::vector<byte_buffer> records;
         const auto add = [&](entry_id id, bool listed) {
             const auto record = tracker.local().find(id);
             const bool still =
                 record && !record->parked && (record->stamps_trusted || record->held != sync::hold::none);
-            if (!still || !tracker.may_be_recorded(id) || unconfirmed_.contains(id)) return;
+            if (!still || !tracker.may_be_recorded(id) || context_.unconfirmed.contains(id)) return;
             sync::local_record known = *record;
             if (!listed) known.listed_ns = 0;
             records.push_back(sync::encode_record(known));
         };
         for (entry_id id : tracker.take_rerecorded()) add(id, /*listed=*/false);
-        if (tracker.proposals().empty() && tracker.delayed().empty() && unconfirmed_.empty() && all_seen) {
+        if (tracker.proposals().empty() && tracker.delayed().empty() && context_.unconfirmed.empty() && all_seen) {
             for (entry_id id : tracker.take_listed()) {
                 if (id == root_entry) records.push_back(sync::encode_record(tracker.local().root()));
                 else add(id, /*listed=*/true);
@@ -53,19 +48,18 @@ public:
         }
         if (records.empty()) return;
         offload(
-            rt_, lane::files,
-            [journal = journal_, records = std::move(records)] { return journal->append(records, /*sync=*/false); },
+            context_.rt, lane::files,
+            [journal = context_.journal, records = std::move(records)] {
+                return journal->append(records, /*sync=*/false);
+            },
             alive_.guard([this](result<> written) {
                 if (written || written.error() == errc::no_space || written.error() == errc::halted) return;
-                failed_("writing the journal failed, this node stops (" + written.error().message() + ")");
+                context_.node.fatal("writing the journal failed, this node stops (" + written.error().message() + ")");
             }));
     }
 
 private:
-    Runtime& rt_;
-    std::shared_ptr<Journal> journal_;
-    const unconfirmed_edits& unconfirmed_;
-    unique_function<void(std::string)> failed_;
+    Context& context_;
     lifetime alive_;
 };
 

@@ -5,12 +5,10 @@
 
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/lifetime.hpp>
-#include <lockstep/concepts/file_system.hpp>
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/planner.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
-#include <lockstep/mirror/edits/unconfirmed_edits.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
@@ -37,45 +35,29 @@
 namespace lockstep {
 
 struct folder_writer_callbacks {
-    unique_function<log_index()> committed_index;  ///< the log index of the committed tree
-    /// Reads the file content that was committed at a log index. Passes nullopt if it cannot be read now.
-    unique_function<void(log_index, content::chunk_ref, unique_function<void(std::optional<shared_bytes>)>)>
-        read_content;
-    unique_function<void()> collect;           ///< carries out the new requests of the edit tracker
-    unique_function<void(entry_id)> recorded;  ///< the journal is up to date for this entry
+    unique_function<void()> collect;  ///< carries out the new requests of the edit tracker
 
     /// Takes over a replaced file in staging that may be edited or still open.
-    unique_function<void(sync::displaced_item)> add_displaced;
+    unique_function<void(sync::displaced_item, std::uint64_t generation)> add_displaced;
     unique_function<bool(entry_id)> is_returning;  ///< whether a file from staging will become this entry
 
-    /// The batch is about to rename new files to these paths.
-    unique_function<void(std::set<std::string>)> renames;
     unique_function<void()> begun;                   ///< a batch begins: nothing else may work on the disk
     unique_function<void()> written;                 ///< the batch has ended
     unique_function<void(error_code)> root_trouble;  ///< called instead of written() if the root is missing
-    unique_function<void()> progress;                ///< something happened that a barrier may wait for
-    unique_function<void(report)> observe;
-    unique_function<void(std::string)> fatal;  ///< a write failed, leaving durability unknown: the node must stop
 };
 
-/// Runs on the event loop of `rt`. `Large` is a large_files.
-template <runtime Runtime, file_system FileSystem, class Journal, class Large>
+/// `Context` is a mirror_context. Runs on the event loop.
+template <class Context, class Large>
 class folder_writer {
 public:
-    folder_writer(Runtime& rt, FileSystem& fs, std::shared_ptr<Journal> journal, sync::root_location root,
-                  const mirror_options& options, const folder::tree& committed, sync::edit_tracker& tracker,
-                  Large& large, unconfirmed_edits& unconfirmed, step_scans& scans, const sync::link_targets& targets,
-                  folder_writer_callbacks callbacks)
-        : rt_(rt), fs_(fs), journal_(std::move(journal)), root_(std::move(root)), options_(options),
-          committed_(committed), tracker_(tracker), large_(large), unconfirmed_(unconfirmed), scans_(scans),
-          callbacks_(std::move(callbacks)), publications_(committed, tracker.local(), backlog_, targets),
-          nonce_(rt.random()) {}
+    folder_writer(Context& context, Large& large, folder_writer_callbacks callbacks)
+        : context_(context), large_(large), callbacks_(std::move(callbacks)), nonce_(context.rt.random()) {}
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
 
     /// Call when the committed state of a file or directory changed at log index `index`. Queues it for writing.
     void add(entry_id id, log_index index) {
-        if (backlog_.empty()) progress_at_ = rt_.now();
+        if (backlog_.empty()) progress_at_ = context_.now();
         backlog_.add(id, index);
     }
     /// Symlink changes and directory renames that are delayed until the files they expose are on this disk.
@@ -83,7 +65,7 @@ public:
     /// Like add(), for a change that a user made on this disk. If the disk already holds the committed state, the next
     /// batch only fsyncs the file and writes its journal record.
     void confirm(entry_id id, log_index index) {
-        unconfirmed_.add(id);
+        context_.unconfirmed.add(id);
         backlog_.add(id, index);
     }
     /// Call for each edit that this node proposes. A user who saves over the committed version has had it on the disk.
@@ -93,15 +75,16 @@ public:
         if (edit.what != folder::operation::write || !proposal.staged.empty()) return;
         const folder::entry* const now = committed_.find(edit.entry);
         if (now && now->content_version == edit.content_base && now->where == edit.where && now->mode == edit.mode)
-            backlog_.reached(edit.entry, callbacks_.committed_index());
+            backlog_.reached(edit.entry, context_.committed_index);
     }
     void plan_deferred() { backlog_.ready_all(); }
 
     /// Plans and starts a batch. Returns false if there was nothing to do on the disk.
     bool write() {
+        scans_.batch_begins();
         has_written_ = true;
         early_.clear();
-        names_.free(tracker_.local(), [this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); });
+        names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
         // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
         const std::size_t planned_max = 4 * options_.batch_actions_max;
@@ -115,6 +98,7 @@ public:
     /// Like write(), during the first scan: changes no file, and only confirms edits, once a batch of them waits.
     /// Otherwise all files of a new directory would be in the backlog at once.
     bool confirm_some() {
+        scans_.batch_begins();
         std::vector<sync::disk_action> actions;
         while (actions.empty() && early_.size() >= options_.batch_actions_max) {
             std::vector<entry_id> entries;
@@ -135,14 +119,14 @@ public:
     /// Call when the large file of an entry was built in staging, or could not be built.
     void built(entry_id entry, error_code error) {
         if (error) cannot_write(entry, committed_.path_of(entry).value_or(""), error);
-        else backlog_.add(entry, callbacks_.committed_index());
+        else plan_again(entry);
     }
 
     /// Retries the unwritable paths at once, without waiting for the back-off.
     void retry_now() {
         // Barriers wait until retry_ends_at_. If each new barrier extended it, frequent barriers would never end.
-        if (!is_retrying()) retry_ends_at_ = rt_.now() + 3 * options_.retry_after;
-        write_again_at_ = rt_.now();
+        if (!is_retrying()) retry_ends_at_ = context_.now() + 3 * options_.retry_after;
+        write_again_at_ = context_.now();
         wake(write_again_at_);
     }
 
@@ -154,8 +138,8 @@ public:
         }
         if (write_again_at_ <= now) {
             write_again_at_ = never;
-            names_.free_unknown([this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); });
-            for (const auto& [id, trouble] : unwritable_.items()) backlog_.add(id, callbacks_.committed_index());
+            names_.free_unknown([this](entry_id id) { plan_again(id); });
+            for (const auto& [id, trouble] : unwritable_.items()) plan_again(id);
         }
     }
 
@@ -180,7 +164,8 @@ public:
         std::string left = is_retrying() ? std::string{} : unwritable_at(index);
         if (left.empty() || unwritable_.disk()) return left;
         const bool waits = backlog_.any_up_to(index, [this](entry_id id) { return !obstacles_.needs_person(id); });
-        return waits && (is_writing_ || large_.is_building() || rt_.now() - progress_at_ < 3 * options_.retry_after)
+        return waits &&
+                       (is_writing_ || large_.is_building() || context_.now() - progress_at_ < 3 * options_.retry_after)
                    ? std::string{}
                    : left;
     }
@@ -199,8 +184,10 @@ public:
     void check_invariants() const { backlog_.check_invariants(); }
 
 private:
+    void plan_again(entry_id id) { backlog_.add(id, context_.committed_index); }
+
     bool is_retrying() const {
-        return rt_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || large_.is_building());
+        return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || large_.is_building());
     }
 
     bool write_some(std::size_t planned_max) {
@@ -214,7 +201,7 @@ private:
         if (anew) callbacks_.collect();
         forget_left_overs(entries);
         std::set<entry_id> todo(entries.begin(), entries.end());
-        const bool is_stuck = rt_.now() - progress_at_ > publication_wait_max && !large_.is_building();
+        const bool is_stuck = context_.now() - progress_at_ > publication_wait_max && !large_.is_building();
         if (!publications_.empty() && is_stuck) publications_.give_up();
         const bool publishes = !publications_.empty();
         const folder::tree published =
@@ -227,17 +214,17 @@ private:
             if (tracker_.is_contested(id)) scan_rivals(id);
         }
         for (entry_id id : plan.rest) {
-            backlog_.add(id, callbacks_.committed_index());
+            plan_again(id);
             todo.erase(id);
         }
-        auto actions = disk_steps(plan.actions, tracker_, unconfirmed_, [this](const sync::local_record& record) {
-            tracker_.adopted(record);  // only versions changed; confirm() gets them into the journal
-            confirm(record.id, callbacks_.committed_index());
-        });
+        auto actions =
+            disk_steps(plan.actions, tracker_, context_.unconfirmed, [this](const sync::local_record& record) {
+                tracker_.adopted(record);  // only versions changed; confirm() gets them into the journal
+                confirm(record.id, context_.committed_index);
+            });
         for (const auto& action : actions) {
             todo.erase(action.entry);
-            backlog_.add(action.entry,
-                         callbacks_.committed_index());  // the entry may need further steps after this one
+            plan_again(action.entry);  // the entry may need further steps after this one
         }
         const std::size_t behind = backlog_.size();
         for (entry_id id : todo) {
@@ -247,11 +234,11 @@ private:
         // A delayed link or directory move may have waited for an entry that has just left the backlog.
         if (publishes && backlog_.size() < behind) plan_deferred();
         volumes_.keep_one_volume(actions);
-        if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
+        if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
         if (actions.empty()) {
             // A disk error also ends without a write, if the cluster has removed the last unwritable file.
-            if (auto over = unwritable_.batch_ended()) callbacks_.observe(std::move(*over));
-            callbacks_.progress();
+            if (auto over = unwritable_.batch_ended()) context_.node.observe(std::move(*over));
+            context_.node.progress();
             return false;
         }
         begin_batch(std::move(actions));
@@ -285,7 +272,7 @@ private:
     cross_volume_callbacks callbacks_for_volumes() {
         cross_volume_callbacks callbacks;
         callbacks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id); };
-        callbacks.plan_again = [this](entry_id id) { backlog_.add(id, callbacks_.committed_index()); };
+        callbacks.plan_again = [this](entry_id id) { plan_again(id); };
         callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
         callbacks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
         return callbacks;
@@ -305,25 +292,25 @@ private:
     void confirm_or_forget(entry_id id, std::vector<sync::disk_action>& actions) {
         // While its directory is parked (moved to staging to free a path), a file has no path to fsync. Retry later.
         const bool is_in_parked = tracker_.local().find(id) && committed_.find(id) && !tracker_.local().path_of(id);
-        if (is_in_parked && unconfirmed_.contains(id)) return backlog_.defer(id);
-        if (auto step = unconfirmed_.take_step(id, committed_, tracker_.local())) {
+        if (is_in_parked && context_.unconfirmed.contains(id)) return backlog_.defer(id);
+        if (auto step = context_.unconfirmed.take_step(id, committed_, tracker_.local())) {
             actions.push_back(std::move(*step));
-            backlog_.add(id, callbacks_.committed_index());
+            plan_again(id);
             return;
         }
         // A file under a temporary name (taken_names.hpp) stays in the backlog until it has its committed name.
         if (!names_.contains(id)) backlog_.done(id);
         tracker_.share(id, committed_);
-        callbacks_.recorded(id);
+        context_.proposals.recorded(id);
         unwritable_.erase(id);
-        unconfirmed_.done(id);
+        context_.unconfirmed.done(id);
         large_.forget(id);
     }
 
     batch_contents_callbacks callbacks_for_contents() {
         batch_contents_callbacks callbacks;
         callbacks.read = [this](log_index index, content::chunk_ref content, auto done) {
-            callbacks_.read_content(index, content, std::move(done));
+            context_.node.read_content(index, content, std::move(done));
         };
         callbacks.building = [this](entry_id id) { backlog_.suspend(id); };
         callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
@@ -338,20 +325,19 @@ private:
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
-        sync::disk_request request{root_, std::move(actions), nonce_++, volumes_.volume()};
+        sync::disk_request request{context_.root, std::move(actions), nonce_++, volumes_.volume()};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
-        std::set<std::string> renamed_to;
+        context_.own_renames.clear();
         for (const auto& action : request.actions) {
             copy->push_back(action);
             copy->back().content = {};
-            if (action.what == sync::disk_action::kind::write) renamed_to.insert(action.path);
+            if (action.what == sync::disk_action::kind::write) context_.own_renames.insert(action.path);
         }
-        callbacks_.renames(std::move(renamed_to));
         offload(
-            rt_, lane::files,
-            [&fs = fs_, journal = journal_, request = std::move(request)]() mutable {
+            context_.rt, lane::files,
+            [&fs = context_.fs, journal = context_.journal, request = std::move(request)]() mutable {
                 return sync::run_batch(fs, *journal, std::move(request));
             },
             alive_.guard([this, copy](sync::disk_result result) { materialised(*copy, std::move(result)); }));
@@ -360,13 +346,11 @@ private:
     void materialised(const std::vector<sync::disk_action>& actions, sync::disk_result result) {
         is_writing_ = false;
         if (result.fatal) {
-            if (result.fatal != errc::halted)
-                callbacks_.fatal("writing to " + root_.native_path + " failed, this node stops (" + result.detail +
-                                 ": " + result.fatal.message() + ")");
+            if (result.fatal != errc::halted) context_.reports.write_failed(result.detail, result.fatal);
             return;
         }
         if (result.root_error) {
-            for (const auto& action : actions) unconfirmed_.add_again(action);
+            for (const auto& action : actions) context_.unconfirmed.add_again(action);
             return callbacks_.root_trouble(result.root_error);
         }
         using status = sync::disk_outcome::status;
@@ -376,11 +360,12 @@ private:
                 unfinished.insert(actions[i].entry);
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
-            if (outcome.displaced && outcome.what != status::done) callbacks_.add_displaced(*outcome.displaced);
+            if (outcome.displaced && outcome.what != status::done)
+                callbacks_.add_displaced(*outcome.displaced, scans_.oldest_waited_for());
             // The entry's large file may have failed to build during this step. Once off the unwritable list, the entry
             // would never be retried, so queue it again.
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
-                backlog_.add(actions[i].entry, callbacks_.committed_index());
+                plan_again(actions[i].entry);
             const bool confirm = actions[i].what == sync::disk_action::kind::confirm;
             if (outcome.what == status::done) step_done(actions[i], outcome);
             else if (outcome.what == status::not_tried) defer(actions[i]);
@@ -389,15 +374,15 @@ private:
             else if (outcome.error != errc::name_taken || !rename_for_now(actions[i], outcome))
                 trouble(actions[i], outcome.error);
         }
-        if (auto over = unwritable_.batch_ended()) callbacks_.observe(std::move(*over));
+        if (auto over = unwritable_.batch_ended()) context_.node.observe(std::move(*over));
         forget_lost();
         callbacks_.written();
-        callbacks_.progress();
+        context_.node.progress();
     }
 
     void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
         using kind = sync::disk_action::kind;
-        progress_at_ = rt_.now();
+        progress_at_ = context_.now();
         const std::string& path = action.to_path.empty() ? action.path : action.to_path;
         if (outcome.returned) {
             tracker_.placed(outcome.record);
@@ -409,13 +394,13 @@ private:
             tracker_.removed(action.entry);
             // Discard the file's proposals in proposal_log. Otherwise a restart would conclude from them that the file
             // is on this disk, find it missing, and propose its removal.
-            callbacks_.recorded(action.entry);
+            context_.proposals.recorded(action.entry);
         } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
         else if (action.what != kind::forget) tracker_.placed(outcome.record);
         scans_.done(action, outcome, tracker_.local());
-        if (outcome.displaced) callbacks_.add_displaced(*outcome.displaced);
+        if (outcome.displaced) callbacks_.add_displaced(*outcome.displaced, scans_.oldest_waited_for());
         if (outcome.rights_dropped)
-            callbacks_.observe(
+            context_.node.observe(
                 {report::level::warning,
                  path + ": lost its set-id bits and capabilities, because another node changed the file"});
         // A newer version may have been committed during the step. The disk now holds all changes up to the written
@@ -427,7 +412,7 @@ private:
     }
 
     void confirmed(entry_id entry, const sync::local_record& record) {
-        unconfirmed_.done(entry);
+        context_.unconfirmed.done(entry);
         if (!has_written_) early_.insert(entry);  // so that it leaves the backlog
         tracker_.recorded(entry);
         if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
@@ -453,14 +438,14 @@ private:
     /// reports late. Scanning only the old path would propose a removal, and the cluster would drop the content. A
     /// power failure could then destroy the only copy. So wait three retry intervals for the watcher before scanning.
     void wait_for_event(const sync::disk_action& action) {
-        const time_point since = unconfirmed_.missed(action.entry, rt_.now());
-        if (rt_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, /*lost=*/false);
+        const time_point since = context_.unconfirmed.missed(action.entry, context_.now());
+        if (context_.now() - since > 3 * options_.retry_after) return scan_and_retry(action, /*lost=*/false);
         defer(action);
     }
 
     void trouble(const sync::disk_action& action, error_code why) {
         if (why == errc::halted) return;
-        unconfirmed_.add_again(action);
+        context_.unconfirmed.add_again(action);
         if (why == errc::cross_device) scans_.scan({});  // look for a newly mounted volume
         if (why == errc::cross_device && volumes_.learn_immovable(action)) return defer(action);
         cannot_write(action.entry, action.to_path.empty() ? action.path : action.to_path, why);
@@ -478,38 +463,34 @@ private:
         const bool is_new = !names_.contains(wanted->id);
         if (!names_.add(*wanted, is_known ? other->where.name : std::string{})) return false;
         if (is_new && names_.size() <= unwritable_paths::named_max)
-            callbacks_.observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
-                                                          ": cannot be written: " + outcome.error.message()});
+            context_.node.observe({report::level::error, committed_.path_of(wanted->id).value_or("") +
+                                                             ": cannot be written: " + outcome.error.message()});
         if (!is_known && write_again_at_ == never)
-            write_again_at_ = rt_.now() + unwritable_paths::pause_max * options_.retry_after;
-        unconfirmed_.add_again(action);
-        backlog_.add(wanted->id, callbacks_.committed_index());
+            write_again_at_ = context_.now() + unwritable_paths::pause_max * options_.retry_after;
+        context_.unconfirmed.add_again(action);
+        plan_again(wanted->id);
         return true;
     }
 
     void cannot_write(entry_id entry, const std::string& path, error_code why) {
         if (auto said = unwritable_.add(entry, path, why, sync::volume_of(tracker_.local(), path).empty()))
-            callbacks_.observe(std::move(*said));
+            context_.node.observe(std::move(*said));
         backlog_.suspend(entry);
-        if (write_again_at_ == never) write_again_at_ = rt_.now() + unwritable_.next_pause() * options_.retry_after;
+        if (write_again_at_ == never)
+            write_again_at_ = context_.now() + unwritable_.next_pause() * options_.retry_after;
     }
 
     void defer(const sync::disk_action& action) {
-        unconfirmed_.add_again(action);
+        context_.unconfirmed.add_again(action);
         backlog_.defer(action.entry);
-        retry_at_ = std::min(retry_at_, rt_.now() + options_.retry_after);
+        retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
     }
 
-    Runtime& rt_;
-    FileSystem& fs_;
-    std::shared_ptr<Journal> journal_;
-    sync::root_location root_;
-    const mirror_options& options_;
-    const folder::tree& committed_;
-    sync::edit_tracker& tracker_;
+    Context& context_;
+    const mirror_options& options_ = context_.options;
+    const folder::tree& committed_ = context_.committed;
+    sync::edit_tracker& tracker_ = context_.tracker;
     Large& large_;
-    unconfirmed_edits& unconfirmed_;
-    step_scans& scans_;
     folder_writer_callbacks callbacks_;
 
     /// confirm_some() visits each entry twice, and must keep up with the scans between two of its turns.
@@ -518,7 +499,8 @@ private:
     static constexpr duration publication_wait_max = std::chrono::seconds(10);
 
     sync::backlog backlog_;
-    sync::publications publications_;
+    sync::publications publications_{committed_, tracker_.local(), backlog_, context_.link_targets};
+    step_scans<Context> scans_{context_};
     std::vector<entry_id> lost_;
     std::set<entry_id> early_;  // for confirm_some()
     bool has_written_ = false;  // write() was called, so the first scan is over

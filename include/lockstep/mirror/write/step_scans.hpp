@@ -2,11 +2,8 @@
 // edit_flushes.hpp explains barrier generations.
 #pragma once
 
-#include <lockstep/base/unique_function.hpp>
-#include <lockstep/mirror/barrier/edit_flushes.hpp>
 #include <lockstep/mirror/local/disk_types.hpp>
 #include <lockstep/mirror/local/local_tree.hpp>
-#include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/scan_types.hpp>
 #include <lockstep/mirror/local/time_grain.hpp>
 
@@ -17,30 +14,26 @@
 
 namespace lockstep {
 
-struct step_scans_callbacks {
-    unique_function<void(sync::scan_target, std::uint64_t generation)> scan;
-    unique_function<void(duration wait, sync::scan_target, std::uint64_t generation)> scan_after;
-    unique_function<std::int64_t()> clock_ns;  ///< the clock of the file system's timestamps
-};
-
-/// Lifetime: `options` and `flushes` must outlive this object.
+/// `Context` is a mirror_context.
+template <class Context>
 class step_scans {
     using kind = sync::disk_action::kind;
 
 public:
-    step_scans(const mirror_options& options, const edit_flushes& flushes, step_scans_callbacks callbacks)
-        : options_(options), flushes_(flushes), callbacks_(std::move(callbacks)) {}
+    explicit step_scans(Context& context) : context_(context) {}
 
-    /// Call before a batch is planned, with the current barrier generation.
-    void batch_begins(std::uint64_t generation) noexcept { generation_ = generation; }
+    /// Call before a batch is planned.
+    void batch_begins() noexcept { generation_ = context_.generation; }
 
     /// The barrier generation for an edit that a batch uncovers. The edit may be old, so all open barriers must wait.
-    std::uint64_t oldest_waited_for() const { return std::min(generation_, flushes_.oldest().value_or(generation_)); }
+    std::uint64_t oldest_waited_for() const {
+        return std::min(generation_, context_.flushes.oldest().value_or(generation_));
+    }
 
     /// Scans a place where the disk may differ from the local tree.
-    void scan(sync::scan_target target) { callbacks_.scan(std::move(target), generation_); }
+    void scan(sync::scan_target target) { context_.scans.add(std::move(target), generation_); }
     /// Like scan(), but all open barriers wait, since the scan may find a user's edit.
-    void scan_for_edit(sync::scan_target target) { callbacks_.scan(std::move(target), oldest_waited_for()); }
+    void scan_for_edit(sync::scan_target target) { context_.scans.add(std::move(target), oldest_waited_for()); }
 
     /// Call when a step has succeeded, and `local` has its result.
     void done(const sync::disk_action& step, const sync::disk_outcome& outcome, const sync::local_tree& local) {
@@ -70,7 +63,7 @@ private:
         if (!changed && outcome.record.stamps_trusted) return;
         if (what == kind::confirm && outcome.record.maybe_open) {
             // A program may have the file open. The delay keeps the file from being read after every write.
-            callbacks_.scan_after(options_.open_file_interval, {.path = path}, generation_);
+            context_.scan_after(context_.options.open_file_interval, {.path = path}, generation_);
         } else if (what == kind::confirm && changed) {
             // This node has not moved the file, so the watcher has told each open barrier about the edits before it.
             scan({.path = path});
@@ -78,15 +71,13 @@ private:
             // The watcher reports an edit just before this node's rename only under the old path.
             scan_for_edit({.path = path});
         } else if (what != kind::park && !path.empty()) {
-            const auto until_ns = sync::until_stamps_reveal_writes(outcome.record.disk, callbacks_.clock_ns(),
+            const auto until_ns = sync::until_stamps_reveal_writes(outcome.record.disk, context_.fs.clock_ns(),
                                                                    sync::scan_request{}.racy_ns);
-            callbacks_.scan_after(sync::rescan_delay(until_ns, options_.racy), {.path = path}, generation_);
+            context_.scan_after(sync::rescan_delay(until_ns, context_.options.racy), {.path = path}, generation_);
         }
     }
 
-    const mirror_options& options_;
-    const edit_flushes& flushes_;
-    step_scans_callbacks callbacks_;
+    Context& context_;
     std::uint64_t generation_ = 1;  ///< the barrier generation when the last batch began
 };
 
