@@ -13,10 +13,20 @@ function(moved_headers from to)
     set(lockstep_former_headers ${lockstep_former_headers} PARENT_SCOPE)
 endfunction()
 
+# merged_headers(INTO PATH...): lockstep/PATH.hpp includes lockstep/INTO.hpp, which has taken over its job.
+function(merged_headers into)
+    foreach(path IN LISTS ARGN)
+        set(former ${lockstep_former_dir}/lockstep/${path}.hpp)
+        file(CONFIGURE OUTPUT ${former} CONTENT "#include <lockstep/${into}.hpp>  // the header has moved\n")
+        list(APPEND lockstep_former_headers ${former})
+    endforeach()
+    set(lockstep_former_headers ${lockstep_former_headers} PARENT_SCOPE)
+endfunction()
+
 moved_headers(mirror mirror/barrier barrier_desk barrier_scans barriers edit_flushes left_out)
 moved_headers(mirror mirror/displaced displaced_edits)
 moved_headers(mirror mirror/edits doubtful_edits mirror_reports proposal_log temporary_names unconfirmed_edits)
-moved_headers(mirror mirror/large large_file_builder large_file_reader large_files)
+moved_headers(mirror mirror/large large_file_builder large_file_reader)
 moved_headers(mirror mirror/local callbacks options status)
 moved_headers(mirror mirror/scan folder_reader incomplete_moves scan_records waiting_links)
 moved_headers(mirror mirror/write batch_contents cross_volume_steps disk_steps folder_writer step_scans taken_names
@@ -33,3 +43,5 @@ moved_headers(sync mirror/scan listed_paths listings new_mounts open_file_pace r
 moved_headers(sync mirror/write backlog carried_attributes failed_paths materialiser publications temporary_permissions)
 moved_headers(sync/recovery mirror/recovery disk intents unrecorded_changes)
 moved_headers(sync/steps mirror/write/steps attributes batch build confirm directories move put_content take_away)
+
+merged_headers(mirror/folder_mirror mirror/large_files mirror/large/large_files)

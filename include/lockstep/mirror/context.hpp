@@ -9,6 +9,7 @@
 #include <lockstep/mirror/edits/mirror_reports.hpp>
 #include <lockstep/mirror/edits/proposal_log.hpp>
 #include <lockstep/mirror/edits/unconfirmed_edits.hpp>
+#include <lockstep/mirror/large/recent_contents.hpp>
 #include <lockstep/mirror/local/callbacks.hpp>
 #include <lockstep/mirror/local/link_targets.hpp>
 #include <lockstep/mirror/local/options.hpp>
@@ -55,6 +56,7 @@ struct mirror_context {
     proposal_log<Runtime, Journal> proposals{rt};
     unconfirmed_edits unconfirmed{};
     sync::link_targets link_targets{root.native_path};
+    sync::recent_contents recent_contents{};  ///< of the large files that were read or built
     /// The paths to which the latest batch of writes renames files, until the watcher reports them.
     std::set<std::string> own_renames{};
     mirror_reports reports{root.native_path, node};

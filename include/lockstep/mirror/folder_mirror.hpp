@@ -12,7 +12,8 @@
 #include <lockstep/mirror/displaced/displaced_edits.hpp>
 #include <lockstep/mirror/edits/doubtful_edits.hpp>
 #include <lockstep/mirror/edits/temporary_names.hpp>
-#include <lockstep/mirror/large/large_files.hpp>
+#include <lockstep/mirror/large/large_file_builder.hpp>
+#include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/path_judge.hpp>
 #include <lockstep/mirror/recovery/recovery_job.hpp>
@@ -33,7 +34,6 @@ namespace lockstep {
 /// Lifetime: `options` and `committed` must outlive the mirror.
 template <runtime Runtime, file_system FileSystem, class Watcher, class Journal, class Exchange>
 class folder_mirror {
-    using large_type = large_files<Runtime, FileSystem, Exchange>;
     using context_type = mirror_context<Runtime, FileSystem, Watcher, Journal, Exchange>;
 
 public:
@@ -68,7 +68,7 @@ public:
         for (entry_id id : recovered.unsynced) writer_.confirm(id, log_index{1});
         context_.proposals.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
-        large_.begin_drafts();
+        builder_.begin_drafts();
         turns_.start();
         reader_.scan_everything();
         turns_.turn();
@@ -112,7 +112,7 @@ public:
         tracker_.decided(index, command, outcome, committed_);
         names_.changed_by_this_node(outcome.entry, context_.now());
         collect();
-        large_.resume();
+        large_reader_.resume();
         turns_.turn();
     }
 
@@ -129,7 +129,7 @@ public:
         }
         collect();
         context_.committed_index = index;
-        large_.resume();
+        large_reader_.resume();
         turns_.turn();
     }
 
@@ -137,12 +137,12 @@ public:
     void add_roots(std::vector<content_hash>& manifests, std::vector<content_hash>& chunks) const {
         for (const auto& [sequence, proposal] : tracker_.proposals())
             if (proposal.manifest != content_hash{}) manifests.push_back(proposal.manifest);
-        large_.add_roots(chunks);
+        large_reader_.add_roots(chunks);
     }
 
     /// Call when damaged chunks were found on this disk. Any uncommitted edit of a large file may be affected.
     void content_damaged() {
-        large_.damaged();
+        large_reader_.damaged();
         doubtful_.add_all();
         turns_.arm();
     }
@@ -198,7 +198,8 @@ public:
     void fill(mirror_status& status) const {
         status.proposals = tracker_.proposals().size();
         displaced_.fill(status);
-        large_.fill(status);
+        large_reader_.fill(status);
+        builder_.fill(status);
         writer_.fill(status);
         reader_.fill(status);
     }
@@ -247,7 +248,7 @@ public:
     bool idle() const {
         return turns_.is_started() && !turns_.is_busy() && context_.scans.idle() && writer_.idle() &&
                displaced_.idle() && tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() &&
-               large_.idle() && ignore_.rules().next_due() == never;
+               large_reader_.idle() && builder_.idle() && ignore_.rules().next_due() == never;
     }
     void stop() { turns_.stop(); }
 
@@ -266,13 +267,6 @@ public:
     }
 
 private:
-    static large_files_options large_files_options_of(const mirror_options& o) {
-        return {.piece_bytes = o.piece_bytes,
-                .at_once = o.large_files_at_once,
-                .cuts = o.cuts,
-                .sending_max = o.proposals_max / 2};
-    }
-
     /// Whether the entry is a small file that the disk held when the last run ended. The first scan checks that.
     bool needs_only_scan(const folder::entry& e) const {
         if (e.type != folder::entry_type::file || !e.manifest.empty()) return false;
@@ -322,7 +316,7 @@ private:
         };
         callbacks.all_done = [this] {
             if (context_.scanned_once) {
-                if (large_.idle()) reader_.all_files_read();
+                if (large_reader_.idle() && builder_.idle()) reader_.all_files_read();
                 // Listings wait for the end of all edits. Record them here, since the next scan can be far off.
                 if (!turns_.paused_for()) reader_.write_records();
             } else if (!turns_.paused_for() && context_.scans.idle()) {
@@ -402,7 +396,7 @@ private:
             };
             if (!context_.scanned_once) take(0);
             take(displaced_.oldest_generation());
-            take(large_.oldest_generation());
+            take(large_reader_.oldest_generation());
             take(ignore_.rules().oldest_generation());
             return oldest;
         });
@@ -460,7 +454,7 @@ private:
         };
         callbacks.collect = [this] { collect(); };
         callbacks.read_large = [this](sync::finding found, std::uint64_t generation, const std::string& staged) {
-            large_.read(std::move(found), generation, {}, staged);
+            large_reader_.read(std::move(found), generation, {}, staged);
         };
         callbacks.returned = [this](const sync::local_record& record) {
             tracker_.placed(record);
@@ -472,28 +466,14 @@ private:
 
     // --- large files ------------------------------------------------------------------------------------------------
 
-    large_files_callbacks callbacks_for_large_files() {
-        large_files_callbacks callbacks;
-        callbacks.is_change = [this](const sync::finding& found) { return reader_.is_change(found); };
-        callbacks.found = [this](sync::finding found, std::uint64_t generation, const std::string& staged,
-                                 const std::optional<sync::local_record>& known) {
-            if (staged.empty()) reader_.found_large(std::move(found), generation, known);
-            else displaced_.was_read(std::move(found), staged);
-        };
-        callbacks.scan_again = [this](const std::string& path, bool grace_over, std::uint64_t generation) {
-            context_.scans.add({.path = path, .grace_over = grace_over}, generation);
-        };
-        callbacks.built = [this](entry_id entry, error_code error) {
-            writer_.built(entry, error);
-            turns_.turn();
-        };
-        callbacks.sync_failed = [this](const std::string& path, error_code error) {
-            context_.node.fatal("writing to " + context_.root.native_path + " failed, this node stops (" + path + ": " +
-                                error.message() + ")");
-        };
-        callbacks.progress = [this] { context_.node.progress(); };
-        callbacks.has_room = [this] { return context_.room_for_proposals() != 0; };
-        return callbacks;
+    void large_file_read(large_read read) {
+        if (read.staged.empty()) reader_.found_large(std::move(read.found), read.generation, read.before);
+        else displaced_.was_read(std::move(read.found), read.staged);
+    }
+
+    void large_file_built(entry_id entry, error_code error) {
+        writer_.built(entry, error);
+        turns_.turn();
     }
 
     context_type context_;
@@ -503,16 +483,11 @@ private:
     ignore_keeper ignore_{committed_, tracker_, context_.node};
     temporary_names names_;
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_};
+    large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, callbacks_for_displaced()};
-    folder_reader<context_type, large_type> reader_{context_, large_, ignore_, callbacks_for_reader()};
-    folder_writer<context_type, large_type> writer_{context_, large_, callbacks_for_writer()};
-    large_type large_{context_.rt,
-                      context_.fs,
-                      context_.exchange,
-                      context_.root,
-                      large_files_options_of(context_.options),
-                      context_.rt.random(),
-                      callbacks_for_large_files()};
+    folder_reader<context_type> reader_{context_, large_reader_, ignore_, callbacks_for_reader()};
+    folder_writer<context_type> writer_{context_, large_reader_, builder_, callbacks_for_writer()};
+    large_file_builder<context_type> builder_{context_, [this](entry_id id, error_code e) { large_file_built(id, e); }};
 
     bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
     disk_turns<Runtime> turns_{context_.rt, callbacks_for_turns()};

@@ -1,6 +1,7 @@
 // Files that are cut and built a piece at a time.
 #include <tests/mirror/disk_fixture.hpp>
 
+#include <lockstep/mirror/context.hpp>
 #include <lockstep/mirror/large/file_builder.hpp>
 #include <lockstep/mirror/large/large_file.hpp>
 #include <lockstep/mirror/large/large_file_reader.hpp>
@@ -73,10 +74,15 @@ struct no_exchange {
     bool has(const content_hash&) { return true; }
     void store(std::vector<content::named_chunk>, task done, unique_function<bool()>) { rt.post(std::move(done)); }
     void send_ahead(std::span<const content::chunk_ref>, std::optional<std::uint64_t>) {}
-    std::uint64_t prepare(const shared_bytes&, task) { return 1; }
+    std::uint64_t prepare(const shared_bytes&, task done) {
+        rt.post(std::move(done));
+        return 1;
+    }
     void stop_preparing(std::uint64_t) {}
     sim::sim_runtime& rt;
 };
+
+struct unused {};
 
 }  // namespace
 
@@ -157,14 +163,15 @@ TEST_CASE("a very large file that was just written is read once, when its timest
     large_world w(static_cast<std::size_t>(pieces) << 10);
     no_exchange exchange{w.box().system()->runtime};
     std::optional<bool> trusted;
-    large_file_reader_callbacks callbacks;
-    callbacks.is_change = [](const sync::finding&) { return false; };
-    callbacks.found = [&](const sync::finding& found, auto&&...) { trusted = found.stamps_trusted; };
-    callbacks.progress = [] {};
-    callbacks.has_room = [] { return true; };
-    large_files_options options;
+    mirror_options options;
     options.piece_bytes = 1 << 10;
-    large_file_reader reader(exchange.rt, w.fs(), exchange, w.root(), options, std::move(callbacks));
+    options.large_files_at_once = options.proposals_max = options.proposal_bytes_max = 1;
+    const folder::tree committed;
+    unused no_watcher;
+    mirror_context<sim::sim_runtime, files, unused, unused, no_exchange> context{
+        exchange.rt, w.fs(), no_watcher, nullptr, exchange, w.root(), options, committed, {}};
+    context.node.progress = [] {};
+    large_file_reader reader(context, [&](const large_read& read) { trusted = read.found.stamps_trusted; });
 
     w.write("f", w.content);
     sync::finding found;

@@ -8,6 +8,7 @@
 #include <lockstep/content/cutter.hpp>
 #include <lockstep/mirror/large/draft_files.hpp>
 #include <lockstep/mirror/large/file_builder.hpp>
+#include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
 #include <deque>
@@ -21,23 +22,6 @@
 
 namespace lockstep {
 
-struct large_file_builder_options {
-    std::size_t piece_bytes = 0;  ///< bytes that are read or written at a time
-    std::size_t at_once = 0;      ///< number of files built at the same time; others wait
-    content::chunking cuts;
-    std::uint64_t nonce = 0;  ///< part of the file names in staging; unique for each run
-};
-
-struct large_file_builder_callbacks {
-    /// Called when a build ends. If there is no error, take() returns the finished file.
-    unique_function<void(entry_id, error_code)> built;
-    /// Passes the sparse_checksum of a finished file. With it, a later read can confirm the file without hashing it.
-    unique_function<void(const content_hash&, std::uint64_t checksum)> summed;
-    /// fsync failed for the file being built for `path`. The state of the disk is unknown, so the node must stop.
-    unique_function<void(const std::string& path, error_code)> sync_failed;
-    unique_function<void()> progress;
-};
-
 /// A committed version of a file.
 struct wanted_large_file {
     entry_id entry;
@@ -49,26 +33,28 @@ struct wanted_large_file {
     std::string volume;  ///< the mounted file system in whose staging directory the file is built
 };
 
-/// `Exchange` is a content_exchange. Runs on the event loop of `rt`.
-template <runtime Runtime, file_system FileSystem, class Exchange>
+/// `Context` is a mirror_context. Runs on the event loop.
+template <class Context>
 class large_file_builder {
+    using exchange_type = typename Context::exchange_type;
+    using builder_type = sync::file_builder<typename Context::file_system_type>;
+    using drafts_type = draft_files<typename Context::runtime_type, typename Context::file_system_type, exchange_type>;
+
 public:
-    large_file_builder(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root,
-                       large_file_builder_options options, large_file_builder_callbacks callbacks)
-        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options),
-          callbacks_(std::move(callbacks)),
-          drafts_(rt, fs, exchange, root_, name_prefix("draft"), options.piece_bytes) {}
+    /// `built` is called whenever a build ends. If there is no error, take() returns the finished file.
+    large_file_builder(Context& context, unique_function<void(entry_id, error_code)> built)
+        : context_(context), built_(std::move(built)), nonce_(context.rt.random()) {}
     large_file_builder(const large_file_builder&) = delete;
     large_file_builder& operator=(const large_file_builder&) = delete;
 
     /// Lets files be built before they are committed. Call after recovery, which clears staging.
     void begin_drafts() {
-        exchange_.on_announced(alive_.guard(
+        context_.exchange.on_announced(alive_.guard(
             [this](node_id peer, std::uint64_t first, auto chunks) { drafts_.announced(peer, first, chunks); }));
     }
 
     /// If the wanted version is built, returns its file name in staging; the caller then owns the file. Otherwise
-    /// starts the build if necessary and returns nullopt: call again after callbacks.built. Discards a build of any
+    /// starts the build if necessary and returns nullopt: call again once it has ended. Discards a build of any
     /// other version of the file.
     std::optional<std::string> take(const wanted_large_file& wanted) {
         const auto at = buildings_.find(wanted.entry);
@@ -106,20 +92,20 @@ private:
     struct building {
         wanted_large_file what;
         std::uint64_t number = 0;
-        std::shared_ptr<sync::file_builder<FileSystem>> builder;
+        std::shared_ptr<builder_type> builder;
         std::vector<content::chunk_ref> chunks;
         std::size_t next = 0;  ///< index of the first chunk of the next piece
         std::uint64_t written = 0;
         bool under_way = false;
         bool whole = false;
-        bool mended = false;                           ///< this is the second attempt, after mend()
-        std::optional<typename Exchange::id> mending;  ///< the running fetch of damaged or missing chunks
+        bool mended = false;                                ///< this is the second attempt, after mend()
+        std::optional<typename exchange_type::id> mending;  ///< the running fetch of damaged or missing chunks
     };
-    using draft = typename draft_files<Runtime, FileSystem, Exchange>::begun_file;
+    using draft = typename drafts_type::begun_file;
     using building_at = typename std::map<entry_id, building>::iterator;
 
     void start_waiting() {
-        while (active_ < options_.at_once && !waiting_.empty()) {
+        while (active_ < options_.large_files_at_once && !waiting_.empty()) {
             const entry_id entry = waiting_.front();
             waiting_.pop_front();
             const auto at = buildings_.find(entry);
@@ -127,7 +113,7 @@ private:
             at->second.under_way = true;
             ++active_;
             const std::uint64_t number = at->second.number;
-            exchange_.list_chunks(
+            context_.exchange.list_chunks(
                 at->second.what.manifest,
                 alive_.guard([this, entry, number](std::optional<std::vector<content::chunk_ref>> chunks) {
                     building* const b = still(entry, number);
@@ -213,24 +199,24 @@ private:
         auto done = [this, entry = b.what.entry, number = b.number, bytes = next.bytes](result<> written) {
             building* const at = still(entry, number);
             if (!at) return;
-            if (at->builder->sync_failed()) return callbacks_.sync_failed(at->what.path, written.error());
+            if (at->builder->sync_failed()) return context_.reports.write_failed(at->what.path, written.error());
             if (!written) return not_built(entry, written.error());
             at->written += bytes;
             if (at->next < at->chunks.size()) write_piece(*at);
             else was_built(entry, number);
-            callbacks_.progress();
+            context_.node.progress();
         };
-        exchange_.stream_chunks(lane::large, next.chunks, std::move(job), alive_.guard(std::move(done)));
+        context_.exchange.stream_chunks(lane::large, next.chunks, std::move(job), alive_.guard(std::move(done)));
     }
 
     void was_built(entry_id entry, std::uint64_t number) {
         building& b = *still(entry, number);
         const auto checksum = b.builder->finish();
         if (!checksum) return not_built(entry, make_error_code(errc::corrupt));
-        callbacks_.summed(b.what.hash, *checksum);
+        context_.recent_contents.add_checksum(b.what.hash, *checksum);  // a later read then need not hash the file
         end_turn(b);
         b.whole = true;
-        callbacks_.built(entry, {});
+        built_(entry, {});
         start_waiting();
     }
 
@@ -241,7 +227,7 @@ private:
         } else {
             drop(at);
             if (why == errc::no_space) drafts_.discard_all();
-            if (why != errc::halted) callbacks_.built(entry, why);
+            if (why != errc::halted) built_(entry, why);
         }
         start_waiting();
     }
@@ -257,9 +243,9 @@ private:
         anew.mended = true;
         b = std::move(anew);
         const entry_id entry = b.what.entry;
-        b.mending = exchange_.ensure(b.what.manifest, no_node, alive_.guard([this, entry, number = b.number] {
+        b.mending = context_.exchange.ensure(b.what.manifest, no_node, alive_.guard([this, entry, number = b.number] {
             // ensure() may call this before it returns the id for `mending`.
-            rt_.post(alive_.guard([this, entry, number] {
+            context_.rt.post(alive_.guard([this, entry, number] {
                 building* const at = still(entry, number);
                 if (!at) return;
                 at->mending.reset();
@@ -270,34 +256,33 @@ private:
     }
 
     std::string name_prefix(const std::string& kind) const {
-        return std::string(sync::staged_prefix) + kind + "-" + std::to_string(options_.nonce) + "-";
+        return std::string(sync::staged_prefix) + kind + "-" + std::to_string(nonce_) + "-";
     }
-    std::shared_ptr<sync::file_builder<FileSystem>> new_builder(const building& b) {
-        return std::make_shared<sync::file_builder<FileSystem>>(
-            fs_, root_, name_prefix("large") + std::to_string(b.number), b.what.size, b.what.volume);
+    std::shared_ptr<builder_type> new_builder(const building& b) {
+        return std::make_shared<builder_type>(
+            context_.fs, context_.root, name_prefix("large") + std::to_string(b.number), b.what.size, b.what.volume);
     }
     void end_turn(building& b) {
         if (std::exchange(b.under_way, false)) --active_;
     }
     /// Deletes the build's file from staging. Jobs of a lane run in order, so pending writes to the file end first.
-    void remove(std::shared_ptr<sync::file_builder<FileSystem>> file) {
-        rt_.offload(
+    void remove(std::shared_ptr<builder_type> file) {
+        context_.rt.offload(
             lane::large, [builder = std::move(file)] { builder->remove(); }, [] {});
     }
     void drop(building_at at) {
-        if (at->second.mending) exchange_.cancel(*at->second.mending);
+        if (at->second.mending) context_.exchange.cancel(*at->second.mending);
         end_turn(at->second);
         remove(at->second.builder);
         buildings_.erase(at);
     }
 
-    Runtime& rt_;
-    FileSystem& fs_;
-    Exchange& exchange_;
-    sync::root_location root_;
-    large_file_builder_options options_;
-    large_file_builder_callbacks callbacks_;
-    draft_files<Runtime, FileSystem, Exchange> drafts_;
+    Context& context_;
+    const mirror_options& options_ = context_.options;
+    unique_function<void(entry_id, error_code)> built_;
+    std::uint64_t nonce_;  ///< part of the file names in staging; unique for each run
+    drafts_type drafts_{context_.rt,   context_.fs,          context_.exchange,
+                        context_.root, name_prefix("draft"), options_.piece_bytes};
     std::map<entry_id, building> buildings_;
     std::deque<entry_id> waiting_;
     std::size_t active_ = 0;  ///< files being built now

@@ -8,7 +8,7 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/content/manifest.hpp>
 #include <lockstep/mirror/large/large_file.hpp>
-#include <lockstep/mirror/large/recent_contents.hpp>
+#include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
 #include <algorithm>
@@ -23,49 +23,28 @@
 
 namespace lockstep {
 
-struct large_files_options {
-    std::size_t piece_bytes = 4 << 20;  ///< bytes that are read, stored or written at a time
-    /// The maximum number of files read at a time. The same limit applies separately to files being built.
-    std::size_t at_once = 4;
-    content::chunking cuts;
-    /// Files that were read, and wait for the chunk store or for peers, do not count for `at_once`. No more are read
-    /// while this many wait, or while they have `sending_bytes_max`.
-    std::size_t sending_max = 512;
-    /// Enough for the windows of the peers, and for the round trips before and after them. A file counts for an eighth
-    /// of this at most, so that one huge file does not stop the others.
-    std::uint64_t sending_bytes_max = 32 << 20;
+/// The end of a large_file_reader::read().
+struct large_read {
+    /// If the content is new, this holds its manifest, and its chunks are stored. It also tells if the read failed.
+    sync::finding found;
+    std::uint64_t generation = 0;
+    std::string staged;         ///< the name in staging of a displaced file, otherwise empty
+    sync::known_record before;  ///< the local record of the path from when reading began
 };
 
-struct large_file_reader_callbacks {
-    /// Whether the content that was read differs from the local record of its path.
-    unique_function<bool(const sync::finding&)> is_change;
-    /// A large file was read. If its content is new, the finding holds its manifest, and its chunks are stored. If the
-    /// file could not be read, the finding says so.
-    /// `staged` is the file's name in staging if it was read there (displaced_edits.hpp), otherwise empty. `known` is
-    /// the local record of the path from when reading began.
-    unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged,
-                         const std::optional<sync::local_record>& known)>
-        found;
-    /// Requests a new scan, because read() was called again while the file was being read. `grace_over` comes from the
-    /// finding of that call.
-    unique_function<void(const std::string& path, bool grace_over, std::uint64_t generation)> scan_again;
-    unique_function<void()> progress;
-    /// Whether an edit may be proposed now. If not, no further file is started until resume().
-    unique_function<bool()> has_room;
-};
-
-/// `Exchange` is a content_exchange. Runs on the event loop of `rt`.
-template <runtime Runtime, file_system FileSystem, class Exchange>
+/// `Context` is a mirror_context. Runs on the event loop.
+template <class Context>
 class large_file_reader {
+    using cutter_type = sync::file_cutter<typename Context::file_system_type>;
+
 public:
-    large_file_reader(Runtime& rt, FileSystem& fs, Exchange& exchange, sync::root_location root,
-                      large_files_options options, large_file_reader_callbacks callbacks)
-        : rt_(rt), fs_(fs), exchange_(exchange), root_(std::move(root)), options_(options),
-          callbacks_(std::move(callbacks)) {}
+    /// `done` is called whenever a read ends.
+    large_file_reader(Context& context, unique_function<void(large_read)> done)
+        : context_(context), done_(std::move(done)) {}
     large_file_reader(const large_file_reader&) = delete;
     large_file_reader& operator=(const large_file_reader&) = delete;
 
-    /// Reads a file that a scan found. If the file is already being read, callbacks.scan_again is called at the end,
+    /// Reads a file that a scan found. If the file is already being read, its path is scanned again at the end,
     /// since the part that was read before this call may have changed.
     void read(sync::finding found, std::uint64_t generation, std::optional<sync::local_record> known,
               std::string staged = {}) {
@@ -93,9 +72,10 @@ public:
         if (staged.empty() && known && known->size == found.disk.size && sync::same_state(known->disk, found.disk))
             expected = known->hash;
         r.known = std::move(known);
-        r.cutter = std::make_shared<sync::file_cutter<FileSystem>>(fs_, root_, std::move(found), staged, expected,
-                                                                   options_.cuts, options_.piece_bytes);
-        if (const auto sum = expected ? recent_.checksum_of(*expected) : std::nullopt) r.cutter->expect_checksum(*sum);
+        r.cutter = std::make_shared<cutter_type>(context_.fs, context_.root, std::move(found), staged, expected,
+                                                 options_.cuts, options_.piece_bytes);
+        if (const auto sum = expected ? context_.recent_contents.checksum_of(*expected) : std::nullopt)
+            r.cutter->expect_checksum(*sum);
         if (r.known && r.known->size < r.disk.size) expect_append(r);
         ++read_entries_[r.entry];
         waiting_.push_back(k);
@@ -104,9 +84,6 @@ public:
     /// Call when there may be room for proposals again.
     void resume() { start_waiting(); }
 
-    /// Stores the sparse_checksum of a content. When the file is read again to confirm it, it need not be hashed.
-    void remember_checksum(const content_hash& hash, std::uint64_t checksum) { recent_.add_checksum(hash, checksum); }
-
     /// Call when stored chunks are damaged. Files whose chunks were lost are read again, since no other node may have a
     /// copy yet. Otherwise the nodes that were asked to fetch these chunks would request them forever.
     void damaged() {
@@ -114,7 +91,7 @@ public:
         for (const auto& [k, r] : readings_)
             if (r.transfer_id != 0 && has_lost(r)) lost.push_back(k);
         for (const key& k : lost) {
-            exchange_.stop_preparing(readings_.at(k).transfer_id);
+            context_.exchange.stop_preparing(readings_.at(k).transfer_id);
             read_once_more(k);
         }
     }
@@ -169,7 +146,7 @@ private:
         /// Stat result from the latest repeated read(); it may be of a new file at the same path.
         file_status again_disk;
         std::optional<sync::local_record> known;
-        std::shared_ptr<sync::file_cutter<FileSystem>> cutter;
+        std::shared_ptr<cutter_type> cutter;
         std::vector<content::chunk_ref> chunks;
         std::vector<content::chunk_ref> earlier_chunks;  ///< become the first of `chunks` if the file was appended to
         content_hash last_stored;
@@ -182,30 +159,30 @@ private:
         std::size_t storing = 0;  ///< number of pieces being stored
         std::uint64_t done_bytes = 0;
         bool sending = false;  ///< the file is read, and counts in sending_
-        /// Id from exchange_.prepare(); 0 until other nodes are asked to fetch the chunks.
+        /// Id from context_.exchange.prepare(); 0 until other nodes are asked to fetch the chunks.
         std::uint64_t transfer_id = 0;
     };
 
     /// The file has grown. If this node has cut its known version, the cutter may continue from there.
     void expect_append(reading& r) {
-        auto earlier = recent_.take_cut(r.known->hash);
+        auto earlier = context_.recent_contents.take_cut(r.known->hash);
         if (!earlier) return;
         r.cutter->resume_from(std::move(earlier->ending));
         r.earlier_chunks = std::move(earlier->chunks);
     }
 
+    /// Files that were read, and wait for the chunk store or for peers, do not count for `large_files_at_once`. Their
+    /// number and their bytes have limits of their own.
     bool has_slot() const noexcept {
         const std::size_t started = readings_.size() - waiting_.size();
-        if (started < options_.at_once) return true;
-        return started - sending_ < options_.at_once && sending_ < options_.sending_max &&
-               sending_bytes_ < options_.sending_bytes_max;
+        if (started < options_.large_files_at_once) return true;
+        return started - sending_ < options_.large_files_at_once && sending_ < options_.proposals_max / 2 &&
+               sending_bytes_ < sending_bytes_max;
     }
-    std::uint64_t weight_of(const reading& r) const noexcept {
-        return std::min(r.done_bytes, options_.sending_bytes_max / 8);
-    }
+    std::uint64_t weight_of(const reading& r) const noexcept { return std::min(r.done_bytes, sending_bytes_max / 8); }
 
     void start_waiting() {
-        while (!waiting_.empty() && has_slot() && callbacks_.has_room()) {
+        while (!waiting_.empty() && has_slot() && context_.room_for_proposals() != 0) {
             const key k = std::move(waiting_.front());
             waiting_.pop_front();
             start(k);
@@ -216,10 +193,10 @@ private:
     /// For a very large file, it is quicker to wait until they cannot.
     void start(const key& k) {
         const reading& r = readings_.at(k);
-        const duration wait(sync::until_stamps_reveal_writes(r.disk, fs_.clock_ns(), sync::cut_racy_ns));
+        const duration wait(sync::until_stamps_reveal_writes(r.disk, context_.fs.clock_ns(), sync::cut_racy_ns));
         const bool is_very_large = r.disk.size / options_.piece_bytes >= pieces_worth_a_wait;
         if (r.is_open || !is_very_large || wait == duration::zero() || wait > stamps_wait_max) return cut_next(k);
-        rt_.schedule(rt_.now() + wait + clock_tick_max, alive_.guard([this, k, number = r.number] {
+        context_.rt.schedule(context_.now() + wait + clock_tick_max, alive_.guard([this, k, number = r.number] {
             if (still(k, number)) cut_next(k);
         }));
     }
@@ -234,7 +211,7 @@ private:
         reading& r = readings_.at(k);
         r.cutting = true;
         offload(
-            rt_, lane::reads, [cutter = r.cutter] { return cutter->next(); },
+            context_.rt, lane::reads, [cutter = r.cutter] { return cutter->next(); },
             alive_.guard([this, k, number = r.number](sync::cut_progress cut) {
                 if (still(k, number)) was_cut(k, std::move(cut));
             }));
@@ -268,13 +245,13 @@ private:
         if (!cut.chunks.empty()) {
             ++r.storing;
             store(k, std::move(cut.chunks), [this, k, ahead = std::move(ahead), first, in_order = r.in_order] {
-                exchange_.send_ahead(ahead, in_order ? std::optional<std::uint64_t>(first) : std::nullopt);
+                context_.exchange.send_ahead(ahead, in_order ? std::optional<std::uint64_t>(first) : std::nullopt);
                 was_stored(k);
             });
         }
         resume_reading(k);
         start_waiting();
-        callbacks_.progress();
+        context_.node.progress();
     }
 
     /// Whether peers should build the file while it arrives (draft_files.hpp). They can follow one file at a time. A
@@ -288,7 +265,7 @@ private:
     std::vector<content::chunk_ref> new_among(const std::vector<content::named_chunk>& chunks) {
         std::vector<content::chunk_ref> refs;
         for (const auto& chunk : chunks)
-            if (!exchange_.has(chunk.hash))
+            if (!context_.exchange.has(chunk.hash))
                 refs.push_back({chunk.hash, static_cast<std::uint32_t>(chunk.bytes.size())});
         return refs;
     }
@@ -304,12 +281,18 @@ private:
         else if (!r.cut && !r.cutting && r.storing < 2) cut_next(k);
     }
 
+    /// Whether the content that was read differs from the local record of its path.
+    bool is_change(const sync::finding& found) const {
+        const auto known = context_.tracker.local().find_path(found.path);
+        return !known || sync::is_new_content(found, *known, context_.tracker.local());
+    }
+
     void was_read(const key& k) {
         reading& r = readings_.at(k);
         sync::finding found = r.cutter->take_found();
-        recent_.add_checksum(found.hash, r.cutter->checksum());
-        recent_.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
-        const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !callbacks_.is_change(found));
+        context_.recent_contents.add_checksum(found.hash, r.cutter->checksum());
+        context_.recent_contents.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
+        const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !is_change(found));
         if (seen_before) return finish(k, std::move(found));
         auto built = content::build_manifest(r.chunks, options_.cuts.listed_max);
         if (!built) return give_up(k, sync::finding::kind::unreadable);
@@ -322,25 +305,25 @@ private:
         store(k, std::move(lists), [this, k, found = std::move(found)]() mutable {
             if (has_lost(readings_.at(k))) return read_once_more(k);
             const shared_bytes manifest = found.content;
-            readings_.at(k).transfer_id = exchange_.prepare(
+            readings_.at(k).transfer_id = context_.exchange.prepare(
                 manifest, alive_.guard([this, k, found = std::move(found)]() mutable { finish(k, std::move(found)); }));
             check_prepared(k, readings_.at(k).number);
         });
-        callbacks_.progress();
+        context_.node.progress();
     }
 
     /// Stores chunks, and calls `then` if the file is still being read. On a full disk, waits for space, but gives up
     /// if the file is removed. The user may have removed it to free space, which works only once this reader closes it.
     void store(const key& k, std::vector<content::named_chunk> chunks, unique_function<void()> then) {
         const std::uint64_t number = readings_.at(k).number;
-        exchange_.store(std::move(chunks), alive_.guard([this, k, number, then = std::move(then)]() mutable {
+        context_.exchange.store(std::move(chunks), alive_.guard([this, k, number, then = std::move(then)]() mutable {
             if (still(k, number)) then();
         }),
-                        [this, k, number, alive = alive_.watch()] {
-                            if (alive.expired() || !still(k, number)) return false;
-                            give_up_if_removed(k);
-                            return true;
-                        });
+                                [this, k, number, alive = alive_.watch()] {
+                                    if (alive.expired() || !still(k, number)) return false;
+                                    give_up_if_removed(k);
+                                    return true;
+                                });
     }
 
     void give_up_if_removed(const key& k) {
@@ -352,11 +335,11 @@ private:
     /// Checks periodically that the file still exists while other nodes fetch its chunks, and cancels the transfer if
     /// not. If the file is too large for their disks, removing it is how a user ends the wait.
     void check_prepared(const key& k, std::uint64_t number) {
-        rt_.schedule(rt_.now() + prepared_checks, alive_.guard([this, k, number] {
+        context_.rt.schedule(context_.now() + prepared_checks, alive_.guard([this, k, number] {
             if (!still(k, number)) return;
             check_exists(k, [this, k](const reading& r, bool there) {
                 if (there) return check_prepared(k, r.number);
-                exchange_.stop_preparing(r.transfer_id);
+                context_.exchange.stop_preparing(r.transfer_id);
                 give_up(k, sync::finding::kind::changing);
             });
         }));
@@ -366,8 +349,8 @@ private:
     void check_exists(const key& k, unique_function<void(const reading&, bool there)> then) {
         const reading& waits = readings_.at(k);
         offload(
-            rt_, lane::reads,
-            [&fs = fs_, root = root_, k, disk = waits.disk, volume = waits.volume] {
+            context_.rt, lane::reads,
+            [&fs = context_.fs, root = context_.root, k, disk = waits.disk, volume = waits.volume] {
                 return sync::still_there(fs, root, k.second, k.first, disk, volume);
             },
             alive_.guard([this, k, number = waits.number, then = std::move(then)](bool there) mutable {
@@ -383,13 +366,14 @@ private:
             sending_bytes_ -= weight_of(r);
         }
         if (--read_entries_.at(r.entry) == 0) read_entries_.erase(r.entry);
-        if (r.again && k.first.empty()) callbacks_.scan_again(k.second, r.again_grace_over, *r.again);
-        callbacks_.found(std::move(found), r.generation, k.first, r.known);
+        if (r.again && k.first.empty())
+            context_.scans.add({.path = k.second, .grace_over = r.again_grace_over}, *r.again);
+        done_({std::move(found), r.generation, k.first, r.known});
         start_waiting();
     }
 
     bool has_lost(const reading& r) const {
-        const auto gone = [this](const content_hash& hash) { return !exchange_.has(hash); };
+        const auto gone = [this](const content_hash& hash) { return !context_.exchange.has(hash); };
         return std::ranges::any_of(r.lists, gone) || std::ranges::any_of(r.chunks, gone, &content::chunk_ref::hash);
     }
     void read_once_more(const key& k) {
@@ -405,24 +389,23 @@ private:
         finish(k, std::move(found));
     }
 
-    Runtime& rt_;
-    FileSystem& fs_;
-    Exchange& exchange_;
-    sync::root_location root_;
-    large_files_options options_;
-    large_file_reader_callbacks callbacks_;
+    Context& context_;
+    const mirror_options& options_ = context_.options;
+    unique_function<void(large_read)> done_;
     std::map<key, reading> readings_;
     std::deque<key> waiting_;                       ///< keys of files that are not started yet
     std::map<entry_id, std::size_t> read_entries_;  ///< number of files being read, by entry
     std::uint64_t last_reading_ = 0;
     std::size_t sending_ = 0;  ///< files that are read, and wait for the chunk store or for peers
     std::uint64_t sending_bytes_ = 0;
+    /// Enough for the windows of the peers, and for the round trips before and after them. A file counts for an eighth
+    /// of this at most, so that one huge file does not stop the others.
+    static constexpr std::uint64_t sending_bytes_max = 32 << 20;
     static constexpr duration prepared_checks = std::chrono::seconds(5);
     static constexpr std::uint64_t pieces_worth_a_draft = 4;
     static constexpr std::uint64_t pieces_worth_a_wait = 32;  ///< reading as many takes about as long as the wait
     static constexpr duration stamps_wait_max = std::chrono::milliseconds(100);  ///< excludes coarse timestamps
     static constexpr duration clock_tick_max = std::chrono::milliseconds(10);    ///< of the clock of file timestamps
-    sync::recent_contents recent_;
     lifetime alive_;
 };
 

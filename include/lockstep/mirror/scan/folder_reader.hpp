@@ -8,6 +8,7 @@
 #include <lockstep/mirror/barrier/barrier_scans.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/scan/ignore_keeper.hpp>
@@ -43,12 +44,13 @@ struct folder_reader_callbacks {
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
-template <class Context, class Large>
+template <class Context>
 class folder_reader {
     using directory = typename Context::file_system_type::directory;
 
 public:
-    folder_reader(Context& context, Large& large, ignore_keeper& ignore, folder_reader_callbacks callbacks)
+    folder_reader(Context& context, large_file_reader<Context>& large, ignore_keeper& ignore,
+                  folder_reader_callbacks callbacks)
         : context_(context), large_(large), ignore_(ignore), callbacks_(std::move(callbacks)) {}
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
@@ -227,12 +229,7 @@ public:
         open_more_at_ = context_.now() + std::chrono::hours(1);
     }
 
-    // --- large files: see large_file_reader_callbacks ---------------------------------------------------------------
-
-    bool is_change(const sync::finding& found) const {
-        const auto known = tracker_.local().find_path(found.path);
-        return !known || sync::is_new_content(found, *known, tracker_.local());
-    }
+    // --- large files ------------------------------------------------------------------------------------------------
 
     /// Call when a large file has been read. Passes the finding to the tracker, as a scan would. `before` is the local
     /// record of the path from when reading began. If that record has changed, the path may belong to another file by
@@ -527,7 +524,7 @@ private:
     const folder::tree& committed_ = context_.committed;
     sync::edit_tracker& tracker_ = context_.tracker;
     sync::scan_queue& queue_ = context_.scans;
-    Large& large_;
+    large_file_reader<Context>& large_;
     ignore_keeper& ignore_;
     folder_reader_callbacks callbacks_;
 

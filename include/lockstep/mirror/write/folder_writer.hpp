@@ -9,6 +9,8 @@
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/planner.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/large/large_file_builder.hpp>
+#include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
@@ -47,11 +49,13 @@ struct folder_writer_callbacks {
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
-template <class Context, class Large>
+template <class Context>
 class folder_writer {
 public:
-    folder_writer(Context& context, Large& large, folder_writer_callbacks callbacks)
-        : context_(context), large_(large), callbacks_(std::move(callbacks)), nonce_(context.rt.random()) {}
+    folder_writer(Context& context, const large_file_reader<Context>& large_reader,
+                  large_file_builder<Context>& builder, folder_writer_callbacks callbacks)
+        : context_(context), large_reader_(large_reader), builder_(builder), callbacks_(std::move(callbacks)),
+          nonce_(context.rt.random()) {}
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
 
@@ -164,8 +168,7 @@ public:
         std::string left = is_retrying() ? std::string{} : unwritable_at(index);
         if (left.empty() || unwritable_.disk()) return left;
         const bool waits = backlog_.any_up_to(index, [this](entry_id id) { return !obstacles_.needs_person(id); });
-        return waits &&
-                       (is_writing_ || large_.is_building() || context_.now() - progress_at_ < 3 * options_.retry_after)
+        return waits && (is_writing_ || !builder_.idle() || context_.now() - progress_at_ < 3 * options_.retry_after)
                    ? std::string{}
                    : left;
     }
@@ -187,7 +190,7 @@ private:
     void plan_again(entry_id id) { backlog_.add(id, context_.committed_index); }
 
     bool is_retrying() const {
-        return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || large_.is_building());
+        return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || !builder_.idle());
     }
 
     bool write_some(std::size_t planned_max) {
@@ -201,7 +204,7 @@ private:
         if (anew) callbacks_.collect();
         forget_left_overs(entries);
         std::set<entry_id> todo(entries.begin(), entries.end());
-        const bool is_stuck = context_.now() - progress_at_ > publication_wait_max && !large_.is_building();
+        const bool is_stuck = context_.now() - progress_at_ > publication_wait_max && builder_.idle();
         if (!publications_.empty() && is_stuck) publications_.give_up();
         const bool publishes = !publications_.empty();
         const folder::tree published =
@@ -248,7 +251,9 @@ private:
     folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
-            [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id) || callbacks_.is_returning(id); },
+            [this](entry_id id) {
+                return tracker_.is_busy(id) || large_reader_.is_read(id) || callbacks_.is_returning(id);
+            },
             folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
     }
 
@@ -271,7 +276,7 @@ private:
 
     cross_volume_callbacks callbacks_for_volumes() {
         cross_volume_callbacks callbacks;
-        callbacks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_.is_read(id); };
+        callbacks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_reader_.is_read(id); };
         callbacks.plan_again = [this](entry_id id) { plan_again(id); };
         callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
         callbacks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
@@ -304,7 +309,7 @@ private:
         context_.proposals.recorded(id);
         unwritable_.erase(id);
         context_.unconfirmed.done(id);
-        large_.forget(id);
+        builder_.forget(id);
     }
 
     batch_contents_callbacks callbacks_for_contents() {
@@ -490,7 +495,8 @@ private:
     const mirror_options& options_ = context_.options;
     const folder::tree& committed_ = context_.committed;
     sync::edit_tracker& tracker_ = context_.tracker;
-    Large& large_;
+    const large_file_reader<Context>& large_reader_;
+    large_file_builder<Context>& builder_;
     folder_writer_callbacks callbacks_;
 
     /// confirm_some() visits each entry twice, and must keep up with the scans between two of its turns.
@@ -508,7 +514,7 @@ private:
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
     cross_volume_steps volumes_{tracker_, options_.batch_actions_max, callbacks_for_volumes()};
-    batch_contents<Large> contents_{committed_, large_, callbacks_for_contents()};
+    batch_contents<large_file_builder<Context>> contents_{committed_, builder_, callbacks_for_contents()};
     bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
     time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
     time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()
