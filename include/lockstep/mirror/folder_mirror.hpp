@@ -306,7 +306,7 @@ private:
         };
         callbacks.begin = [this](disk_work kind) {
             switch (kind) {
-                case disk_work::scan: return ignore_.may_scan() && reader_.scan();
+                case disk_work::scan: return ignore_.may_scan() && begin_scan();
                 case disk_work::write:
                     ignore_.store();
                     return context_.scanned_once ? writer_.write() : writer_.confirm_some();
@@ -338,6 +338,11 @@ private:
         callbacks.wake = [this](time_point now) { writer_.wake(now); };
         callbacks.resume = [this] { reader_.scan_everything(); };
         return callbacks;
+    }
+
+    void end_turn() {
+        turns_.ended();
+        turns_.turn();
     }
 
     void root_trouble(error_code why) {
@@ -404,19 +409,24 @@ private:
 
     // --- reading ----------------------------------------------------------------------------------------------------
 
-    folder_reader_callbacks callbacks_for_reader() {
-        folder_reader_callbacks callbacks;
-        callbacks.collect = [this] { return collect(); };
-        callbacks.plan_deferred = [this] { writer_.plan_deferred(); };
-        callbacks.turn = [this] { turns_.turn(); };
-        callbacks.begun = [this] { turns_.begun(); };
-        callbacks.ended = [this] {
-            turns_.ended();
-            turns_.turn();
-            context_.node.progress();
-        };
-        callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
-        return callbacks;
+    bool begin_scan() {
+        if (!reader_.scan([this](scan_done scan) { scanned(scan); })) return false;
+        turns_.begun();
+        return true;
+    }
+
+    void scanned(scan_done scan) {
+        if (scan.root_error) return root_trouble(scan.root_error);
+        collect_findings(scan.learned);
+        reader_.write_records();
+        end_turn();
+        context_.node.progress();
+    }
+
+    /// Retries postponed writes only after a proposal or a new stat result. Otherwise they would fail again.
+    void collect_findings(bool learned) {
+        const bool proposed = collect();
+        if (proposed || learned) writer_.plan_deferred();
     }
 
     // --- writing ----------------------------------------------------------------------------------------------------
@@ -467,8 +477,17 @@ private:
     // --- large files ------------------------------------------------------------------------------------------------
 
     void large_file_read(large_read read) {
-        if (read.staged.empty()) reader_.found_large(std::move(read.found), read.generation, read.before);
-        else displaced_.was_read(std::move(read.found), read.staged);
+        if (!read.staged.empty()) {
+            return displaced_.was_read(std::move(read.found), read.staged);
+        } else if (tracker_.local().find_path(read.found.path) == read.before) {
+            collect_findings(reader_.found_large(std::move(read.found), read.generation));
+        } else {
+            // The local record has changed during the read, so the path may belong to another file by now.
+            context_.scans.add({.path = read.found.path}, read.generation);
+            return turns_.turn();
+        }
+        turns_.turn();
+        context_.node.progress();
     }
 
     void large_file_built(entry_id entry, error_code error) {
@@ -485,7 +504,7 @@ private:
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, callbacks_for_displaced()};
-    folder_reader<context_type> reader_{context_, large_reader_, ignore_, callbacks_for_reader()};
+    folder_reader<context_type> reader_{context_, large_reader_, ignore_};
     folder_writer<context_type> writer_{context_, large_reader_, builder_, callbacks_for_writer()};
     large_file_builder<context_type> builder_{context_, [this](entry_id id, error_code e) { large_file_built(id, e); }};
 

@@ -33,14 +33,10 @@
 
 namespace lockstep {
 
-struct folder_reader_callbacks {
-    /// Carries out the new requests of the edit tracker. Returns whether an edit was proposed.
-    unique_function<bool()> collect;
-    unique_function<void()> plan_deferred;           ///< the local tree has changed: retry postponed writes
-    unique_function<void()> turn;                    ///< new disk work may be due
-    unique_function<void()> begun;                   ///< a scan begins: nothing else may work on the disk
-    unique_function<void()> ended;                   ///< the scan has ended
-    unique_function<void(error_code)> root_trouble;  ///< called instead of ended() if the root is missing
+/// The end of a folder_reader::scan(). The edit tracker has the findings.
+struct scan_done {
+    error_code root_error{};  ///< the root could not be read, and the paths are queued again
+    bool learned = false;     ///< an unchanged file has a new stat result
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
@@ -49,9 +45,8 @@ class folder_reader {
     using directory = typename Context::file_system_type::directory;
 
 public:
-    folder_reader(Context& context, large_file_reader<Context>& large, ignore_keeper& ignore,
-                  folder_reader_callbacks callbacks)
-        : context_(context), large_(large), ignore_(ignore), callbacks_(std::move(callbacks)) {}
+    folder_reader(Context& context, large_file_reader<Context>& large, ignore_keeper& ignore)
+        : context_(context), large_(large), ignore_(ignore) {}
     folder_reader(const folder_reader&) = delete;
     folder_reader& operator=(const folder_reader&) = delete;
 
@@ -163,9 +158,10 @@ public:
         return std::min({queue_.next_due(), listings_.next_due(), ignore_.rules().next_due()});
     }
 
-    /// Starts a scan. Returns false if none is queued, or if less than a quarter of `proposals_max` is free. Most
-    /// findings could then not be proposed, and would need another scan.
-    bool scan() {
+    /// Starts a scan, and calls `done(scan_done)` later. Returns false instead if none is queued, or if less than a
+    /// quarter of `proposals_max` is free. Most findings could then not be proposed, and would need another scan.
+    template <class Done>
+    bool scan(Done done) {
         if (queue_.idle() || context_.room_for_proposals() < std::max<std::size_t>(1, options_.proposals_max / 4))
             return false;
         // Take at least 64 names even if fewer edits may be proposed: most names are unchanged, and tiny scans are
@@ -198,7 +194,6 @@ public:
         request.first_pass = !context_.scanned_once;
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
         request.open_max = open_max_;
-        callbacks_.begun();
         (void)tracker_.take_filled();
         auto targets = request.targets;
         std::erase_if(targets, [](const sync::scan_target& target) { return target.names_only; });
@@ -207,10 +202,10 @@ public:
             [&fs = context_.fs, request = std::move(request)]() mutable {
                 return sync::run_scan(fs, std::move(request));
             },
-            alive_.guard([this, in_background, generation = batch.generation, scanned_in = context_.generation,
+            alive_.guard([this, done, in_background, generation = batch.generation, scanned_in = context_.generation,
                           targets = std::move(targets)](sync::scan_result<directory> result) mutable {
                 for (sync::finding& found : result.findings) found.scanned_in = scanned_in;
-                scanned(std::move(result), std::move(targets), generation, in_background);
+                done(scanned(std::move(result), std::move(targets), generation, in_background));
             }));
         return true;
     }
@@ -231,16 +226,11 @@ public:
 
     // --- large files ------------------------------------------------------------------------------------------------
 
-    /// Call when a large file has been read. Passes the finding to the tracker, as a scan would. `before` is the local
-    /// record of the path from when reading began. If that record has changed, the path may belong to another file by
-    /// now, so the finding is dropped and the path is scanned again.
-    void found_large(sync::finding found, std::uint64_t generation, const std::optional<sync::local_record>& before) {
+    /// Passes a large file that has been read to the tracker, as a scan would. Returns true if the file is
+    /// unchanged, but has a new stat result.
+    bool found_large(sync::finding found, std::uint64_t generation) {
         using kind = sync::finding::kind;
         const auto known = tracker_.local().find_path(found.path);
-        if (known != before) {
-            queue_.add({.path = found.path}, generation);
-            return callbacks_.turn();
-        }
         open_files_.was_read(found, context_.now());
         // A read that a further save has spoilt counts too.
         if (!found.has_writer && !(known && sync::same_state(known->disk, found.disk)))
@@ -256,9 +246,7 @@ public:
         if (now_known && now_known->stamps_trusted && sync::same_state(now_known->disk, found.disk))
             queue_.add({.path = found.path}, std::max(generation, found.scanned_in));
         tracker_.scan_ended();
-        if (callbacks_.collect() || learned) callbacks_.plan_deferred();
-        callbacks_.turn();
-        context_.node.progress();
+        return learned;
     }
 
     // --- status -----------------------------------------------------------------------------------------------------
@@ -318,12 +306,12 @@ private:
             }));
     }
 
-    void scanned(sync::scan_result<directory> result, std::vector<sync::scan_target> targets, std::uint64_t generation,
-                 bool in_background) {
+    scan_done scanned(sync::scan_result<directory> result, std::vector<sync::scan_target> targets,
+                      std::uint64_t generation, bool in_background) {
         const std::uint64_t on_the_way = in_background ? sync::scan_queue::background : generation;
         if (result.root_error) {
             for (auto& target : targets) queue_.add(std::move(target), on_the_way);
-            return callbacks_.root_trouble(result.root_error);
+            return {.root_error = result.root_error};
         }
         drop_outdated_listings(result.complete);
         if (context_.now() >= open_more_at_) open_max_ = std::min(open_max_ + 1, sync::open_directories_max);
@@ -369,11 +357,7 @@ private:
         std::erase_if(emptied_, [this](entry_id id) { return tracker_.held().contains(id); });
         context_.reports.held(tracker_);
         context_.reports.coarse(result.coarse_volumes);
-        // Retry postponed writes only if the scan led to a proposal or a new stat result. Otherwise they would fail
-        // again.
-        if (callbacks_.collect() || learned) callbacks_.plan_deferred();
-        write_records();
-        callbacks_.ended();
+        return {.learned = learned};
     }
 
     /// Takes what a scan has learned about ignore rules. Call before its findings change the local tree.
@@ -526,7 +510,6 @@ private:
     sync::scan_queue& queue_ = context_.scans;
     large_file_reader<Context>& large_;
     ignore_keeper& ignore_;
-    folder_reader_callbacks callbacks_;
 
     scan_records<Context> records_{context_};
     sync::stale_listings listings_;
