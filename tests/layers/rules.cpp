@@ -139,7 +139,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"mirror/large", {local, {}}},
         {"mirror/edits", {local, {}}},
         {"mirror/barrier", {edits, {}}},
-        {"mirror/displaced", {edits, {}}},
+        {"mirror/displaced", {with(edits, {"mirror/large"}), {}}},
         {"mirror/scan", {with(barrier, {"mirror/large"}), {}}},
         {"mirror/write", {with(barrier, {"mirror/large"}), {}}},
         {"mirror", {mirror, {}}},

@@ -310,7 +310,7 @@ private:
                 case disk_work::write:
                     ignore_.store();
                     return context_.scanned_once ? writer_.write() : writer_.confirm_some();
-                case disk_work::displaced: return context_.room_for_proposals() != 0 && displaced_.check();
+                case disk_work::displaced: return context_.room_for_proposals() != 0 && begin_check();
             }
             return false;
         };
@@ -449,36 +449,29 @@ private:
 
     // --- displaced edits --------------------------------------------------------------------------------------------
 
-    displaced_edits_callbacks callbacks_for_displaced() {
-        displaced_edits_callbacks callbacks;
-        callbacks.begun = [this] { turns_.begun(); };
-        callbacks.checked = [this] {
-            turns_.ended();
-            turns_.turn();
-            context_.node.progress();
-        };
-        callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
-        callbacks.told = [this] {
-            turns_.turn();
-            context_.node.progress();
-        };
-        callbacks.collect = [this] { collect(); };
-        callbacks.read_large = [this](sync::finding found, std::uint64_t generation, const std::string& staged) {
-            large_reader_.read(std::move(found), generation, {}, staged);
-        };
-        callbacks.returned = [this](const sync::local_record& record) {
-            tracker_.placed(record);
-            writer_.confirm(record.id, context_.committed_index);  // fsyncs the file, then writes its journal record
+    bool begin_check() {
+        if (!displaced_.check([this](const check_done& check) { checked(check); })) return false;
+        turns_.begun();
+        return true;
+    }
+
+    void checked(const check_done& check) {
+        if (check.root_error) return root_trouble(check.root_error);
+        if (check.found_edit) collect();
+        if (check.returned) {
+            writer_.confirm(*check.returned, context_.committed_index);  // fsyncs the file, then writes its record
             writer_.plan_deferred();
-        };
-        return callbacks;
+        }
+        end_turn();
+        context_.node.progress();
     }
 
     // --- large files ------------------------------------------------------------------------------------------------
 
     void large_file_read(large_read read) {
         if (!read.staged.empty()) {
-            return displaced_.was_read(std::move(read.found), read.staged);
+            if (!displaced_.was_read(std::move(read.found), read.staged)) return;
+            collect();
         } else if (tracker_.local().find_path(read.found.path) == read.before) {
             collect_findings(reader_.found_large(std::move(read.found), read.generation));
         } else {
@@ -503,7 +496,7 @@ private:
     temporary_names names_;
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
-    displaced_edits<context_type> displaced_{context_, callbacks_for_displaced()};
+    displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_};
     folder_writer<context_type> writer_{context_, large_reader_, builder_, callbacks_for_writer()};
     large_file_builder<context_type> builder_{context_, [this](entry_id id, error_code e) { large_file_built(id, e); }};

@@ -15,6 +15,7 @@
 #include <lockstep/mirror/displaced/examine_displaced.hpp>
 #include <lockstep/mirror/displaced/kept_files.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
+#include <lockstep/mirror/large/large_file_reader.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/mirror/local/status.hpp>
 
@@ -28,24 +29,18 @@
 
 namespace lockstep {
 
-struct displaced_edits_callbacks {
-    unique_function<void()> begun;                   ///< a check begins: nothing else may work on the disk
-    unique_function<void()> checked;                 ///< the check has ended
-    unique_function<void(error_code)> root_trouble;  ///< called instead of checked() if the root is missing
-    unique_function<void()> told;                    ///< was_read() has finished, so new work may be due
-    unique_function<void()> collect;                 ///< the tracker has new proposals to collect
-    /// Reads a large file in pieces, and passes the result to was_read().
-    unique_function<void(sync::finding, std::uint64_t generation, const std::string& staged)> read_large;
-    /// An edited file is ready to be moved from staging back into the replicated directory.
-    unique_function<void(const sync::local_record&)> returned;
+/// The end of a displaced_edits::check().
+struct check_done {
+    error_code root_error{};             ///< the root could not be read, so nothing was checked
+    bool found_edit = false;             ///< an edit was passed to the edit tracker
+    std::optional<entry_id> returned{};  ///< this entry's file is ready to move from staging back to its path
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
 template <class Context>
 class displaced_edits {
 public:
-    displaced_edits(Context& context, displaced_edits_callbacks callbacks)
-        : context_(context), callbacks_(std::move(callbacks)) {}
+    displaced_edits(Context& context, large_file_reader<Context>& large) : context_(context), large_(large) {}
     displaced_edits(const displaced_edits&) = delete;
     displaced_edits& operator=(const displaced_edits&) = delete;
 
@@ -56,43 +51,41 @@ public:
         else files_.add(std::move(item), generation, context_.now());
     }
 
-    /// Starts a check of the files that are due. Returns false if there are none.
-    bool check() {
+    /// Starts a check of the files that are due, and calls `done(check_done)` later. Returns false if there are none.
+    template <class Done>
+    bool check(Done done) {
         const time_point now = context_.now();
         if (const sync::displaced_file* due = files_.due(now)) {
-            callbacks_.begun();
-            if (due->returning) put_back(*due);
-            else examine(*due);
+            if (due->returning) put_back(*due, done);
+            else examine(*due, done);
             return true;
         }
         make_room();
         auto requests = kept_.due(now, checks_max);
         if (requests.empty()) return false;
         for (auto& request : requests) request.item = located(std::move(request.item));
-        callbacks_.begun();
         offload(
             context_.rt, lane::files,
             [&fs = context_.fs, journal = context_.journal, root = context_.root,
              requests = std::move(requests)]() mutable {
                 return sync::kept_examiner(fs, *journal).run(root, std::move(requests));
             },
-            alive_.guard([this, began = context_.generation](sync::kept_checks result) {
-                checked_kept(std::move(result), began);
+            alive_.guard([this, done, began = context_.generation](sync::kept_checks result) {
+                done(checked_kept(std::move(result), began));
             }));
         return true;
     }
 
-    /// Call with the result of callbacks.read_large. `staged` is the file's name in staging.
-    void was_read(sync::finding found, const std::string& staged) {
+    /// Call when the large file with the name `staged` in staging was read. Returns false if it is no longer displaced.
+    bool was_read(sync::finding found, const std::string& staged) {
         sync::displaced_file* const file = files_.find(staged);
-        if (!file) return;
+        if (!file) return false;
         const bool read = found.what == sync::finding::kind::large;
         const bool unreadable = found.what == sync::finding::kind::unreadable;
         file->proposed = read && propose(*file, std::move(found));
         file->check_at = context_.now() + options_.retry_after;
         if (unreadable) give_up(staged, file->check_at);
-        callbacks_.collect();
-        callbacks_.told();
+        return true;
     }
 
     /// Call when the edit of a displaced file was committed. The file can then be deleted, unless a program may still
@@ -166,7 +159,8 @@ private:
 
     // --- files that may hold an edit --------------------------------------------------------------------------------
 
-    void examine(const sync::displaced_file& due) {
+    template <class Done>
+    void examine(const sync::displaced_file& due, Done done) {
         const sync::displaced_request request{located(due.item), due.safe, due.closed,
                                               due.changing >= options_.changing_scans_max};
         offload(
@@ -174,14 +168,13 @@ private:
             [&fs = context_.fs, journal = context_.journal, root = context_.root, request, most = options_.inline_max] {
                 return sync::examine_displaced(fs, *journal, root, request, most);
             },
-            alive_.guard([this, staged = due.item.staged, began = context_.generation](sync::displaced_result result) {
-                examined(staged, std::move(result), began);
-            }));
+            alive_.guard([this, done, staged = due.item.staged, began = context_.generation](
+                             sync::displaced_result result) { done(examined(staged, std::move(result), began)); }));
     }
 
-    void examined(const std::string& staged, sync::displaced_result result, std::uint64_t began) {
+    check_done examined(const std::string& staged, sync::displaced_result result, std::uint64_t began) {
         using state = sync::displaced_result::state;
-        if (result.root_error) return callbacks_.root_trouble(result.root_error);
+        if (result.root_error) return {.root_error = result.root_error};
         sync::displaced_file& file = *files_.find(staged);
         // A program may have closed the file after this check saw it open, and then started a barrier. So if a barrier
         // began during the check, check again at once. Older barriers need not wait for that second check.
@@ -203,14 +196,14 @@ private:
             files_.erase(staged);
         } else if (result.what == state::edited) {
             file.proposed = propose(file, std::move(result.found));
-            callbacks_.collect();
+            return {.found_edit = true};
         } else if (result.what == state::large) {
             file.proposed = true;
-            callbacks_.read_large(std::move(result.found), file.generation, staged);
+            large_.read(std::move(result.found), file.generation, {}, staged);
         } else if (result.what == state::stuck && !asked_again) {
             give_up(staged, file.check_at);
         }
-        callbacks_.checked();
+        return {};
     }
 
     /// Handles an edited, possibly open file that still has a hard link in the replicated directory. Requests a scan of
@@ -252,25 +245,29 @@ private:
         return true;
     }
 
-    void put_back(const sync::displaced_file& due) {
+    template <class Done>
+    void put_back(const sync::displaced_file& due, Done done) {
         offload(
             context_.rt, lane::files,
             [&fs = context_.fs, root = context_.root, item = located(due.item), entry = due.returning->id] {
                 return sync::return_displaced(fs, root, item, entry);
             },
-            alive_.guard([this, staged = due.item.staged](sync::displaced_result result) {
-                if (result.root_error) return callbacks_.root_trouble(result.root_error);
-                sync::displaced_file& file = *files_.find(staged);
-                const sync::local_record record = *std::exchange(file.returning, std::nullopt);
-                if (result.what == sync::displaced_result::state::returned) {
-                    sometimes(probe::kept_file_returned);
-                    std::erase_if(returned_, [this](const auto& r) { return !is_parked(r.first); });
-                    returned_[record.id] = file.generation;
-                    files_.erase(staged);
-                    callbacks_.returned(record);
-                }
-                callbacks_.checked();
+            alive_.guard([this, done, staged = due.item.staged](const sync::displaced_result& result) {
+                done(was_put_back(staged, result));
             }));
+    }
+
+    check_done was_put_back(const std::string& staged, const sync::displaced_result& result) {
+        if (result.root_error) return {.root_error = result.root_error};
+        sync::displaced_file& file = *files_.find(staged);
+        const sync::local_record record = *std::exchange(file.returning, std::nullopt);
+        if (result.what != sync::displaced_result::state::returned) return {};
+        sometimes(probe::kept_file_returned);
+        std::erase_if(returned_, [this](const auto& r) { return !is_parked(r.first); });
+        returned_[record.id] = file.generation;
+        files_.erase(staged);
+        tracker_.placed(record);
+        return {.returned = record.id};
     }
 
     /// Reports an edit that cannot be replicated, and leaves its file in staging for an administrator. Barriers stop
@@ -286,8 +283,8 @@ private:
 
     // --- unchanged files that a program may have open ---------------------------------------------------------------
 
-    void checked_kept(sync::kept_checks result, std::uint64_t began) {
-        if (result.root_error) return callbacks_.root_trouble(result.root_error);
+    check_done checked_kept(sync::kept_checks result, std::uint64_t began) {
+        if (result.root_error) return {.root_error = result.root_error};
         for (auto& check : result.checks) {
             if (check.what == sync::kept_check::state::changed) changed(check);
             if (check.gave_way) gave_way(check.item);
@@ -296,7 +293,7 @@ private:
         for (const auto& [volume, available] : result.available_bytes) kept_.measured(volume, available);
         // Choose now, while the disk space of every file is known. The next batch of writes may add files.
         make_room();
-        callbacks_.checked();
+        return {};
     }
 
     void make_room() {
@@ -332,7 +329,7 @@ private:
     const mirror_options& options_ = context_.options;
     const folder::tree& committed_ = context_.committed;
     sync::edit_tracker& tracker_ = context_.tracker;
-    displaced_edits_callbacks callbacks_;
+    large_file_reader<Context>& large_;
     sync::displaced_files files_;
     sync::kept_files kept_{options_.kept_for};
     /// Edited files on their way from staging back into the replicated directory, each with the oldest barrier
