@@ -114,7 +114,7 @@ public:
                 if (committed_.find(id) && !std::ranges::binary_search(plan.deferred, id))
                     confirm_or_forget(id, actions);
         }
-        volumes_.keep_one_volume(actions);
+        keep_one_volume(actions);
         if (actions.empty()) return false;
         begin_batch(std::move(actions));
         return true;
@@ -189,6 +189,9 @@ public:
 private:
     void plan_again(entry_id id) { backlog_.add(id, context_.committed_index); }
 
+    /// Whether the file or directory must be left alone, for example because a user's edit of it is not committed yet.
+    bool is_busy(entry_id id) const { return tracker_.is_busy(id) || large_reader_.is_read(id); }
+
     bool is_retrying() const {
         return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || !builder_.idle());
     }
@@ -236,7 +239,7 @@ private:
         }
         // A delayed link or directory move may have waited for an entry that has just left the backlog.
         if (publishes && backlog_.size() < behind) plan_deferred();
-        volumes_.keep_one_volume(actions);
+        keep_one_volume(actions);
         if (backlog_.has_deferred()) retry_at_ = std::min(retry_at_, context_.now() + options_.retry_after);
         if (actions.empty()) {
             // A disk error also ends without a write, if the cluster has removed the last unwritable file.
@@ -251,16 +254,14 @@ private:
     folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
-            [this](entry_id id) {
-                return tracker_.is_busy(id) || large_reader_.is_read(id) || callbacks_.is_returning(id);
-            },
+            [this](entry_id id) { return is_busy(id) || callbacks_.is_returning(id); },
             folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
     }
 
     void begin_batch(std::vector<sync::disk_action> actions) {
         callbacks_.begun();
         is_writing_ = true;
-        contents_.find(std::move(actions), volumes_.volume());
+        contents_.find(std::move(actions), volume_);
     }
 
     /// Takes directories that stay for their ignored files out of `entries` and of the backlog. The edit tracker asks
@@ -274,13 +275,30 @@ private:
         });
     }
 
-    cross_volume_callbacks callbacks_for_volumes() {
-        cross_volume_callbacks callbacks;
-        callbacks.is_busy = [this](entry_id id) { return tracker_.is_busy(id) || large_reader_.is_read(id); };
-        callbacks.plan_again = [this](entry_id id) { plan_again(id); };
-        callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
-        callbacks.fail = [this](const sync::disk_action& step, error_code why) { trouble(step, why); };
-        return callbacks;
+    /// Reduces `actions` to the steps on one volume (mounted file system): that of the first step that can run. The
+    /// other steps are left for a later batch. A move between volumes gets a batch of its own.
+    void keep_one_volume(std::vector<sync::disk_action>& actions) {
+        volume_.clear();
+        if (!volumes_.may_cross()) return;
+        bool is_crossing = false;
+        for (sync::disk_action& step : std::exchange(actions, {})) {
+            if (actions.empty()) {
+                volume_ = volumes_.volume_of(step);
+                is_crossing = volumes_.crosses(step);
+            }
+            const bool fits = !is_crossing && volumes_.volume_of(step) == volume_ && !volumes_.crosses(step);
+            if (fits) actions.push_back(std::move(step));
+            else if (actions.empty()) actions = steps_across_volumes(step);
+            else defer(step);
+        }
+    }
+
+    std::vector<sync::disk_action> steps_across_volumes(const sync::disk_action& move) {
+        replaced_move instead = volumes_.remove_instead(move, [this](entry_id id) { return is_busy(id); });
+        for (const sync::disk_action& step : instead.steps) plan_again(step.entry);
+        if (instead.error) trouble(move, instead.error);
+        else if (instead.must_wait) defer(move);
+        return std::move(instead.steps);
     }
 
     /// Call when the local tree has `id` and another entry with the same inode. One of the two local records is
@@ -330,7 +348,7 @@ private:
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
-        sync::disk_request request{context_.root, std::move(actions), nonce_++, volumes_.volume()};
+        sync::disk_request request{context_.root, std::move(actions), nonce_++, volume_};
         request.volume_entry = tracker_.local().resolve(request.volume).value_or(root_entry);
         if (const auto top = tracker_.local().find(request.volume_entry)) request.volume_number = top->volume;
         auto copy = std::make_shared<std::vector<sync::disk_action>>();
@@ -513,7 +531,8 @@ private:
     unwritable_paths unwritable_;
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
-    cross_volume_steps volumes_{tracker_, options_.batch_actions_max, callbacks_for_volumes()};
+    cross_volume_steps volumes_{tracker_, options_.batch_actions_max};
+    std::string volume_;  // the path of the volume that the latest batch writes to
     batch_contents<large_file_builder<Context>> contents_{committed_, builder_, callbacks_for_contents()};
     bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
     time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
