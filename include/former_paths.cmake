@@ -29,7 +29,7 @@ moved_headers(mirror mirror/edits doubtful_edits mirror_reports proposal_log tem
 moved_headers(mirror mirror/large large_file_builder large_file_reader)
 moved_headers(mirror mirror/local callbacks options status)
 moved_headers(mirror mirror/scan folder_reader incomplete_moves scan_records waiting_links)
-moved_headers(mirror mirror/write batch_contents cross_volume_steps disk_steps folder_writer step_scans taken_names
+moved_headers(mirror mirror/write cross_volume_steps disk_steps folder_writer step_scans taken_names
     unwritable write_obstacles)
 moved_headers(sync mirror/displaced check_kept displaced_files examine_displaced kept_files)
 moved_headers(sync mirror/edits delayed_moves edit_tracker proposed_edits)
@@ -45,3 +45,4 @@ moved_headers(sync/recovery mirror/recovery disk intents unrecorded_changes)
 moved_headers(sync/steps mirror/write/steps attributes batch build confirm directories move put_content take_away)
 
 merged_headers(mirror/folder_mirror mirror/large_files mirror/large/large_files)
+merged_headers(mirror/write/folder_writer mirror/batch_contents mirror/write/batch_contents)

@@ -141,7 +141,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"mirror/barrier", {edits, {}}},
         {"mirror/displaced", {with(edits, {"mirror/large"}), {}}},
         {"mirror/scan", {with(barrier, {"mirror/large"}), {}}},
-        {"mirror/write", {with(barrier, {"mirror/large"}), {}}},
+        {"mirror/write", {with(barrier, {"mirror/displaced", "mirror/large"}), {}}},
         {"mirror", {mirror, {}}},
         {"node", {below_node, {}}},
         {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},

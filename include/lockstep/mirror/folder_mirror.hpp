@@ -307,9 +307,7 @@ private:
         callbacks.begin = [this](disk_work kind) {
             switch (kind) {
                 case disk_work::scan: return ignore_.may_scan() && begin_scan();
-                case disk_work::write:
-                    ignore_.store();
-                    return context_.scanned_once ? writer_.write() : writer_.confirm_some();
+                case disk_work::write: return begin_batch();
                 case disk_work::displaced: return context_.room_for_proposals() != 0 && begin_check();
             }
             return false;
@@ -365,14 +363,7 @@ private:
             context_.proposals.propose(std::move(commands), tracker_.local(),
                                        [this](const folder::command& command) { context_.node.submit(command); });
         context_.collect_scans();
-        for (entry_id id : tracker_.take_stale()) {
-            writer_.add(id, context_.scanned_once ? context_.committed_index : log_index{1});
-            writer_.plan_deferred();
-        }
-        for (entry_id id : tracker_.take_unconfirmed()) {
-            writer_.confirm(id, context_.committed_index);
-            if (!context_.scanned_once) writer_.confirm_early(id);
-        }
+        writer_.collect_writes();
         for (const auto& edit : tracker_.take_released()) displaced_.release(edit);
         for (const auto& staged : tracker_.take_refused()) displaced_.refuse(staged);
         return proposed;
@@ -431,20 +422,21 @@ private:
 
     // --- writing ----------------------------------------------------------------------------------------------------
 
-    folder_writer_callbacks callbacks_for_writer() {
-        folder_writer_callbacks callbacks;
-        callbacks.collect = [this] { collect(); };
-        callbacks.add_displaced = [this](sync::displaced_item item, std::uint64_t generation) {
-            displaced_.add(std::move(item), generation, !context_.flushes.empty());
-        };
-        callbacks.is_returning = [this](entry_id id) { return displaced_.is_returning(id); };
-        callbacks.begun = [this] { turns_.begun(); };
-        callbacks.written = [this] {
-            turns_.ended();
-            turns_.turn();
-        };
-        callbacks.root_trouble = [this](error_code why) { root_trouble(why); };
-        return callbacks;
+    bool begin_batch() {
+        ignore_.store();
+        auto batch = writer_.plan_batch();
+        if (batch.empty()) return false;
+        turns_.begun();
+        writer_.write(std::move(batch), [this](batch_done done) { written(done); });
+        return true;
+    }
+
+    void written(batch_done batch) {
+        if (batch.root_error) return root_trouble(batch.root_error);
+        if (batch.was_empty) return end_turn();
+        collect();
+        end_turn();
+        context_.node.progress();
     }
 
     // --- displaced edits --------------------------------------------------------------------------------------------
@@ -498,7 +490,7 @@ private:
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};
     displaced_edits<context_type> displaced_{context_, large_reader_};
     folder_reader<context_type> reader_{context_, large_reader_, ignore_};
-    folder_writer<context_type> writer_{context_, large_reader_, builder_, callbacks_for_writer()};
+    folder_writer<context_type> writer_{context_, large_reader_, builder_, displaced_};
     large_file_builder<context_type> builder_{context_, [this](entry_id id, error_code e) { large_file_built(id, e); }};
 
     bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet

@@ -8,6 +8,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/planner.hpp>
+#include <lockstep/mirror/displaced/displaced_edits.hpp>
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 #include <lockstep/mirror/large/large_file_builder.hpp>
 #include <lockstep/mirror/large/large_file_reader.hpp>
@@ -15,7 +16,6 @@
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/local/volumes.hpp>
 #include <lockstep/mirror/write/backlog.hpp>
-#include <lockstep/mirror/write/batch_contents.hpp>
 #include <lockstep/mirror/write/cross_volume_steps.hpp>
 #include <lockstep/mirror/write/disk_steps.hpp>
 #include <lockstep/mirror/write/publications.hpp>
@@ -26,7 +26,6 @@
 #include <lockstep/mirror/write/write_obstacles.hpp>
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -36,16 +35,10 @@
 
 namespace lockstep {
 
-struct folder_writer_callbacks {
-    unique_function<void()> collect;  ///< carries out the new requests of the edit tracker
-
-    /// Takes over a replaced file in staging that may be edited or still open.
-    unique_function<void(sync::displaced_item, std::uint64_t generation)> add_displaced;
-    unique_function<bool(entry_id)> is_returning;  ///< whether a file from staging will become this entry
-
-    unique_function<void()> begun;                   ///< a batch begins: nothing else may work on the disk
-    unique_function<void()> written;                 ///< the batch has ended
-    unique_function<void(error_code)> root_trouble;  ///< called instead of written() if the root is missing
+/// The end of a folder_writer::write(). The edit tracker has the results of the steps.
+struct batch_done {
+    error_code root_error{};  ///< the root could not be opened, so no step has run
+    bool was_empty = false;   ///< all steps were writes whose contents are not available yet
 };
 
 /// `Context` is a mirror_context. Runs on the event loop.
@@ -53,8 +46,8 @@ template <class Context>
 class folder_writer {
 public:
     folder_writer(Context& context, const large_file_reader<Context>& large_reader,
-                  large_file_builder<Context>& builder, folder_writer_callbacks callbacks)
-        : context_(context), large_reader_(large_reader), builder_(builder), callbacks_(std::move(callbacks)),
+                  large_file_builder<Context>& builder, displaced_edits<Context>& displaced)
+        : context_(context), large_reader_(large_reader), builder_(builder), displaced_(displaced),
           nonce_(context.rt.random()) {}
     folder_writer(const folder_writer&) = delete;
     folder_writer& operator=(const folder_writer&) = delete;
@@ -83,41 +76,39 @@ public:
     }
     void plan_deferred() { backlog_.ready_all(); }
 
-    /// Plans and starts a batch. Returns false if there was nothing to do on the disk.
-    bool write() {
+    /// Queues the writes and fsyncs that the edit tracker has requested.
+    void collect_writes() {
+        for (entry_id id : tracker_.take_stale()) {
+            add(id, context_.scanned_once ? context_.committed_index : log_index{1});
+            plan_deferred();
+        }
+        for (entry_id id : tracker_.take_unconfirmed()) {
+            confirm(id, context_.committed_index);
+            if (!context_.scanned_once) early_.insert(id);
+        }
+    }
+
+    /// Returns the steps of the next batch, or none if there is nothing to do. Pass them to write() at once.
+    std::vector<sync::disk_action> plan_batch() {
         scans_.batch_begins();
-        has_written_ = true;
+        if (!context_.scanned_once) return confirm_some();
         early_.clear();
         names_.free(tracker_.local(), [this](entry_id id) { plan_again(id); });
         // Many entries need no step, so plan four batches' worth at a time. More would waste work: the excess is
         // planned again. If a round yields no step, go on with the next entries, about once through the backlog.
         const std::size_t planned_max = 4 * options_.batch_actions_max;
         for (auto rounds = backlog_.size() / planned_max + 2; rounds > 0 && backlog_.has_ready(); --rounds)
-            if (write_some(planned_max)) return true;
-        return false;
+            if (auto batch = plan_some(planned_max); !batch.empty()) return batch;
+        return {};
     }
 
-    /// Call after confirm() for an edit that the first scan has found. confirm_some() may then take it.
-    void confirm_early(entry_id id) { early_.insert(id); }
-    /// Like write(), during the first scan: changes no file, and only confirms edits, once a batch of them waits.
-    /// Otherwise all files of a new directory would be in the backlog at once.
-    bool confirm_some() {
-        scans_.batch_begins();
-        std::vector<sync::disk_action> actions;
-        while (actions.empty() && early_.size() >= options_.batch_actions_max) {
-            std::vector<entry_id> entries;
-            while (!early_.empty() && entries.size() < early_batches_max * options_.batch_actions_max)
-                entries.push_back(early_.extract(early_.begin()).value());
-            const folder::plan plan = plan_for(committed_, entries);
-            if (!plan.actions.empty()) continue;
-            for (entry_id id : entries)
-                if (committed_.find(id) && !std::ranges::binary_search(plan.deferred, id))
-                    confirm_or_forget(id, actions);
-        }
-        keep_one_volume(actions);
-        if (actions.empty()) return false;
-        begin_batch(std::move(actions));
-        return true;
+    /// Writes a batch from plan_batch(). Calls `done(batch_done)` at the end, possibly before it returns. If a failed
+    /// write stops the node, `done` is never called.
+    template <class Done>
+    void write(std::vector<sync::disk_action> batch, Done done) {
+        is_writing_ = true;
+        batch_ = std::move(batch);
+        find_contents(0, done);
     }
 
     /// Call when the large file of an entry was built in staging, or could not be built.
@@ -196,7 +187,27 @@ private:
         return context_.now() < retry_ends_at_ && (is_writing_ || backlog_.has_ready() || !builder_.idle());
     }
 
-    bool write_some(std::size_t planned_max) {
+    // --- planning ---------------------------------------------------------------------------------------------------
+
+    /// Plans a batch during the first scan. It changes no file, and only confirms edits, once a batch of them waits.
+    /// Otherwise all files of a new directory would be in the backlog at once.
+    std::vector<sync::disk_action> confirm_some() {
+        std::vector<sync::disk_action> actions;
+        while (actions.empty() && early_.size() >= options_.batch_actions_max) {
+            std::vector<entry_id> entries;
+            while (!early_.empty() && entries.size() < early_batches_max * options_.batch_actions_max)
+                entries.push_back(early_.extract(early_.begin()).value());
+            const folder::plan plan = plan_for(committed_, entries);
+            if (!plan.actions.empty()) continue;
+            for (entry_id id : entries)
+                if (committed_.find(id) && !std::ranges::binary_search(plan.deferred, id))
+                    confirm_or_forget(id, actions);
+        }
+        keep_one_volume(actions);
+        return actions;
+    }
+
+    std::vector<sync::disk_action> plan_some(std::size_t planned_max) {
         std::vector<entry_id> entries = backlog_.take(planned_max);
         bool anew = false;
         for (entry_id id : entries) {
@@ -204,7 +215,7 @@ private:
                 anew = tracker_.adopt_directory(id, committed_) || anew;
             tracker_.adopt_mount_point(id, committed_);
         }
-        if (anew) callbacks_.collect();
+        if (anew) local_tree_corrected();
         forget_left_overs(entries);
         std::set<entry_id> todo(entries.begin(), entries.end());
         const bool is_stuck = context_.now() - progress_at_ > publication_wait_max && builder_.idle();
@@ -245,23 +256,21 @@ private:
             // A disk error also ends without a write, if the cluster has removed the last unwritable file.
             if (auto over = unwritable_.batch_ended()) context_.node.observe(std::move(*over));
             context_.node.progress();
-            return false;
         }
-        begin_batch(std::move(actions));
-        return true;
+        return actions;
     }
 
     folder::plan plan_for(const folder::tree& wanted, const std::vector<entry_id>& entries) const {
         return folder::make_plan(
             wanted, tracker_.local(), entries,
-            [this](entry_id id) { return is_busy(id) || callbacks_.is_returning(id); },
+            [this](entry_id id) { return is_busy(id) || displaced_.is_returning(id); },
             folder::plan_limits{options_.batch_actions_max, options_.batch_bytes_max});
     }
 
-    void begin_batch(std::vector<sync::disk_action> actions) {
-        callbacks_.begun();
-        is_writing_ = true;
-        contents_.find(std::move(actions), volume_);
+    /// Call when planning has corrected the local tree. That proposes nothing, but may need scans and writes.
+    void local_tree_corrected() {
+        context_.collect_scans();
+        collect_writes();
     }
 
     /// Takes directories that stay for their ignored files out of `entries` and of the backlog. The edit tracker asks
@@ -307,7 +316,7 @@ private:
         const auto record = tracker_.local().find(id);
         for (const auto& claims : {record, tracker_.local().rival(*record)})
             if (auto path = tracker_.local().path_of(claims->id)) scans_.scan({.path = *path});
-        if (tracker_.forget_if_unreachable(id)) callbacks_.collect();
+        if (tracker_.forget_if_unreachable(id)) local_tree_corrected();
     }
 
     /// Call when the disk holds the committed state of the entry. If a user made that edit here, adds a step that
@@ -330,21 +339,55 @@ private:
         builder_.forget(id);
     }
 
-    batch_contents_callbacks callbacks_for_contents() {
-        batch_contents_callbacks callbacks;
-        callbacks.read = [this](log_index index, content::chunk_ref content, auto done) {
-            context_.node.read_content(index, content, std::move(done));
-        };
-        callbacks.building = [this](entry_id id) { backlog_.suspend(id); };
-        callbacks.put_off = [this](const sync::disk_action& step) { defer(step); };
-        callbacks.complete = [this](std::vector<sync::disk_action> batch) { materialise(std::move(batch)); };
-        return callbacks;
+    // --- writing ----------------------------------------------------------------------------------------------------
+
+    /// Finds the content of each write from batch_[at] on, and then runs the batch. A small content is in memory, or is
+    /// read back from the Raft log. A large file is built in the background; until then, its write is left out.
+    template <class Done>
+    void find_contents(std::size_t at, Done done) {
+        while (at < batch_.size()) {
+            sync::disk_action& step = batch_[at];
+            const folder::entry* const e = committed_.find(step.entry);
+            if (step.what == sync::disk_action::kind::write) {
+                if (!e || e->manifest.empty()) return read_content(at, done);
+                auto name =
+                    builder_.take({e->id, e->content_version, e->manifest, e->hash, e->size, step.path, volume_});
+                if (!name) {
+                    backlog_.suspend(step.entry);
+                    drop_step(at);
+                    continue;
+                }
+                step.built = std::move(*name);
+            }
+            ++at;
+        }
+        materialise(std::exchange(batch_, {}), done);
     }
 
-    void materialise(std::vector<sync::disk_action> actions) {
+    template <class Done>
+    void read_content(std::size_t at, Done done) {
+        auto was_read = [this, at, done](std::optional<shared_bytes> bytes) {
+            if (bytes) {
+                batch_[at].content = std::move(*bytes);
+                return find_contents(at + 1, done);
+            }
+            // The content cannot be read now. Later steps that depend on this write will fail and be retried.
+            defer(batch_[at]);
+            drop_step(at);
+            find_contents(at, done);
+        };
+        const sync::local_record& record = batch_[at].record;
+        const content::chunk_ref content{record.hash, static_cast<std::uint32_t>(record.size)};
+        context_.node.read_content(record.content_version, content, alive_.guard(was_read));
+    }
+
+    void drop_step(std::size_t at) { batch_.erase(batch_.begin() + static_cast<std::ptrdiff_t>(at)); }
+
+    template <class Done>
+    void materialise(std::vector<sync::disk_action> actions, Done done) {
         if (actions.empty()) {
             is_writing_ = false;
-            return callbacks_.written();
+            return done(batch_done{.was_empty = true});
         }
         // Only scan_records knows when a directory's listing time may safely be written to the journal.
         for (auto& action : actions) action.record.listed_ns = 0;
@@ -363,18 +406,17 @@ private:
             [&fs = context_.fs, journal = context_.journal, request = std::move(request)]() mutable {
                 return sync::run_batch(fs, *journal, std::move(request));
             },
-            alive_.guard([this, copy](sync::disk_result result) { materialised(*copy, std::move(result)); }));
+            alive_.guard([this, copy, done](const sync::disk_result& result) {
+                is_writing_ = false;
+                if (!result.fatal) done(materialised(*copy, result));
+                else if (result.fatal != errc::halted) context_.reports.write_failed(result.detail, result.fatal);
+            }));
     }
 
-    void materialised(const std::vector<sync::disk_action>& actions, sync::disk_result result) {
-        is_writing_ = false;
-        if (result.fatal) {
-            if (result.fatal != errc::halted) context_.reports.write_failed(result.detail, result.fatal);
-            return;
-        }
+    batch_done materialised(const std::vector<sync::disk_action>& actions, const sync::disk_result& result) {
         if (result.root_error) {
             for (const auto& action : actions) context_.unconfirmed.add_again(action);
-            return callbacks_.root_trouble(result.root_error);
+            return {.root_error = result.root_error};
         }
         using status = sync::disk_outcome::status;
         std::set<entry_id> unfinished;
@@ -383,8 +425,7 @@ private:
                 unfinished.insert(actions[i].entry);
         for (std::size_t i = 0; i < actions.size(); ++i) {
             const auto& outcome = result.outcomes[i];
-            if (outcome.displaced && outcome.what != status::done)
-                callbacks_.add_displaced(*outcome.displaced, scans_.oldest_waited_for());
+            if (outcome.displaced && outcome.what != status::done) add_displaced(*outcome.displaced);
             // The entry's large file may have failed to build during this step. Once off the unwritable list, the entry
             // would never be retried, so queue it again.
             if (!unfinished.contains(actions[i].entry) && unwritable_.erase(actions[i].entry))
@@ -399,8 +440,7 @@ private:
         }
         if (auto over = unwritable_.batch_ended()) context_.node.observe(std::move(*over));
         forget_lost();
-        callbacks_.written();
-        context_.node.progress();
+        return {};
     }
 
     void step_done(const sync::disk_action& action, const sync::disk_outcome& outcome) {
@@ -421,7 +461,7 @@ private:
         } else if (action.what == kind::confirm) confirmed(action.entry, outcome.record);
         else if (action.what != kind::forget) tracker_.placed(outcome.record);
         scans_.done(action, outcome, tracker_.local());
-        if (outcome.displaced) callbacks_.add_displaced(*outcome.displaced, scans_.oldest_waited_for());
+        if (outcome.displaced) add_displaced(*outcome.displaced);
         if (outcome.rights_dropped)
             context_.node.observe(
                 {report::level::warning,
@@ -434,9 +474,14 @@ private:
         plan_deferred();
     }
 
+    /// Hands over a replaced file in staging that may be edited or still open.
+    void add_displaced(const sync::displaced_item& item) {
+        displaced_.add(item, scans_.oldest_waited_for(), !context_.flushes.empty());
+    }
+
     void confirmed(entry_id entry, const sync::local_record& record) {
         context_.unconfirmed.done(entry);
-        if (!has_written_) early_.insert(entry);  // so that it leaves the backlog
+        if (!context_.scanned_once) early_.insert(entry);  // so that it leaves the backlog
         tracker_.recorded(entry);
         if (record.disk.mount == mount_point::yes) tracker_.identified(entry, record.volume, record.subvolume);
     }
@@ -454,7 +499,6 @@ private:
     void forget_lost() {
         for (entry_id id : std::exchange(lost_, {}))
             if (!tracker_.local().path_of(id)) tracker_.removed(id);
-        callbacks_.collect();
     }
 
     /// Call when a user's file was not at its path for the fsync. It may have been renamed, which a polling watcher
@@ -515,7 +559,7 @@ private:
     sync::edit_tracker& tracker_ = context_.tracker;
     const large_file_reader<Context>& large_reader_;
     large_file_builder<Context>& builder_;
-    folder_writer_callbacks callbacks_;
+    displaced_edits<Context>& displaced_;
 
     /// confirm_some() visits each entry twice, and must keep up with the scans between two of its turns.
     static constexpr std::size_t early_batches_max = 8;
@@ -527,16 +571,15 @@ private:
     step_scans<Context> scans_{context_};
     std::vector<entry_id> lost_;
     std::set<entry_id> early_;  // for confirm_some()
-    bool has_written_ = false;  // write() was called, so the first scan is over
     unwritable_paths unwritable_;
     taken_names names_;
     write_obstacles obstacles_{committed_, tracker_, backlog_, unwritable_, names_};
     cross_volume_steps volumes_{tracker_, options_.batch_actions_max};
-    std::string volume_;  // the path of the volume that the latest batch writes to
-    batch_contents<large_file_builder<Context>> contents_{committed_, builder_, callbacks_for_contents()};
-    bool is_writing_ = false;     // a batch is in progress; on a busy disk, it takes seconds
-    time_point progress_at_{};    // when a step last succeeded, or the backlog was last empty
-    time_point retry_ends_at_{};  // until then, barriers wait for the result of retry_now()
+    std::string volume_;                    // the path of the volume that the latest batch writes to
+    std::vector<sync::disk_action> batch_;  // the batch whose contents are being found
+    bool is_writing_ = false;               // a batch is in progress; on a busy disk, it takes seconds
+    time_point progress_at_{};              // when a step last succeeded, or the backlog was last empty
+    time_point retry_ends_at_{};            // until then, barriers wait for the result of retry_now()
     time_point retry_at_ = never;
     time_point write_again_at_ = never;
     std::uint64_t nonce_;
