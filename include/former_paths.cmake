@@ -44,5 +44,5 @@ moved_headers(sync mirror/write backlog carried_attributes failed_paths material
 moved_headers(sync/recovery mirror/recovery disk intents unrecorded_changes)
 moved_headers(sync/steps mirror/write/steps attributes batch build confirm directories move put_content take_away)
 
-merged_headers(mirror/folder_mirror mirror/large_files mirror/large/large_files)
+merged_headers(mirror/folder_mirror mirror/disk_turns mirror/large_files mirror/large/large_files)
 merged_headers(mirror/write/folder_writer mirror/batch_contents mirror/write/batch_contents)

@@ -113,7 +113,7 @@ TEST_CASE("every test case is in a file *_test.cpp, for which ctest has an entry
 
 TEST_CASE("area_of() derives the area from a path", "[layers][rules]") {
     CHECK(area_of("include/lockstep/raft/impl/core.ipp") == "raft");
-    CHECK(area_of("include/lockstep/mirror/disk_turns.hpp") == "mirror");
+    CHECK(area_of("include/lockstep/mirror/folder_mirror.hpp") == "mirror");
     CHECK(area_of("include/lockstep/mirror/write/steps/move.hpp") == "mirror/write");
     CHECK(area_of("include/lockstep/fwd.hpp") == "");
     CHECK(area_of("sim/disk/impl/sim_disk.ipp") == "sim");

@@ -1,6 +1,9 @@
-// Keeps the disk and the committed tree in step. It connects the parts that do this: folder_reader finds users'
-// edits, edit_tracker says what each difference means, folder_writer writes what is committed, and disk_turns
-// decides which of them works on the disk next. It knows no Raft.
+// Keeps the disk and the committed tree in step. It knows no Raft. folder_reader finds users' edits, edit_tracker says
+// what each difference means, folder_writer writes what is committed, and displaced_edits checks replaced files.
+// turn() starts one piece of disk work at a time, because the local tree must not change during a scan.
+//
+// A user's edit:       hinted(), turn(), begin_scan(), scanned(), collect(); after the commit, decided().
+// A committed change:  stale(), turn(), begin_batch(), written().
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -8,7 +11,6 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/mirror/context.hpp>
-#include <lockstep/mirror/disk_turns.hpp>
 #include <lockstep/mirror/displaced/displaced_edits.hpp>
 #include <lockstep/mirror/edits/doubtful_edits.hpp>
 #include <lockstep/mirror/edits/temporary_names.hpp>
@@ -44,6 +46,7 @@ public:
               rt, fs, watch, std::move(journal), exchange, std::move(root), options, committed, std::move(callbacks)} {}
     folder_mirror(const folder_mirror&) = delete;
     folder_mirror& operator=(const folder_mirror&) = delete;
+    ~folder_mirror() { context_.rt.cancel(timer_); }
 
     /// Starts to replicate. Scans the whole directory before writing anything. `proposals` is the file in which
     /// proposal_log stores this node's proposals; it may be null. `ignore_rules` is what an earlier run has stored.
@@ -52,7 +55,7 @@ public:
         // The journal gets the root's inode after the first complete scan. Without it, the journal may lack files too.
         if (recovered.state.synced.root().disk.inode == 0) reader_.start_without_records();
         tracker_.start(session, std::move(recovered.state.synced));
-        ignore_.start(std::move(ignore_rules), [this] { turns_.turn_soon(); });
+        ignore_.start(std::move(ignore_rules), [this] { turn_soon(); });
         for (auto& item : recovered.displaced) displaced_.add(std::move(item), /*generation=*/0, /*asked=*/true);
         committed_.for_each([&](const folder::entry& e) {
             if (needs_only_scan(e)) {
@@ -69,26 +72,26 @@ public:
         context_.proposals.start(std::move(proposals), std::move(recovered.unsynced));
         reader_.hold_removals(recovered.emptied);
         builder_.begin_drafts();
-        turns_.start();
+        started_ = true;
         reader_.scan_everything();
-        turns_.turn();
+        turn();
     }
 
     /// Queues scans of the paths that the watcher reported.
     void hinted(const std::vector<hint>& hints) {
         reader_.hinted(hints);
-        turns_.turn();
+        turn();
     }
 
     /// Call when folder_mirror_callbacks::is_in_touch has become true.
-    void in_touch() { turns_.turn_soon(); }
+    void in_touch() { turn_soon(); }
     bool has_ignore_rules() const noexcept { return ignore_.has_rules(); }
 
     /// Call with entries that vanished together with the root's marker, before the marker is made again.
     void hold_removals(const std::vector<entry_id>& entries) { reader_.hold_removals(entries); }
     /// Call when the root's marker was made again.
     void root_repaired() {
-        if (root_missing()) turns_.pause(turns_.paused_for(), {});
+        if (root_missing()) pause(paused_for_, {});
     }
 
     /// Call when the log entry at `index` has changed these files or directories in the committed tree.
@@ -99,7 +102,7 @@ public:
             writer_.publications().add(id, index);
             reader_.scan_skipped(id);
         }
-        turns_.turn_soon();
+        turn_soon();
     }
     /// Call with the target of each symbolic link that is committed.
     void linked(std::string_view target) { context_.link_targets.remember(target); }
@@ -113,7 +116,7 @@ public:
         names_.changed_by_this_node(outcome.entry, context_.now());
         collect();
         large_reader_.resume();
-        turns_.turn();
+        turn();
     }
 
     /// Call when a snapshot at log index `index` has replaced the committed tree. `entries` are the changed files and
@@ -130,7 +133,7 @@ public:
         collect();
         context_.committed_index = index;
         large_reader_.resume();
-        turns_.turn();
+        turn();
     }
 
     /// Appends the manifests and chunks of uncommitted edits, so that garbage collection does not delete them.
@@ -144,7 +147,7 @@ public:
     void content_damaged() {
         large_reader_.damaged();
         doubtful_.add_all();
-        turns_.arm();
+        set_timer();
     }
 
     /// Calls `done` once all edits made on this disk before the call are committed and applied. After `*until`, `done`
@@ -166,8 +169,7 @@ public:
     /// Call while a barrier waits for this disk. An edit whose file was replaced before its fsync keeps the disk behind
     /// until the next save is decided, so that save must not wait.
     void disk_awaited() {
-        if (reader_.release_saves([this](entry_id id) { return context_.unconfirmed.was_missed(id); }))
-            turns_.turn_soon();
+        if (reader_.release_saves([this](entry_id id) { return context_.unconfirmed.was_missed(id); })) turn_soon();
     }
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
@@ -189,7 +191,7 @@ public:
     void retry_writes() {
         reader_.scan_for_barrier();
         writer_.retry_now();
-        turns_.turn_soon();
+        turn_soon();
     }
 
     /// Edits on this disk that flush() does not wait for, because a user must act first.
@@ -220,7 +222,7 @@ public:
     /// removes them from the cluster, or writes them to this disk again. Returns the number of paths affected.
     /// Restoring a left-over directory gives it back to the cluster.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
-        if (!turns_.is_running()) return 0;
+        if (!is_running()) return 0;
         const auto id = tracker_.local().resolve(path);
         if (choice == removal_choice::restore && id && writer_.obstacles().is_left_over(*id) &&
             !tracker_.is_busy(*id)) {
@@ -232,29 +234,27 @@ public:
                                         : tracker_.restore_removals(path);
         collect();
         writer_.plan_deferred();
-        turns_.turn();
+        turn();
         return decided;
     }
 
     const sync::edit_tracker& tracker() const noexcept { return tracker_; }
-    bool root_missing() const noexcept {
-        return turns_.paused_for() && turns_.paused_for() != errc::too_many_open_files;
-    }
+    bool root_missing() const noexcept { return paused_for_ && paused_for_ != errc::too_many_open_files; }
     /// Why no committed changes can be written to this disk. Empty if they can.
     error_code disk_trouble() const noexcept {
-        return turns_.paused_for() == errc::too_many_open_files ? turns_.paused_for() : writer_.disk_trouble();
+        return paused_for_ == errc::too_many_open_files ? paused_for_ : writer_.disk_trouble();
     }
     /// Whether no work is pending. Scans scheduled for later, such as the second scan of a new file, do not count.
     bool idle() const {
-        return turns_.is_started() && !turns_.is_busy() && context_.scans.idle() && writer_.idle() &&
-               displaced_.idle() && tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() &&
-               large_reader_.idle() && builder_.idle() && ignore_.rules().next_due() == never;
+        return started_ && !busy_ && context_.scans.idle() && writer_.idle() && displaced_.idle() &&
+               tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_reader_.idle() &&
+               builder_.idle() && ignore_.rules().next_due() == never;
     }
-    void stop() { turns_.stop(); }
+    void stop() { stopped_ = true; }
 
     /// Describes the pending work, for debugging a disk that does not catch up.
     std::string explain() const {
-        std::string text = turns_.is_busy() ? "busy" : "idle";
+        std::string text = busy_ ? "busy" : "idle";
         text += ", queued scans " + std::to_string(context_.scans.size()) + ", displaced files " +
                 std::to_string(displaced_.size());
         return text + writer_.explain();
@@ -283,74 +283,121 @@ private:
             then();
         };
         context_.flushes.add(context_.generation++, std::move(flushed), std::move(until));
-        turns_.turn();
+        turn();
     }
 
     // --- turns ------------------------------------------------------------------------------------------------------
 
-    disk_turns_callbacks callbacks_for_turns() {
-        disk_turns_callbacks callbacks;
-        callbacks.prepare = [this] {
-            if (doubtful_.next_due() <= context_.now()) {
-                if (auto why = doubtful_.failure()) {
-                    turns_.stop();
-                    context_.node.fatal(std::move(*why));
-                    return false;
-                }
+    enum class disk_work : std::uint8_t { scan, batch, check };
+    static constexpr int kinds_of_work = 3;
+
+    bool is_running() const noexcept { return started_ && !stopped_; }
+
+    /// Starts the next piece of disk work, unless one is running. Call when there may be work to do.
+    void turn() {
+        if (busy_ || !is_running()) return;
+        if (doubtful_.next_due() <= context_.now()) {
+            if (auto why = doubtful_.failure()) {
+                stop();
+                return context_.node.fatal(std::move(*why));
             }
-            reader_.prepare();
-            const bool moves = !tracker_.delayed().empty() || names_.next_due() <= context_.now();
-            if (moves && context_.room_for_proposals() != 0) propose_moves();
-            finish_flushes();
-            return true;
-        };
-        callbacks.begin = [this](disk_work kind) {
-            switch (kind) {
-                case disk_work::scan: return ignore_.may_scan() && begin_scan();
-                case disk_work::write: return begin_batch();
-                case disk_work::displaced: return context_.room_for_proposals() != 0 && begin_check();
+        }
+        reader_.prepare();
+        const bool moves = !tracker_.delayed().empty() || names_.next_due() <= context_.now();
+        if (moves && context_.room_for_proposals() != 0) propose_moves();
+        finish_flushes();
+        // Try the kinds of work round-robin, so that constant edits cannot starve any of them.
+        for (int tried = 0; tried < kinds_of_work; ++tried) {
+            last_tried_ = static_cast<disk_work>((static_cast<int>(last_tried_) + 1) % kinds_of_work);
+            if (begin(last_tried_)) return;
+        }
+        // An attempt above may have queued a scan without starting any work itself.
+        if (!begin(disk_work::scan)) rest();
+    }
+
+    /// Calls turn() in the next round of the event loop. By then, all log entries that were committed together are
+    /// applied, so two renames in a row are written in one batch.
+    void turn_soon() {
+        if (std::exchange(turn_posted_, true)) return;
+        context_.rt.post(alive_.guard([this] {
+            turn_posted_ = false;
+            turn();
+        }));
+    }
+
+    /// Returns false if no work of this kind can start.
+    bool begin(disk_work kind) {
+        if (paused_for_) return false;
+        if (kind == disk_work::scan) return begin_scan();
+        return kind == disk_work::batch ? begin_batch() : begin_check();
+    }
+
+    /// Call when no disk work can start.
+    void rest() {
+        const bool all_scanned = !paused_for_ && context_.scans.idle();
+        if (context_.scanned_once) {
+            if (large_reader_.idle() && builder_.idle()) reader_.all_files_read();
+            // Listings wait for the end of all edits. Record them here, since the next scan can be far off.
+            if (!paused_for_) reader_.write_records();
+        } else if (all_scanned) {
+            context_.scanned_once = true;
+            if (std::exchange(awaits_first_scan_, false)) context_.node.progress();
+            return turn();
+        }
+        if (all_scanned) ignore_.scans_ended();
+        finish_flushes();
+        set_timer();
+    }
+
+    time_point next_due() const {
+        // During a pause, ignore scheduled work. It cannot start, so its timer would fire again and again.
+        if (paused_for_) return resume_at_;
+        // At the limit of pending proposals, set no timer for work that proposes more. decided() resumes that work.
+        const time_point proposal_due =
+            context_.room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;
+        return std::min({reader_.next_due(), proposal_due, writer_.next_due(), doubtful_.next_due(),
+                         tracker_.delayed().next_due(context_.now())});
+    }
+
+    void set_timer() {
+        const time_point at = next_due();
+        context_.rt.cancel(std::exchange(timer_, 0));
+        if (at == never) return;
+        timer_ = context_.rt.schedule(at, alive_.guard([this] {
+            timer_ = 0;
+            const time_point now = context_.now();
+            writer_.wake(now);
+            if (resume_at_ <= now) {
+                resume_at_ = never;
+                paused_for_ = {};
+                reader_.scan_everything();
             }
-            return false;
-        };
-        callbacks.all_done = [this] {
-            if (context_.scanned_once) {
-                if (large_reader_.idle() && builder_.idle()) reader_.all_files_read();
-                // Listings wait for the end of all edits. Record them here, since the next scan can be far off.
-                if (!turns_.paused_for()) reader_.write_records();
-            } else if (!turns_.paused_for() && context_.scans.idle()) {
-                context_.scanned_once = true;
-                if (std::exchange(awaits_first_scan_, false)) context_.node.progress();
-                return true;
-            }
-            if (context_.scans.idle() && !turns_.paused_for()) ignore_.scans_ended();
-            finish_flushes();
-            return false;
-        };
-        callbacks.next_due = [this] {
-            // At the limit of pending proposals, set no timer for work that proposes more. decided() resumes that work.
-            const time_point proposal_due =
-                context_.room_for_proposals() != 0 ? std::min(displaced_.next_due(), names_.next_due()) : never;
-            return std::min({reader_.next_due(), proposal_due, writer_.next_due(), doubtful_.next_due(),
-                             tracker_.delayed().next_due(context_.now())});
-        };
-        callbacks.wake = [this](time_point now) { writer_.wake(now); };
-        callbacks.resume = [this] { reader_.scan_everything(); };
-        return callbacks;
+            turn();
+        }));
+    }
+
+    void pause(error_code why, duration length) {
+        paused_for_ = why;
+        resume_at_ = context_.now() + length;
+        set_timer();
     }
 
     void end_turn() {
-        turns_.ended();
-        turns_.turn();
+        busy_ = false;
+        turn();
     }
 
+    /// Ends a turn that could not use the replicated directory, and pauses all disk work.
     void root_trouble(error_code why) {
-        turns_.ended();
+        busy_ = false;
         if (why == errc::halted) return;
         if (why == errc::too_many_open_files) reader_.open_fewer();
         context_.reports.root_trouble(why);
-        turns_.pause(why, context_.options.retry_after);
+        pause(why, context_.options.retry_after);
         context_.node.progress();
     }
+
+    // --- edits ------------------------------------------------------------------------------------------------------
 
     /// Carries out the proposals, scans and writes that the edit tracker has queued. Call after each change of the
     /// tracker's state. Returns whether an edit was proposed.
@@ -373,7 +420,7 @@ private:
     void propose_moves() {
         for (entry_id id : names_.take_due(context_.now())) tracker_.restore_name(id, committed_, context_.generation);
         const auto wait_max = [this](const std::string& path) { return reader_.wait_for_changes_in(path); };
-        if (!turns_.paused_for()) tracker_.propose_moves(context_.now(), wait_max);
+        if (!paused_for_) tracker_.propose_moves(context_.now(), wait_max);
         collect();
     }
 
@@ -401,8 +448,8 @@ private:
     // --- reading ----------------------------------------------------------------------------------------------------
 
     bool begin_scan() {
-        if (!reader_.scan([this](scan_done scan) { scanned(scan); })) return false;
-        turns_.begun();
+        if (!ignore_.may_scan() || !reader_.scan([this](scan_done scan) { scanned(scan); })) return false;
+        busy_ = true;
         return true;
     }
 
@@ -426,7 +473,7 @@ private:
         ignore_.store();
         auto batch = writer_.plan_batch();
         if (batch.empty()) return false;
-        turns_.begun();
+        busy_ = true;
         writer_.write(std::move(batch), [this](batch_done done) { written(done); });
         return true;
     }
@@ -442,8 +489,9 @@ private:
     // --- displaced edits --------------------------------------------------------------------------------------------
 
     bool begin_check() {
-        if (!displaced_.check([this](const check_done& check) { checked(check); })) return false;
-        turns_.begun();
+        if (context_.room_for_proposals() == 0) return false;
+        if (!displaced_.check([this](check_done check) { checked(check); })) return false;
+        busy_ = true;
         return true;
     }
 
@@ -469,15 +517,15 @@ private:
         } else {
             // The local record has changed during the read, so the path may belong to another file by now.
             context_.scans.add({.path = read.found.path}, read.generation);
-            return turns_.turn();
+            return turn();
         }
-        turns_.turn();
+        turn();
         context_.node.progress();
     }
 
     void large_file_built(entry_id entry, error_code error) {
         writer_.built(entry, error);
-        turns_.turn();
+        turn();
     }
 
     context_type context_;
@@ -494,7 +542,14 @@ private:
     large_file_builder<context_type> builder_{context_, [this](entry_id id, error_code e) { large_file_built(id, e); }};
 
     bool awaits_first_scan_ = false;  ///< some committed files are not in the backlog, and are not checked yet
-    disk_turns<Runtime> turns_{context_.rt, callbacks_for_turns()};
+    bool started_ = false;
+    bool stopped_ = false;
+    bool busy_ = false;  ///< a piece of disk work is running
+    bool turn_posted_ = false;
+    disk_work last_tried_ = disk_work::check;
+    error_code paused_for_;  ///< why no disk work starts before `resume_at_`; empty if there is no pause
+    time_point resume_at_ = never;
+    timer_id timer_ = 0;
     lifetime alive_;
 };
 
