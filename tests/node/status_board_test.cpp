@@ -16,9 +16,9 @@ struct noting_node {
         for (const std::uint64_t other : {1u, 2u, 3u})
             if (other != id) own.peers.emplace_back().id = node_id(other);
     }
-    void has(const char* what, const char* path, std::uint64_t arrived) {
-        own.transfers = {
-            {.path = path, .what = what, .bytes = 1000, .arrived = arrived, .content = 7, .source = node_id(1)}};
+    void has(transfer_kind kind, const char* path, std::uint64_t arrived) {
+        own.transfers.clear();
+        own.add_transfer(kind, {.path = path, .bytes = 1000, .arrived = arrived, .content = 7, .source = node_id(1)});
     }
     node_status status(duration at) const {
         node_status s = own;
@@ -38,9 +38,9 @@ struct noting_node {
 
 TEST_CASE("a sender shows its slowest receiver, also after the commit") {
     noting_node sender(1), quick(2), slow(3);
-    sender.has("sending", "film", 0);
-    quick.has("receiving", "", 900);
-    slow.has("receiving", "", 100);
+    sender.has(transfer_kind::sending, "film", 0);
+    quick.has(transfer_kind::receiving, "", 900);
+    slow.has(transfer_kind::receiving, "", 100);
     CHECK(sender.status(0s).transfers.at(0).arrived == 0);
     REQUIRE((sender.tells(slow, 1s) && quick.tells(sender, 1s) && slow.tells(sender, 1s)));
     CHECK(sender.status(1s).transfers.at(0).arrived == 100);
@@ -59,7 +59,7 @@ TEST_CASE("a sender shows its slowest receiver, also after the commit") {
 TEST_CASE("a rate counts neither the chunks that were there before, nor the distant past") {
     noting_node sender(1), receiver(2);
     const auto after = [&](duration at, std::uint64_t arrived) {
-        receiver.has("receiving", "", arrived);
+        receiver.has(transfer_kind::receiving, "", arrived);
         receiver.tells(sender, at);
         return receiver.status(at).transfers.at(0);
     };

@@ -51,7 +51,7 @@ public:
             }
         }
         for (transfer_status& one : s.transfers) {
-            if (one.what == "sending" || one.what == "serving")
+            if (one.kind == transfer_kind::sending || one.kind == transfer_kind::serving)
                 one.arrived = std::min(one.bytes, least_arrived[one.content]);
             const auto at = tracks_.find(key_of(one));
             if (at == tracks_.end()) continue;
@@ -71,8 +71,9 @@ public:
         measure(s.transfers, now);
         status_note note{machine_};
         for (const transfer_status& one : s.transfers) {
-            if (one.what == "sending") note.transfers.push_back({one.content, s.id, one.bytes, 0, one.path});
-            if (one.what == "receiving")
+            if (one.kind == transfer_kind::sending)
+                note.transfers.push_back({one.content, s.id, one.bytes, 0, one.path});
+            if (one.kind == transfer_kind::receiving)
                 note.transfers.push_back({one.content, one.source, one.bytes, one.arrived, one.path});
         }
         std::string text = note.text();
@@ -106,10 +107,10 @@ private:
             return ms <= 0 ? 0 : (samples.back().bytes - samples.front().bytes) * 1000 / static_cast<std::uint64_t>(ms);
         }
     };
-    using key = std::tuple<std::string, std::uint64_t, std::string>;
+    using key = std::tuple<transfer_kind, std::uint64_t, std::string>;
 
     static key key_of(const transfer_status& one) {
-        return {one.what, one.content, one.is_between_nodes() ? std::string() : one.path};
+        return {one.kind, one.content, one.is_between_nodes() ? std::string() : one.path};
     }
 
     static void add_told(node_status& s, const peer_status& peer, const status_note::transfer& told) {
@@ -117,11 +118,8 @@ private:
         if (own != s.transfers.end()) {
             if (own->path.empty()) own->path = told.path;
         } else if (told.source == s.id && peer.synced < s.commit) {
-            s.transfers.push_back({.path = told.path,
-                                   .what = "serving",
-                                   .bytes = told.bytes,
-                                   .done = told.bytes,
-                                   .content = told.content});
+            s.add_transfer(transfer_kind::serving,
+                           {.path = told.path, .bytes = told.bytes, .done = told.bytes, .content = told.content});
         }
     }
 

@@ -72,13 +72,12 @@ void add_received_files(node_status& s, const Tree& tree) {
     constexpr std::size_t files_max = 16;
     auto paths = tree.gate().awaited_paths(files_max);
     for (const auto& fetch : tree.exchange().progress(files_max))
-        s.transfers.push_back({.path = paths[fetch.manifest],
-                               .what = "receiving",
-                               .bytes = fetch.bytes,
-                               .done = fetch.arrived,
-                               .arrived = fetch.arrived,
-                               .content = transfer_status::content_of(fetch.manifest),
-                               .source = fetch.source});
+        s.add_transfer(transfer_kind::receiving, {.path = paths[fetch.manifest],
+                                                  .bytes = fetch.bytes,
+                                                  .done = fetch.arrived,
+                                                  .arrived = fetch.arrived,
+                                                  .content = transfer_status::content_of(fetch.manifest),
+                                                  .source = fetch.source});
 }
 
 /// `Tree` is a replicated_tree.

@@ -85,7 +85,8 @@ public:
     bool idle() const noexcept { return buildings_.empty(); }
     void fill(mirror_status& status) const {
         for (const auto& [entry, b] : buildings_)
-            status.transfers.push_back({b.what.path, "writing", b.what.size, b.written, /*arrived=*/b.what.size});
+            status.add_transfer(transfer_kind::writing,
+                                {.path = b.what.path, .bytes = b.what.size, .done = b.written, .arrived = b.what.size});
     }
 
 private:

@@ -124,8 +124,8 @@ public:
     bool idle() const noexcept { return readings_.empty(); }
     void fill(mirror_status& status) const {
         for (const auto& [k, r] : readings_) {
-            status.transfers.push_back(
-                {k.second, r.transfer_id == 0 ? "reading" : "sending", r.disk.size, r.done_bytes});
+            status.add_transfer(r.transfer_id == 0 ? transfer_kind::reading : transfer_kind::sending,
+                                {.path = k.second, .bytes = r.disk.size, .done = r.done_bytes});
             if (r.transfer_id != 0) status.transfers.back().content = transfer_status::content_of(r.lists.back());
             if (!r.known || !sync::same_state(r.known->disk, r.disk)) ++status.large_edits;
         }

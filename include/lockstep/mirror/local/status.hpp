@@ -15,19 +15,22 @@
 
 namespace lockstep {
 
+/// Other nodes fetch a file that is `sending` before it is proposed, and one that is `serving` afterwards.
+enum class transfer_kind : std::uint8_t { reading, sending, serving, receiving, writing };
+
 /// A large file that is being read, sent, received or written.
 struct transfer_status {
-    std::string path;  ///< empty while a receiver does not know it
-    /// reading, sending (other nodes fetch it before it is proposed), serving (they do afterwards), receiving, or writing
-    std::string what;
+    std::string path;    ///< empty while a receiver does not know it
+    std::string what{};  ///< the name of `kind`
     std::uint64_t bytes = 0;
     std::uint64_t done = 0;     ///< bytes that are read or written on this node
     std::uint64_t arrived = 0;  ///< bytes that the slowest receiver is known to have
     std::uint64_t rate = 0;     ///< of progress(), in bytes a second; 0 if it is unknown or nothing moves
     std::uint64_t content = 0;  ///< between nodes: content_of() its manifest
     node_id source{};           ///< on a receiver: the node that it asks first
+    transfer_kind kind = transfer_kind::reading;
 
-    bool is_between_nodes() const { return what != "reading" && what != "writing"; }
+    bool is_between_nodes() const { return kind != transfer_kind::reading && kind != transfer_kind::writing; }
     std::uint64_t progress() const { return is_between_nodes() ? arrived : done; }
     std::optional<std::uint64_t> left_ms() const {
         if (rate == 0) return std::nullopt;
@@ -103,6 +106,13 @@ struct mirror_status {
     std::string ignore_error;  ///< why `.lockstepignore` cannot be used; or empty
     /// Options and ignore rules that may not do what a person meant.
     std::vector<std::string> warnings{};
+
+    void add_transfer(transfer_kind kind, transfer_status one) {
+        static constexpr const char* names[] = {"reading", "sending", "serving", "receiving", "writing"};
+        one.kind = kind;
+        one.what = names[static_cast<std::size_t>(kind)];
+        transfers.push_back(std::move(one));
+    }
 };
 
 /// What to do with files and directories that are missing on a node without evidence of a removal.
