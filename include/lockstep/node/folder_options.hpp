@@ -67,6 +67,7 @@ inline mirror_options mirror_options_of(const node_options& o) {
     m.open_file_rate = o.open_file_rate;
     m.changing_scans_max = o.unsettled_looks_max;
     m.kept_bytes_max = o.kept_bytes_max;
+    m.kept_bytes_max_name = o.names.kept_bytes_max;
     m.kept_for = o.kept_for;
     m.inline_max = o.inline_max;
     m.proposals_max = o.proposals_max;

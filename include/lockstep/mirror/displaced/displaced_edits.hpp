@@ -308,12 +308,11 @@ private:
         if (std::exchange(told_of_limit_, true)) return;
         context_.node.observe(
             {report::level::warning,
-             "old versions of files have reached their limit (node_options::kept_bytes_max, or a quarter of the free "
-             "space): this node deletes unchanged ones early, beginning with one of " +
+             "old versions of files have reached their limit (" + options_.kept_bytes_max_name +
+                 ", or a quarter of the free space): this node deletes unchanged ones early, beginning with one of " +
                  item.path +
                  ". A program that has one open, and that /proc does not show, loses its later writes. On a local "
-                 "disk, "
-                 "the capability CAP_LEASE avoids this"});
+                 "disk, the capability CAP_LEASE avoids this"});
     }
 
     void changed(const sync::kept_check& check) {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 namespace lockstep {
 
@@ -22,6 +23,7 @@ struct mirror_options {
     std::uint64_t open_file_rate = 0;
     unsigned changing_scans_max = 0;
     std::uint64_t kept_bytes_max = 0;
+    std::string kept_bytes_max_name;  ///< for messages
     duration kept_for{};
 
     // proposals
