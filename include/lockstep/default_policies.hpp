@@ -1,4 +1,5 @@
-// The real node assembled: Linux, TCP, inotify, a write-ahead log on disk.
+// The policies of the lower layer, `replicated` and `folder_node`, with an observer of your own.
+// Most programs use `cluster` or `shared_folder` with standard_policies.hpp, which has the same parts.
 #pragma once
 
 #include <lockstep/concepts/policies.hpp>

@@ -1,4 +1,5 @@
-// The real node with links that can be encrypted. A program that uses it links lockstep::tls.
+// The policies of the lower layer with links that can be encrypted. A program that uses them links lockstep::tls.
+// Most programs use `cluster` or `shared_folder` with tls_policies.hpp, which has the same parts.
 #pragma once
 
 #include <lockstep/default_policies.hpp>

@@ -1,4 +1,5 @@
-// The policies of a `cluster` or a `shared_folder` with encrypted links. A program that uses them links lockstep::tls.
+// The parts of standard_policies with encrypted links, for a `cluster` or a `shared_folder` with keys.
+// A program that uses them links lockstep::tls.
 #pragma once
 
 #include <lockstep/default_tls_policies.hpp>
