@@ -1,7 +1,7 @@
 // Tests simulated clusters of custom state machines: runs are deterministic, and the checkers detect planted bugs.
 #include <tests/catch.hpp>
 
-#include <examples/simulate_your_storage/one_file_log.hpp>
+#include <examples/policies/one_file_log.hpp>
 #include <sim/replicated/consensus.hpp>
 #include <sim/replicated/registers.hpp>
 #include <sim/replicated/replicated_cluster.hpp>
