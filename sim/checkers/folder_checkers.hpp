@@ -5,7 +5,7 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/confinement.hpp>
 #include <sim/checkers/exactly_once.hpp>
-#include <sim/checkers/mirror_invariants.hpp>
+#include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/checkers/pull_window.hpp>
 #include <sim/checkers/stands_since.hpp>
@@ -51,7 +51,7 @@ public:
               w, [this](node_id id) { return node_(id) ? node_(id)->transport().counters().connects : 0; },
               tuned.node.pulls),
           bounds_([this](std::vector<bounded_size>& sizes) { measure(sizes); }),
-          invariants_([this] { return check_mirrors(); }) {
+          invariants_([this] { return check_nodes(); }) {
         w.add_checker(bounds_);
         w.add_checker(invariants_);
     }
@@ -164,11 +164,13 @@ private:
     }
 
     /// Returns the number of local records checked.
-    std::size_t check_mirrors() const {
+    std::size_t check_nodes() const {
         std::size_t records = 0;
         for (const auto& [id, w] : machines_) {
             const Node* node = node_(id);
-            if (!node || !node->sync()) continue;
+            if (!node) continue;
+            node->check_invariants();
+            if (!node->sync()) continue;
             node->sync()->check_invariants();
             records += node->sync()->tracker().local().size();
         }
@@ -221,7 +223,7 @@ private:
     pull_window pulls_;
     std::set<node_id> wiped_;
     bounds bounds_;
-    mirror_invariants invariants_;
+    node_invariants invariants_;
     std::map<node_id, watched> machines_;
     /// For each content key in the log or in an installed snapshot, the tree entries with that content.
     std::map<std::uint64_t, std::set<entry_id>> committed_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/checkers/bounds.hpp>
+#include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/node_sizes.hpp>
 #include <sim/cluster.hpp>
 #include <sim/user_machine/flaws_noticed.hpp>
@@ -31,6 +32,7 @@ public:
         add_witness(promises_);
         add_witness(operator_);
         add_checker(bounds_);
+        add_checker(invariants_);
         plan_upgrades();
     }
 
@@ -202,6 +204,13 @@ private:
                 add_sizes_of(*p->core(), p->node.transport(), what_.tuned, entry_bytes, sizes);
     }
 
+    /// A node has only a few sessions, and counts as one record.
+    std::size_t check_nodes() const {
+        for (const auto& m : machines())
+            if (const machine_program* const p = program_of(m->id())) p->node.check_invariants();
+        return machines().size();
+    }
+
     bool is_answered(std::uint64_t number) const override { return clients_.is_answered(number); }
 
     void add_to(run_result& r) override {
@@ -229,6 +238,7 @@ private:
                                [this](const fault& f, node_id id) { return restarts_.carry_out(f, id); },
                                [this] { return are_some_left_out(); }};
     bounds bounds_{[this](std::vector<bounded_size>& sizes) { measure(sizes); }};
+    node_invariants invariants_{[this] { return check_nodes(); }};
     std::set<node_id> upgrades_;  ///< the nodes that still run the older version
     std::uint64_t installed_ = 0;
     std::uint64_t upgraded_ = 0;

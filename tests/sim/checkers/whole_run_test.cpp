@@ -4,7 +4,7 @@
 #include <sim/checkers/bounds.hpp>
 #include <sim/checkers/exactly_once.hpp>
 #include <sim/checkers/idle_cluster.hpp>
-#include <sim/checkers/mirror_invariants.hpp>
+#include <sim/checkers/node_invariants.hpp>
 #include <sim/checkers/observed_log.hpp>
 #include <sim/checkers/pull_window.hpp>
 
@@ -80,7 +80,7 @@ TEST_CASE("invariants are checked less often as the nodes have more records") {
     const auto checks_in_1000_events = [](std::size_t records) {
         world w(1);
         int checks = 0;
-        mirror_invariants checker([&] {
+        node_invariants checker([&] {
             ++checks;
             return records;
         });
