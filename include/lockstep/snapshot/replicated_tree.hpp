@@ -52,7 +52,6 @@ public:
         unique_function<void(std::vector<entry_id> changed, log_position)> installed;
         /// Called when damaged chunks were found. It is not known which files they belong to.
         unique_function<void()> damaged;
-        unique_function<void(report)> observe;
         tree_history_callbacks history;
     };
 

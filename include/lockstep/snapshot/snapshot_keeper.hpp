@@ -33,7 +33,6 @@ struct snapshot_keeper_callbacks {
     /// The newest snapshot is another member's. Replace the applied state, and call installed() or overtaken().
     unique_function<void(log_position)> install;
     unique_function<void(bool has_room)> room_changed;
-    unique_function<void(report)> observe;
     // The rest is optional, and for a state that references contents.
     unique_function<void(content_roots&)> add_roots;
     manifest_finder logged_manifest;
