@@ -9,7 +9,6 @@
 
 namespace sim = lockstep::sim;
 
-// begin
 struct bank {
     // The replicated state machine, as for lockstep::replicated.
     struct machine {
@@ -68,4 +67,3 @@ int main() {
     }
     std::cout << seeds << " seeds passed\n";
 }
-// end

@@ -1,5 +1,5 @@
 // Parses operation histories from other tools: Jepsen logs of a register, and operations on a string key-value store.
-// The format is detected from the content. See docs/formats/history.md.
+// The format is detected from the content. See docs/simulator.md, "Linearizability".
 #pragma once
 
 #include <lockstep/base/config.hpp>
