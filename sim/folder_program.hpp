@@ -10,11 +10,6 @@
 
 namespace lockstep::sim {
 
-struct program_observer {
-    std::function<void(const report&)> tell;
-    void observe(const report& r) { tell(r); }
-};
-
 using node_type = folder_node<sim_policies<program_observer>>;
 
 /// A folder_node and the observer that receives its reports.

@@ -8,6 +8,7 @@
 #include <lockstep/transport/stream_transport.hpp>
 #include <lockstep/watch/selected_watcher.hpp>
 
+#include <functional>
 #include <set>
 #include <variant>
 
@@ -153,6 +154,12 @@ public:
 
 private:
     sim_kernel_events& kernel_;
+};
+
+/// All kinds of simulated node use this observer, so that they share one instantiation of `member`.
+struct program_observer {
+    std::function<void(const report&)> tell;
+    void observe(const report& r) const { tell(r); }
 };
 
 template <class Observer>

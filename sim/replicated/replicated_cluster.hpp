@@ -34,30 +34,28 @@ namespace lockstep::sim {
 
 namespace detail {
 
-struct report_sink {
-    std::function<void(const report&)> tell;
-    void observe(const report& r) { tell(r); }
+template <class P>
+struct with_observed_log : P {
+    using log_storage = observed_log<typename P::log_storage>;
 };
 
 /// Checkers read the built-in WAL from the disk. Any other log is wrapped so that it reports its acknowledged writes.
 template <class P>
-struct observed_policies : P {
-    using log = typename P::log_storage;
-    using log_storage =
-        std::conditional_t<std::derived_from<log, storage::wal<sim_runtime, sim_file_system>>, log, observed_log<log>>;
-};
+using observed_policies =
+    std::conditional_t<std::derived_from<typename P::log_storage, storage::wal<sim_runtime, sim_file_system>>, P,
+                       with_observed_log<P>>;
 
 /// The process on one machine. Each start creates a new state machine and replays the log into it.
 template <service S, template <class> class Policies>
 struct replicated_program {
-    using node_type = replicated<typename S::machine, observed_policies<Policies<report_sink>>>;
+    using node_type = replicated<typename S::machine, observed_policies<Policies<program_observer>>>;
 
     replicated_program(replicated_options o, node_system& s, std::function<void(const report&)> tell)
-        : sink{std::move(tell)}, node(std::move(o), state, s.runtime, s.file_system, s.streams, sink) {}
+        : observer{std::move(tell)}, node(std::move(o), state, s.runtime, s.file_system, s.streams, observer) {}
     const raft::core* core() const { return node.core(); }
 
     typename S::machine state;
-    report_sink sink;
+    program_observer observer;
     taken owed;
     node_type node;
 };

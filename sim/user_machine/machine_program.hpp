@@ -43,11 +43,6 @@ inline machine_tuning machine_tuning_of(const node_options& o) {
 }
 
 struct machine_program {
-    struct observer_type {
-        std::function<void(const report&)> tell;
-        void observe(const report& r) const { tell(r); }
-    };
-
     machine_program(cluster_options o, const machine_kind& kind, const machine_tuning& tuning, node_system& s,
                     std::function<void(const report&)> tell)
         : version(kind.version), observer{std::move(tell)},
@@ -56,8 +51,8 @@ struct machine_program {
 
     const std::uint32_t version;  ///< of the user's machine
     bool has_stopped = false;     ///< the process is about to end
-    observer_type observer;
-    machine_node<sim_policies<observer_type>> node;
+    program_observer observer;
+    machine_node<sim_policies<program_observer>> node;
 };
 
 /// The computers of a cluster, as clients and operators reach them.
