@@ -19,18 +19,18 @@ using log_type = storage::memory_log<testing::manual_runtime>;
 /// The state of node 2 of three, whose log has five entries of term 1.
 struct survivor {
     survivor() {
-        options.id = node_id(2);
-        options.found_anew = "anew";
-        with.identity.node = options.id;
+        given.id = node_id(2);
+        given.found_anew = "anew";
+        with.identity.node = given.id;
         with.identity.disk = disk_id::from(2, 1);
         with.identity.configured = true;
         founding_record record{cluster_id::from(1, 1), {}};
         for (const std::uint64_t id : {1u, 2u, 3u}) record.members.emplace_back(node_id(id), disk_id::from(id, 1));
         with.identity.founding = record;
         former = founding_configuration(record);
-        former.members[options.id].address = "stored:1";
+        former.members[given.id].address = "stored:1";
         with.write_identity = [this](const node_identity& identity) {
-            writes += founds_anew(identity, options.found_anew) ? "" : " named";
+            writes += founds_anew(identity, given.found_anew) ? "" : " named";
             return result<>();
         };
         with.write_members = [this](const raft::configuration_at& members) {
@@ -51,20 +51,20 @@ struct survivor {
         return *outcome;
     }
 
+    // What the recovery asks of its member.
+    const member_options& options() const { return given; }
+    void refuse_start(const start_result& why) { outcome = why.text; }
+    static void observe(report::level, const std::string&, report_kind = {}) {}
+
     testing::manual_runtime rt;
     log_type log{rt};
-    member_options options;
+    member_options given;
     member_start with;
     raft::configuration former;
     std::string writes;
     std::optional<std::string> outcome;
     member_records<testing::manual_runtime> records{rt, [] {}, [](const std::string&, const error_code&) {}};
-    member_recovery<testing::manual_runtime, log_type> recovery{
-        options,
-        rt,
-        log,
-        records,
-        {[](const report&) {}, [this](const start_result& why) { outcome = why.text; }, [](const storage_error&) {}}};
+    member_recovery<survivor, testing::manual_runtime, log_type> recovery{*this, rt, log, records};
 };
 
 }  // namespace

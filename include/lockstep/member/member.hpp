@@ -60,7 +60,7 @@ public:
           records_(
               rt, [this] { condition_.tell_full_disk(); },
               [this](const std::string& file, const error_code& why) { fail_writing(file, why); }),
-          recovery_(options_, rt, log_, records_, callbacks_for_recovery()),
+          recovery_(*this, rt, log_, records_),
           changes_(*this, rt, options_.group, options_.raft.election_timeout_min) {}
     member(const member&) = delete;
     member& operator=(const member&) = delete;
@@ -158,6 +158,9 @@ public:
         const std::string path = options_.directory + "/" + file;
         if (started_) refuse_start({why, path + ": " + why.message()});
         else fail("writing " + path + " failed, this node stops (" + why.message() + ")", why);
+    }
+    void fail_writing_log(const storage_error& e) {
+        fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
     }
 
     void observe(report::level level, std::string text, report_kind kind = report_kind::other) {
@@ -324,12 +327,6 @@ public:
 private:
     // --- starting ----------------------------------------------------------------------------------------------------
 
-    member_recovery_callbacks callbacks_for_recovery() {
-        return {[this](const report& r) { observer_.observe(r); },
-                [this](start_result why) { refuse_start(std::move(why)); },
-                [this](const storage_error& e) { fail_writing_log(e); }};
-    }
-
     /// Starts to talk to the other members, and completes the start.
     void join() {
         if (auto why = open_members(); why.code) return refuse_start(std::move(why));
@@ -374,10 +371,6 @@ private:
             return cluster_id::from(rt_.random(), low);
         };
         return callbacks;
-    }
-
-    void fail_writing_log(const storage_error& e) {
-        fail("writing the Raft log failed, this node stops (" + e.detail + ": " + e.code.message() + ")", e.code);
     }
 
     transport_callbacks callbacks_for_transport() {
@@ -598,7 +591,7 @@ private:
     hanging_disk disk_{options_.disk_lanes};
 
     member_records<runtime_type> records_;
-    member_recovery<runtime_type, typename P::log_storage> recovery_;
+    member_recovery<member, runtime_type, typename P::log_storage> recovery_;
     member_changes<member, runtime_type> changes_;
 
     timer_id tick_ = 0;

@@ -23,19 +23,12 @@ namespace lockstep {
 
 inline std::string storage_error_text(const storage_error& e) { return e.detail + " (" + e.code.message() + ")"; }
 
-struct member_recovery_callbacks {
-    unique_function<void(report)> observe;
-    unique_function<void(start_result)> refuse;              ///< the start has failed
-    unique_function<void(const storage_error&)> log_failed;  ///< store_founding() has failed
-};
-
-/// Runs on the event loop. All objects passed by reference must outlive it.
-template <runtime Runtime, log_storage LogStorage>
+/// `Member` is a lockstep::member. Runs on the event loop. All objects passed by reference must outlive it.
+template <class Member, runtime Runtime, log_storage LogStorage>
 class member_recovery {
 public:
-    member_recovery(const member_options& options, Runtime& rt, LogStorage& log, member_records<Runtime>& records,
-                    member_recovery_callbacks callbacks)
-        : options_(options), rt_(rt), log_(log), records_(records), callbacks_(std::move(callbacks)), scan_(log) {}
+    member_recovery(Member& member, Runtime& rt, LogStorage& log, member_records<Runtime>& records)
+        : member_(member), options_(member.options()), rt_(rt), log_(log), records_(records), scan_(log) {}
     void stop() noexcept {
         alive_.end();
         scan_.stop();
@@ -45,7 +38,8 @@ public:
     void open_log(log_position base, unique_function<void()> opened) {
         auto done = [this, base, opened = std::move(opened)](recovered_log recovered, const storage_error& error) {
             if (error.code)
-                return callbacks_.refuse({error.code, "the Raft log cannot be opened: " + storage_error_text(error)});
+                return member_.refuse_start(
+                    {error.code, "the Raft log cannot be opened: " + storage_error_text(error)});
             recovered_ = std::move(recovered);
             forget_before(recovered_, base);
             opened();
@@ -60,14 +54,13 @@ public:
         ready_ = std::move(ready);
         records_.start(with_);
         if (recovered_.torn_bytes > 0)
-            callbacks_.observe(
-                {report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
-                                             " bytes of an interrupted write at the end of the Raft log"});
+            member_.observe(report::level::warning, "discarded " + std::to_string(recovered_.torn_bytes) +
+                                                        " bytes of an interrupted write at the end of the Raft log");
         if (!is_leaving_cluster() && has_lost_votes(identity(), recovered_)) return give_up_vote();
         if (!records_.is_configured() && !with_.see_logged) return scanned();
         auto done = [this](start_result why, std::vector<raft::configuration_at> found) {
             if (!records_.is_configured()) return scanned();  // only the configurations are indispensable
-            if (why.code) return callbacks_.refuse(std::move(why));
+            if (why.code) return member_.refuse_start(std::move(why));
             logged_ = std::move(found);
             scanned();
         };
@@ -97,7 +90,7 @@ public:
         };
         auto store = [this, founders = std::move(founders),
                       adopt = std::move(adopt)](const storage_error& error) mutable {
-            if (error.code) callbacks_.log_failed(error);
+            if (error.code) member_.fail_writing_log(error);
             else if (founders) records_.write_founders(*founders, std::move(adopt));
             else adopt();
         };
@@ -121,7 +114,7 @@ private:
         if (!is_leaving_cluster()) return ready_();
         if (!with_.may_leave) return leave_cluster();
         with_.may_leave(describe_cluster(), alive_.guard([this](start_result why) {
-            if (why.code) callbacks_.refuse(std::move(why));
+            if (why.code) member_.refuse_start(std::move(why));
             else leave_cluster();
         }));
     }
@@ -130,15 +123,15 @@ private:
     /// the log is written again.
     void give_up_vote() {
         if (lists_only_itself(identity(), with_.files))
-            return callbacks_.refuse({errc::corrupt, lost_log_text() + lost_state_advice});
+            return member_.refuse_start({errc::corrupt, lost_log_text() + lost_state_advice});
         node_identity changed = identity();
         changed.copied_from = std::exchange(changed.disk, random_id<disk_id>());
         records_.write(std::move(changed), [this] {
             with_.copy_reported = true;
-            callbacks_.observe({report::level::warning,
-                                lost_log_text() + ": " + node_text(options_.id) +
-                                    " catches up with the other nodes and does not vote any more",
-                                report_kind::lost_vote});
+            member_.observe(report::level::warning,
+                            lost_log_text() + ": " + node_text(options_.id) +
+                                " catches up with the other nodes and does not vote any more",
+                            report_kind::lost_vote);
             ready_();
         });
     }
@@ -147,17 +140,18 @@ private:
     // The first write keeps the forced entry from the old members. Until the last one, each start begins again.
 
     void leave_cluster() {
-        if (is_blank(recovered_)) return callbacks_.refuse({errc::corrupt, lost_log_text(), start_option::found_anew});
+        if (is_blank(recovered_))
+            return member_.refuse_start({errc::corrupt, lost_log_text(), start_option::found_anew});
         const auto former = former_configurations();
         const bool is_keyed = with_.files.is_keyed() || std::prev(former.end())->second.keyed;
         if (is_keyed && key_.empty())
-            return callbacks_.refuse(
+            return member_.refuse_start(
                 {errc::unsupported,
                  options_.directory + " belongs to a cluster with keys, which needs secure streams and the file `key`",
                  start_option::found_anew});
         const std::string address = reachable_address(options_);
         if (address.size() > raft::address_bytes_max)
-            return callbacks_.refuse({errc::address_invalid, bad_address_text(options_.id), start_option::listen});
+            return member_.refuse_start({errc::address_invalid, bad_address_text(options_.id), start_option::listen});
         records_.configure();
         const peer_address self{options_.id, address, is_keyed ? key_ : public_key{}};
         write_cluster(random_id<cluster_id>(),
@@ -208,13 +202,13 @@ private:
 
     void forced(const storage_error& error) {
         if (error.code)
-            return callbacks_.refuse({error.code, "the Raft log cannot be written: " + storage_error_text(error)});
+            return member_.refuse_start({error.code, "the Raft log cannot be written: " + storage_error_text(error)});
         with_.files.members = logged_.back();
         records_.write(logged_.back(), [this] {
             write_cluster(named_cluster(record().cluster, options_.found_anew), [this] {
-                callbacks_.observe({report::level::warning,
-                                    node_text(options_.id) + " has founded a new cluster from " + options_.directory +
-                                        ", and is its only voter. The former members are refused"});
+                member_.observe(report::level::warning, node_text(options_.id) + " has founded a new cluster from " +
+                                                            options_.directory +
+                                                            ", and is its only voter. The former members are refused");
                 ready_();
             });
         });
@@ -234,11 +228,11 @@ private:
         records_.write(std::move(changed), std::move(done));
     }
 
+    Member& member_;
     const member_options& options_;
     Runtime& rt_;
     LogStorage& log_;
     member_records<Runtime>& records_;
-    member_recovery_callbacks callbacks_;
     logged_configurations<LogStorage> scan_;
 
     recovered_log recovered_;

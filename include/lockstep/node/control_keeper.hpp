@@ -15,7 +15,6 @@ namespace lockstep {
 
 template <class Directory>
 struct control_keeper_callbacks {
-    unique_function<const sync::local_tree*()> local;  ///< null until recovery has finished
     /// These entries vanished together with the marker. Called before the marker lets scans run again.
     unique_function<void(const std::vector<entry_id>&)> emptied;
     unique_function<void(const Directory& marks, bool lacked_marker)> repaired;
@@ -40,10 +39,10 @@ public:
     /// Whether a job may be replacing the state directory's handle of `.lockstep`.
     bool is_repairing() const noexcept { return is_repairing_; }
 
-    void turn(time_point now) {
+    /// `local` is null until recovery has finished.
+    void turn(time_point now, const sync::local_tree* local) {
         if (check_at_ > now) return;
         check_at_ = never;
-        const sync::local_tree* const local = callbacks_.local();
         offload(
             rt_, lane::files,
             [work = work_, known = local ? *local : sync::local_tree()] { return work->examine(known); },

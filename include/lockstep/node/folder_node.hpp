@@ -6,12 +6,12 @@
 
 #include <lockstep/member/former_members.hpp>
 #include <lockstep/member/member.hpp>
+#include <lockstep/mirror/barrier/barriers.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
 #include <lockstep/node/cluster_contact.hpp>
 #include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/control_keeper.hpp>
 #include <lockstep/node/enrolment.hpp>
-#include <lockstep/node/folder_barriers.hpp>
 #include <lockstep/node/folder_change_feed.hpp>
 #include <lockstep/node/folder_options.hpp>
 #include <lockstep/node/folder_readiness.hpp>
@@ -47,6 +47,8 @@ class folder_node {
     using tree_type = replicated_tree<member_type, runtime_type, file_system_type>;
     using mirror_type = folder_mirror<runtime_type, file_system_type, typename P::watcher,
                                       typename state_type::journal_type, typename tree_type::exchange_type>;
+    using recovery_type = folder_recovery<member_type, runtime_type, file_system_type>;
+    using condition_type = node_condition<member_type, tree_type, recovery_type, mirror_type>;
 
 public:
     folder_node(node_options options, runtime_type& rt, file_system_type& fs, typename P::byte_streams& streams,
@@ -59,9 +61,9 @@ public:
                                                                 .resend_lost_after = options_.formation_interval,
                                                                 .log_format = options_.log_format,
                                                                 .stamps = options_.history.enabled}),
-          recovery_(rt, fs, state_path(options_), options_.retry_after, callbacks_for_recovery()),
-          renewal_(member_, rt), enrolment_(member_, rt, fs, streams, observer),
-          barriers_(options_.id, options_.formation_interval, callbacks_for_barriers()) {}
+          recovery_(member_, rt, fs, options_.retry_after,
+                    [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); }),
+          renewal_(member_, rt), enrolment_(member_, rt, fs, streams, observer) {}
     folder_node(const folder_node&) = delete;
     folder_node& operator=(const folder_node&) = delete;
     ~folder_node() { stop(); }
@@ -74,7 +76,6 @@ public:
         auto check = [&fs = fs_, options = options_] { return state_locks(fs, options).check(); };
         enrolment_.begin(state_path(options_), options_.join, std::move(check), [this] {
             options_.id = member_.id();
-            barriers_.set_self(options_.id);
             open_state(/*enrolled=*/true);
         });
     }
@@ -91,9 +92,11 @@ public:
             tree_.history().recording().finish();
         }
         alive_.end();
+        barriers_.stop();
+        explainer_.stop();
         enrolment_.stop();
         former_members_.reset();
-        if (mirror_) mirror_->stop();
+        if (has_mirror()) mirror_->stop();
         watcher_.stop();
         member_.stop();
         tree_.close();
@@ -129,7 +132,7 @@ public:
     /// removes them from the cluster or restores them here. Applies at and below `path`, or everywhere if `path` is
     /// empty. Returns the number of paths affected.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
-        const std::size_t paths = mirror_running_ ? mirror_->decide_removals(path, choice) : 0;
+        const std::size_t paths = replicates() ? mirror_->decide_removals(path, choice) : 0;
         if (paths != 0)
             observe(report::level::info,
                     "as requested, the held files" + (path.empty() ? "" : " at " + path) + " are " +
@@ -139,7 +142,7 @@ public:
 
     /// Calls `done` with how `path` stands on this node, and why. `path` is relative to the replicated directory.
     void why(std::string path, unique_function<void(path_explanation)> done) {
-        explainer_.explain(std::move(path), alive_.guard(std::move(done)));
+        explainer_.explain(std::move(path), condition_, std::move(done));
     }
 
     /// Gives an invitation for one new node of a cluster with keys. With `replaces`, the newcomer takes the place of that
@@ -156,7 +159,7 @@ public:
     /// Call before stop(), so that the others need not wait for an election timeout if this node leads. First sends the
     /// last save of each file that is saved all the time.
     void hand_over(unique_function<void()> done) {
-        if (!mirror_running_ || !mirror_->paces_saves()) return member_.changes().hand_over(std::move(done));
+        if (!replicates() || !mirror_->paces_saves()) return member_.changes().hand_over(std::move(done));
         auto go_on = alive_.guard([this, once = std::make_shared<unique_function<void()>>(std::move(done))] {
             if (*once) member_.changes().hand_over(std::exchange(*once, {}));
         });
@@ -171,16 +174,16 @@ public:
         peer_disks_.ask(member_.members().known().peers(), member_.commit_index(), rt_.now(),
                         [this](node_id to, const synced_query& query) { member_.send(to, query, channel::urgent); });
         peer_disks_.answered(
-            options_.id, {peer_disks::progress_query, condition().synced_index(), condition().blocked_by()}, rt_.now());
+            options_.id, {peer_disks::progress_query, condition_.synced_index(), condition_.blocked_by()}, rt_.now());
         if (const auto note = board_.is_due(rt_.now()) ? board_.update(status(), rt_.now()) : std::nullopt)
             for (const node_id peer : member_.peers()) member_.send(peer, *note, channel::urgent);
     }
 
     node_status status() const {
         node_status s = status_of_member(member_, peer_disks_, rt_.now());
-        s.set_state(condition().state());
-        s.waiting_for = condition().waiting_for();
-        s.synced = condition().synced_index();
+        s.set_state(condition_.state());
+        s.waiting_for = condition_.waiting_for();
+        s.synced = condition_.synced_index();
         if (s.works() && s.synced < missed_up_to_ && rt_.now() < ready_by_) {
             s.set_state(node_state::starting);
             s.waiting_for = "the edits that it has missed to be written";
@@ -195,7 +198,7 @@ public:
         fill_status(s, watcher_.counters());
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
         barriers_.fill(s);
-        if (mirror_) mirror_->fill(s);
+        if (has_mirror()) mirror_->fill(s);
         board_.fill(s, rt_.now());
         return s;
     }
@@ -229,11 +232,13 @@ private:
     /// How long hand_over() waits for paced saves to be committed.
     static constexpr duration last_saves_max = std::chrono::seconds(5);
 
+    bool has_mirror() const noexcept { return phase_ != folder_phase::starting; }
+    bool replicates() const noexcept { return phase_ == folder_phase::replicating; }
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
     void name_unsent_files() {
-        const sync::local_tree& local = mirror_running_ ? mirror_->tracker().local() : recovery_.recorded();
-        const auto* const undecided = mirror_running_ ? &mirror_->tracker().proposals() : nullptr;
+        const sync::local_tree& local = replicates() ? mirror_->tracker().local() : recovery_.recorded();
+        const auto* const undecided = replicates() ? &mirror_->tracker().proposals() : nullptr;
         for (std::string& line : describe_unsent_files(fs_, options_.directory, local, undecided))
             observe(report::level::warning, std::move(line));
     }
@@ -255,7 +260,7 @@ private:
         callbacks.peer_drained = [this](node_id peer) { tree_.exchange().drained(peer); };
         callbacks.peer_interrupted = [this](node_id peer) { tree_.exchange().interrupted(peer); };
         callbacks.leader_elected = [this] {
-            sometimes(probe::election_while_change_undecided, mirror_ && !mirror_->tracker().proposals().empty());
+            sometimes(probe::election_while_change_undecided, has_mirror() && !mirror_->tracker().proposals().empty());
             ++leader_changes_;
             session_.leader_elected();
             member_.turn_soon();
@@ -268,7 +273,7 @@ private:
         };
         callbacks.session_of = [this](node_id peer) { return session_.newest_of(peer); };
         callbacks.readiness = [this](const readiness_query& query) {
-            return readiness_.answer(query, condition(), tree_, running_mirror());
+            return readiness_.answer(query, condition_, tree_);
         };
         callbacks.cause_of_failure = [this] { return harm_; };
         return callbacks;
@@ -278,22 +283,14 @@ private:
         typename tree_type::callbacks_type callbacks;
         callbacks.root = [this] { return root_location(); };
         callbacks.add_roots = [this](content_roots& roots) {
-            if (mirror_) mirror_->add_roots(roots.manifests, roots.chunks);
+            if (has_mirror()) mirror_->add_roots(roots.manifests, roots.chunks);
         };
         callbacks.installed = [this](const std::vector<entry_id>& changed, log_position at) { installed(changed, at); };
         callbacks.damaged = [this] {
-            if (mirror_) mirror_->content_damaged();
+            if (has_mirror()) mirror_->content_damaged();
         };
-        callbacks.history.arrived = [this] { return condition().arrived(); };
-        callbacks.history.kept_files = [this] { return condition().kept_files(); };
-        return callbacks;
-    }
-
-    folder_recovery_callbacks callbacks_for_recovery() {
-        folder_recovery_callbacks callbacks;
-        callbacks.recovered = [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); };
-        callbacks.observe = [this](const report& r) { observer_.observe(r); };
-        callbacks.fail = [this](std::string why) { member_.fail(std::move(why)); };
+        callbacks.history.arrived = [this] { return condition_.arrived(); };
+        callbacks.history.kept_files = [this] { return condition_.kept_files(); };
         return callbacks;
     }
 
@@ -315,57 +312,15 @@ private:
         return callbacks;
     }
 
-    barriers_callbacks callbacks_for_barriers() {
-        return connect_barriers(
-            member_, rt_, alive_, [this] { return condition(); }, [this] { return running_mirror(); });
-    }
-
     typename keeper_type::callbacks_type callbacks_for_keeper() {
         typename keeper_type::callbacks_type callbacks;
-        callbacks.local = [this] { return mirror_running_ ? &mirror_->tracker().local() : nullptr; };
         callbacks.emptied = [this](const std::vector<entry_id>& entries) { mirror_->hold_removals(entries); };
         callbacks.repaired = [this](const typename file_system_type::directory& marks, bool lacked_marker) {
             if constexpr (requires { watcher_.replace_marks(marks); }) watcher_.replace_marks(marks);
             if (!lacked_marker) return;
             observe(report::level::info, options_.directory + "/.lockstep was removed or replaced, and is made again");
-            if (mirror_running_) mirror_->root_repaired();
+            if (replicates()) mirror_->root_repaired();
         };
-        return callbacks;
-    }
-
-    path_explainer_callbacks callbacks_for_explainer() {
-        path_explainer_callbacks callbacks;
-        callbacks.standing = [this](const std::string& path, unique_function<void(path_standing)> done) {
-            if (mirror_running_) return mirror_->standing_of(path, alive_.guard(std::move(done)));
-            rt_.post(alive_.guard([this, answer = std::move(done)] {
-                const std::string waits = condition().waiting_for();
-                answer({.reason = waits.empty() ? "this node is still starting" : "this node waits for " + waits});
-            }));
-        };
-        callbacks.records = [this](lockstep::history::record_query query, auto done) {
-            history().records(std::move(query), std::move(done));
-        };
-        callbacks.ask_peers = [this] { ask_peers(); };
-        callbacks.status = [this] { return status(); };
-        callbacks.after = [this](duration pause, unique_function<void()> f) {
-            rt_.schedule(rt_.now() + pause, alive_.guard(std::move(f)));
-        };
-        return callbacks;
-    }
-
-    state_guard_callbacks callbacks_for_guard() {
-        state_guard_callbacks callbacks;
-        callbacks.log_bytes = [this] { return member_.log_bytes(); };
-        callbacks.packs = [this] { return std::uint64_t{tree_.chunks().status().packs}; };
-        callbacks.identity = [this]() -> const node_identity& { return member_.identity(); };
-        callbacks.files = [this] {
-            if (!member_.core()) return directory_->files();
-            member_files files = member_.files();
-            const raft::configuration_at& newest = member_.members().known().committed();
-            if (newest.index != log_index{}) files.members = newest;
-            return files;
-        };
-        callbacks.fail = [this](std::string why) { member_.fail(std::move(why)); };
         return callbacks;
     }
 
@@ -405,12 +360,13 @@ private:
     }
 
     void join_cluster(member_start with) {
+        LOCKSTEP_ASSERT(phase_ == folder_phase::starting && directory_);
         conflict_copies_.find_in(committed());
         conflict_copies_.start(member_.log_end());
         recovery_.log_ends_at(member_.log_end());
         watcher_callbacks watch;
         watch.hints = alive_.guard([this](const std::vector<hint>& hints) {
-            if (mirror_) mirror_->hinted(hints);
+            if (has_mirror()) mirror_->hinted(hints);
         });
         watch.problem = alive_.guard([this](std::string text) { observe(report::level::warning, std::move(text)); });
         if (auto watching = watcher_.start(directory_->marks(), std::move(watch)); !watching)
@@ -431,14 +387,17 @@ private:
 
     /// Starts recovery. Called once the command that opens this run's session is committed and applied.
     void session_opened() {
-        if (mirror_) return;
+        if (has_mirror()) return;
+        LOCKSTEP_ASSERT(directory_ && !mirror_);
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
                                                 root_location(), mirror_options_, committed(), callbacks_for_mirror());
+        phase_ = folder_phase::recovering;
         recovery_.begin(committed(), root_location());
     }
 
     void start_mirror(sync::recovered_disk recovered) {
-        mirror_running_ = true;
+        LOCKSTEP_ASSERT(phase_ == folder_phase::recovering);
+        phase_ = folder_phase::replicating;
         missed_up_to_ = member_.applied_index();
         ready_by_ = rt_.now() + first_writes_max;
         renewal_.begin(directory_);
@@ -477,7 +436,7 @@ private:
         if (is_new && outcome.kind == folder::outcome_kind::conflict_copy) ++conflicts_;
         for (auto& line : conflict_copies_.applied(index, outcome.touched, committed(), fs_.clock_ns()))
             observe(report::level::warning, std::move(line));
-        if (mirror_running_ && !outcome.touched.empty()) {
+        if (replicates() && !outcome.touched.empty()) {
             mirror_->stale(outcome.touched, index);
             if (command.type == folder::entry_type::symlink && !command.content.empty())
                 mirror_->linked(as_text(command.content.view()));
@@ -488,7 +447,7 @@ private:
                                     errc::wrong_node);
             case command_standing::opened: return session_opened();
             case command_standing::decided:
-                if (mirror_) mirror_->decided(index, command, outcome);
+                if (has_mirror()) mirror_->decided(index, command, outcome);
                 return;
             case command_standing::foreign:
             case command_standing::undecided: return;
@@ -507,8 +466,8 @@ private:
         if (standing == command_standing::superseded)
             return member_.fail("another process has started with this node's id: this node stops", errc::wrong_node);
         const bool is_ours = standing == command_standing::decided;
-        if (is_ours && !mirror_) session_opened();
-        else if (mirror_running_) {
+        if (is_ours && !has_mirror()) session_opened();
+        else if (replicates()) {
             sometimes(probe::own_edits_decided_in_snapshot, is_ours && !mirror_->tracker().proposals().empty());
             mirror_->installed(changed, at.index, is_ours ? newest.last : 0);
         }
@@ -534,7 +493,7 @@ private:
     // --- time -------------------------------------------------------------------------------------------------------
 
     void find_changes() {
-        if (!feed_ || !mirror_running_) return;
+        if (!feed_ || !replicates()) return;
         feed_->look_at(mirror_->tracker().local(), mirror_->tracker().made_up_names(), options_.id);
     }
 
@@ -545,27 +504,22 @@ private:
         const time_point now = rt_.now();
         tree_.turn_exchange();
         session_.begin_again(now);
-        keeper_.turn(now);
+        keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);
         guard_.turn(now);
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
-        if (!member_.core()) return barriers_.expire(condition().waiting_for());
+        if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
-        if (mirror_running_ && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
-        tree_.history().turn(mirror_running_ && mirror_->disk_trouble() == errc::no_space);
+        if (replicates() && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
+        tree_.history().turn(replicates() && mirror_->disk_trouble() == errc::no_space);
         // Do not resend commands while fetching a snapshot: the node cannot see whether they are already committed. The
         // duplicates would fill the leader's log and trigger a compaction. This node would then have to start over with
         // the newer snapshot.
         if (!tree_.is_catching_up()) session_.turn(now);
         tree_.turn(now);
         barriers_.turn();
-        if (mirror_running_) tree_.written_before(mirror_->first_behind());
-        if (mirror_running_ && barriers_.waits_for_this_disk()) mirror_->disk_awaited();
+        if (replicates()) tree_.written_before(mirror_->first_behind());
+        if (replicates() && barriers_.waits_for_this_disk()) mirror_->disk_awaited();
     }
-
-    // --- status -----------------------------------------------------------------------------------------------------
-
-    mirror_type* running_mirror() const { return mirror_running_ ? mirror_.get() : nullptr; }
-    auto condition() const { return node_condition{options_, member_, tree_, recovery_, running_mirror()}; }
 
     node_options options_;
     mirror_options mirror_options_ = mirror_options_of(options_);
@@ -579,26 +533,28 @@ private:
     std::shared_ptr<state_type> directory_;  ///< the state directory; null until it is open
 
     folder_session<member_type, runtime_type, file_system_type> session_;
-    folder_recovery<runtime_type, file_system_type> recovery_;
+    recovery_type recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     enrolment<P> enrolment_;
     std::optional<former_members<P>> former_members_;
     folder_readiness readiness_;
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};
     keeper_type keeper_{rt_, options_.state_check_interval, callbacks_for_keeper()};
-    state_guard<runtime_type, file_system_type> guard_{rt_, fs_, options_, callbacks_for_guard()};
+    state_guard<member_type, tree_type, runtime_type, file_system_type> guard_{member_, tree_, rt_, fs_, options_};
     std::string harm_;  ///< after stop(): the message if another program has harmed the state directory
     std::unique_ptr<mirror_type> mirror_;
-    bool mirror_running_ = false;  ///< recovery has finished, and the mirror scans and writes the directory
-    log_index missed_up_to_;       ///< the applied index when the mirror began
+    folder_phase phase_ = folder_phase::starting;
+    const condition_type condition_{options_, member_, tree_, recovery_, phase_, mirror_};
+    log_index missed_up_to_;  ///< the applied index when the mirror began
     time_point ready_by_{};
-    barriers barriers_;
+    barriers<member_type, runtime_type, condition_type> barriers_{member_, rt_, condition_,
+                                                                  options_.formation_interval};
     std::unique_ptr<folder_change_feed> feed_;  ///< null until somebody asks for changes
 
     conflict_copies conflict_copies_;
     peer_disks peer_disks_;
     status_board board_{options_.machine_name};
-    path_explainer explainer_{callbacks_for_explainer()};
+    path_explainer<folder_node, runtime_type> explainer_{*this, rt_};
     std::uint64_t commands_ = 0;
     std::uint64_t conflicts_ = 0;
     std::uint64_t leader_changes_ = 0;

@@ -12,10 +12,11 @@ namespace lockstep {
 /// Runs on the event loop.
 class folder_readiness {
 public:
-    /// `node` is a node_condition, and `tree` a replicated_tree. `mirror` is null until replication runs. Starts the
-    /// audit or the flush that the query asks for. A later query finds its result.
-    template <class Condition, class Tree, class Mirror>
-    readiness_report answer(const readiness_query& query, const Condition& node, Tree& tree, Mirror* mirror) {
+    /// `node` is a node_condition, and `tree` a replicated_tree. Starts the audit or the flush that the query asks for.
+    /// A later query finds its result.
+    template <class Condition, class Tree>
+    readiness_report answer(const readiness_query& query, const Condition& node, Tree& tree) {
+        auto* const mirror = node.mirror();
         if (query.flush && mirror && flushing_ < query.index) {
             flushing_ = query.index;
             mirror->flush(alive_.guard([this, index = query.index] { flushed_ = std::max(flushed_, index); }));

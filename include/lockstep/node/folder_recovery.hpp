@@ -19,23 +19,15 @@
 
 namespace lockstep {
 
-struct folder_recovery_callbacks {
-    unique_function<void(sync::recovered_disk)> recovered;
-    unique_function<void(report)> observe;
-    unique_function<void(std::string)> fail;  ///< a write failed, leaving durability unknown: the node must stop
-};
-
-/// Runs on the event loop.
-template <runtime Runtime, file_system FileSystem>
+/// `Member` is a lockstep::member. Runs on the event loop.
+template <class Member, runtime Runtime, file_system FileSystem>
 class folder_recovery {
     using state_type = state_directory<FileSystem>;
 
 public:
-    /// `state_path` is the state directory, for messages.
-    folder_recovery(Runtime& rt, FileSystem& fs, std::string state_path, duration retry_after,
-                    folder_recovery_callbacks callbacks)
-        : rt_(rt), fs_(fs), state_path_(std::move(state_path)), retry_after_(retry_after),
-          callbacks_(std::move(callbacks)) {}
+    folder_recovery(Member& member, Runtime& rt, FileSystem& fs, duration retry_after,
+                    unique_function<void(sync::recovered_disk)> recovered)
+        : member_(member), rt_(rt), fs_(fs), retry_after_(retry_after), recovered_(std::move(recovered)) {}
 
     /// Sets the input of recovery. `recorded` is the replayed journal. `proposed` lists edits that earlier runs
     /// proposed, but whose results are not in the journal.
@@ -70,10 +62,11 @@ public:
     /// Starts recovery, and calls `recovered` once it has succeeded. After an error, is_due() returns true when it is
     /// time to call this again.
     void begin(const folder::tree& committed, const sync::root_location& root) {
+        LOCKSTEP_ASSERT(state_ && !is_done_);
         auto known = sync::with_decided_edits(recorded_.synced, proposed_, ended_sessions_, committed);
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known), tree = committed,
                     last_run_end = last_run_end_, own_edits = own_edits_, older = records_are_older_, seen = seen_,
-                    state_path = state_path_]() mutable {
+                    state_path = member_.options().directory]() mutable {
             auto changes = sync::changed_since(known.local, tree);
             for (auto& move : changes.moved) move.maybe_done = move.placement_version <= last_run_end;
             for (const auto& [entry, index] : own_edits)
@@ -127,19 +120,17 @@ private:
         sync::recovered_disk& recovered = made.recovered;
         const error_code why = recovered.root_error;
         if (recovered.final && why != errc::halted)
-            return callbacks_.fail("writing to " + made.path + " failed, this node stops (" + why.message() + ")");
+            return member_.fail("writing to " + made.path + " failed, this node stops (" + why.message() + ")");
         if (why) {
             const bool is_new = std::exchange(error_, why) != why;
             failed_path_ = std::move(made.path);
             if (is_new && why != errc::halted)
-                callbacks_.observe(
-                    {report::level::error, "replication cannot start: this node waits for " + explain()});
+                member_.observe(report::level::error, "replication cannot start: this node waits for " + explain());
             again_at_ = rt_.now() + retry_after_;
             return;
         }
         if (error_)
-            callbacks_.observe(
-                {report::level::info, "the disk and the directory are usable again: replication starts"});
+            member_.observe(report::level::info, "the disk and the directory are usable again: replication starts");
         error_ = {};
         records_are_older_ = false;
         seen_ = {};
@@ -148,14 +139,14 @@ private:
             lane::reads, [large = std::move(recorded_)]() mutable { large = {}; }, [] {});
         own_edits_.clear();
         is_done_ = true;
-        callbacks_.recovered(std::move(recovered));
+        recovered_(std::move(recovered));
     }
 
+    Member& member_;
     Runtime& rt_;
     FileSystem& fs_;
-    const std::string state_path_;
     const duration retry_after_;
-    folder_recovery_callbacks callbacks_;
+    unique_function<void(sync::recovered_disk)> recovered_;
     std::shared_ptr<state_type> state_;
     sync::journal_state recorded_;
     std::vector<sync::proposed_edit> proposed_;

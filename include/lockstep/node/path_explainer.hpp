@@ -16,31 +16,31 @@
 
 namespace lockstep {
 
-struct path_explainer_callbacks {
-    unique_function<void(const std::string& path, unique_function<void(path_standing)>)> standing;
-    unique_function<void(history::record_query, unique_function<void(history::record_page)>)> records;
-    unique_function<void()> ask_peers;  ///< the answers show in later results of `status`
-    unique_function<node_status()> status;
-    unique_function<void(duration, unique_function<void()>)> after;
-};
-
-/// Runs on the event loop.
+/// `Node` is a folder_node. Runs on the event loop.
+template <class Node, class Runtime>
 class path_explainer {
 public:
     /// How long an answer waits for reachable nodes that seem to lack the path. Their last report may be a second old.
     static constexpr duration peer_pause = std::chrono::milliseconds(20);
     static constexpr int peer_pauses_max = 25;
 
-    explicit path_explainer(path_explainer_callbacks callbacks) : callbacks_(std::move(callbacks)) {}
+    path_explainer(Node& node, Runtime& rt) : node_(node), rt_(rt) {}
+    void stop() noexcept { alive_.end(); }
 
-    void explain(std::string path, unique_function<void(path_explanation)> done) {
+    /// `Condition` is a node_condition.
+    template <class Condition>
+    void explain(std::string path, const Condition& condition, unique_function<void(path_explanation)> done) {
         const auto q = std::make_shared<question>();
         q->answer.path = std::move(path);
         q->done = std::move(done);
-        callbacks_.ask_peers();
-        callbacks_.standing(q->answer.path, alive_.guard([this, q](path_standing standing) {
+        node_.ask_peers();
+        auto go_on = [this, q](path_standing standing) {
             q->standing = std::move(standing);
             find_last(q, history::record_query{}.before);
+        };
+        if (condition.mirror()) return condition.mirror()->standing_of(q->answer.path, alive_.guard(go_on));
+        rt_.post(alive_.guard([go_on, waits = condition.waiting_for()] {
+            go_on({.reason = waits.empty() ? "this node is still starting" : "this node waits for " + waits});
         }));
     }
 
@@ -61,7 +61,7 @@ private:
             take_standing(*q);
             find_behind(q, peer_pauses_max);
         };
-        callbacks_.records({.path = q->answer.path, .before = before, .limit = 1}, alive_.guard(std::move(take)));
+        node_.history().records({.path = q->answer.path, .before = before, .limit = 1}, alive_.guard(std::move(take)));
     }
 
     static void take_standing(question& q) {
@@ -86,13 +86,15 @@ private:
         if (state == path_state::ignored || state == path_state::skipped || state == path_state::unknown)
             return q->done(std::move(answer));
         const log_index newest = std::max(q->standing.version, answer.last ? answer.last->index : log_index{});
-        const node_status status = callbacks_.status();
+        const node_status status = node_.status();
         const auto may_answer = [&](const peer_status& peer) {
             return peer.synced < newest && peer.connected && peer.why_unreachable.empty();
         };
-        if (pauses_left > 0 && state != path_state::sending && std::ranges::any_of(status.peers, may_answer))
-            return callbacks_.after(peer_pause,
-                                    alive_.guard([this, q, pauses_left] { find_behind(q, pauses_left - 1); }));
+        if (pauses_left > 0 && state != path_state::sending && std::ranges::any_of(status.peers, may_answer)) {
+            rt_.schedule(rt_.now() + peer_pause,
+                         alive_.guard([this, q, pauses_left] { find_behind(q, pauses_left - 1); }));
+            return;
+        }
         for (const peer_status& peer : status.peers)
             if (state == path_state::sending || peer.synced < newest) answer.behind.push_back(peer.id);
         if (state == path_state::arriving || state == path_state::unwritable || state == path_state::held)
@@ -101,7 +103,8 @@ private:
         q->done(std::move(answer));
     }
 
-    path_explainer_callbacks callbacks_;
+    Node& node_;
+    Runtime& rt_;
     lifetime alive_;
 };
 

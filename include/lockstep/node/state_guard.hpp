@@ -17,24 +17,16 @@
 
 namespace lockstep {
 
-struct state_guard_callbacks {
-    unique_function<std::uint64_t()> log_bytes;  ///< the size of all segments, as the log knows it
-    unique_function<std::uint64_t()> packs;      ///< their number, as the chunk store knows it
-    unique_function<const node_identity&()> identity;
-    unique_function<member_files()> files;
-    unique_function<void(std::string)> fail;  ///< the node must stop, and call stop()
-};
-
-/// Runs on the event loop of `rt`.
-template <runtime Runtime, file_system FileSystem>
+/// `Member` is a lockstep::member, which fails if there is harm. `Tree` is a replicated_tree. Runs on the event loop.
+template <class Member, class Tree, runtime Runtime, file_system FileSystem>
 class state_guard {
     using state_type = state_directory<FileSystem>;
     using directory = typename FileSystem::directory;
     using file = typename FileSystem::file;
 
 public:
-    state_guard(Runtime& rt, FileSystem& fs, const node_options& options, state_guard_callbacks callbacks)
-        : rt_(rt), fs_(fs), options_(options), callbacks_(std::move(callbacks)) {}
+    state_guard(Member& member, const Tree& tree, Runtime& rt, FileSystem& fs, const node_options& options)
+        : member_(member), tree_(tree), rt_(rt), fs_(fs), options_(options) {}
 
     /// Call once the log and the chunk store are open.
     void begin(std::shared_ptr<state_type> state) {
@@ -123,7 +115,7 @@ private:
                 checks_log_ = false;
                 // A log_storage of another kind has no segments.
                 if (!now || (now->empty() && segments_.empty())) return;
-                compare(log_directory_name, segments_, *now, total_size(*now) < callbacks_.log_bytes());
+                compare(log_directory_name, segments_, *now, total_size(*now) < member_.log_bytes());
             }));
     }
 
@@ -133,7 +125,7 @@ private:
             rt_, lane::chunks, [&fs = fs_, home = home_for_packs_] { return list_packs(fs, *home); },
             alive_.guard([this](result<state_files> now) {
                 checks_packs_ = false;
-                if (now) compare(chunks_directory_name, packs_, *now, now->size() < callbacks_.packs());
+                if (now) compare(chunks_directory_name, packs_, *now, now->size() < tree_.chunks().status().packs);
             }));
     }
 
@@ -145,7 +137,7 @@ private:
 
     void fail(harm found) {
         harm_ = std::move(found);
-        callbacks_.fail(explain(*harm_));
+        member_.fail(explain(*harm_));
     }
 
     /// Finds harm since the last check, which may be why a write has failed. Jobs may still run, so this looks only for
@@ -162,18 +154,25 @@ private:
         return std::nullopt;
     }
 
+    member_files newest_files() const {
+        if (!member_.core()) return state_->files();
+        member_files files = member_.files();
+        const raft::configuration_at& newest = member_.members().known().committed();
+        if (newest.index != log_index{}) files.members = newest;
+        return files;
+    }
+
     result<> rescue(const harm& found) {
         auto home = state_->locks().make_home_again();
         if (!home) return home.error();
         const bool keeps_log = found.spares_log || segments_.empty();
-        return rescue_state(fs_, *home, callbacks_.identity(), callbacks_.files(), *journal_,
+        return rescue_state(fs_, *home, member_.identity(), newest_files(), *journal_,
                             keeps_log ? &segments_ : nullptr);
     }
 
     std::string explain(const harm& found) const {
-        const node_identity& identity = callbacks_.identity();
-        const bool starts_over =
-            !found.spares_log && identity.founding && lists_only_itself(identity, callbacks_.files());
+        const node_identity& identity = member_.identity();
+        const bool starts_over = !found.spares_log && identity.founding && lists_only_itself(identity, newest_files());
         const auto& locks = state_->locks();
         return "another program removed or replaced " + locks.state_path() + "/" + found.path + ": this node stops. " +
                (starts_over ? "Empty " + locks.state_path() + " and start the node again"
@@ -183,10 +182,11 @@ private:
                                        options_.names.state_directory + ")");
     }
 
+    Member& member_;
+    const Tree& tree_;
     Runtime& rt_;
     FileSystem& fs_;
     const node_options& options_;
-    state_guard_callbacks callbacks_;
     std::shared_ptr<state_type> state_;  ///< null unless the guard runs
     std::shared_ptr<file> journal_;      ///< stays readable after its name is gone
     /// Handles of the state directory. Each is for one thread.

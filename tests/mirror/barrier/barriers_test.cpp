@@ -15,51 +15,61 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Node 1 of three, and by default their leader. The test supplies the answers of the other nodes.
-struct fake_host {
-    barriers make_barriers() {
-        barriers_callbacks callbacks;
-        callbacks.now = [this] { return at; };
-        callbacks.later = [](auto f) { f(); };
-        callbacks.turn_soon = [] {};
-        callbacks.leader = [this] { return leads; };
-        callbacks.is_leader = [this] { return leads == node_id(1); };
-        callbacks.peers = [] { return std::set{node_id(2), node_id(3)}; };
-        callbacks.reachable = [this] { return reachable; };
-        callbacks.joining = [this] { return joining; };
-        callbacks.send = [this](node_id to, const envelope_body& m) { sent.emplace_back(to, m); };
-        callbacks.confirm_committed = [this](auto done) { done(true, log_index(10 + ++confirmed)); };
-        callbacks.can_sync = [] { return true; };
-        callbacks.flush_edits = [this](auto until, auto done) {
-            flushes.push_back(std::move(done));
-            ends.push_back(std::move(until));
-        };
-        callbacks.edits_left_out = [this] {
-            left_out edits;
-            for (const auto& path : unreadable)
-                edits.add(path, barrier_failure::unreadable, "this node cannot read it");
-            return edits;
-        };
-        callbacks.undecided = [] { return "undecided"; };
-        callbacks.waiting_for = [this] { return waits; };
-        callbacks.synced_index = [this] { return synced; };
-        callbacks.unwritable_at = [this](log_index) { return unwritable; };
-        callbacks.finally_unwritable_at = [this](log_index) { return unwritable; };
-        callbacks.retry_writes = [this] { ++retries; };
-        return {node_id(1), 200ms, std::move(callbacks)};
-    }
+struct fake_host;
+using fake_barriers = barriers<fake_host, fake_host, fake_host>;
 
-    node_id leads{1};
-    std::set<node_id> reachable{node_id(1), node_id(2), node_id(3)};
-    std::set<node_id> joining;
-    std::uint64_t confirmed = 0;
+struct fake_mirror {
+    void flush(unique_function<void()> done, std::shared_ptr<const time_point> until) {
+        flushes.push_back(std::move(done));
+        ends.push_back(std::move(until));
+    }
+    left_out edits_left_out() const {
+        left_out edits;
+        for (const auto& path : unreadable) edits.add(path, barrier_failure::unreadable, "this node cannot read it");
+        return edits;
+    }
+    void retry_writes() { ++retries; }
+
     int retries = 0;
-    log_index synced{100};
-    std::string unwritable;
-    std::string waits;
     std::set<std::string> unreadable;
     std::vector<unique_function<void()>> flushes;
     std::vector<std::shared_ptr<const time_point>> ends;  // deadlines of all requested flushes
+};
+
+/// The member, runtime and disk of node 1 of three, by default their leader. The test supplies the others' answers.
+struct fake_host : fake_mirror {
+    fake_barriers make_barriers() { return {*this, *this, *this, 200ms}; }
+
+    time_point now() const { return at; }
+    static void post(const unique_function<void()>& f) { f(); }
+
+    static node_id id() { return node_id(1); }
+    static void turn_soon() {}
+    node_id leader() const { return leads; }
+    bool is_leader() const { return leads == id(); }
+    static std::set<node_id> peers() { return {node_id(2), node_id(3)}; }
+    static duration round_trip(node_id) { return {}; }
+    std::set<node_id> reachable() const { return in_reach; }
+    const fake_host& members() const { return *this; }
+    std::set<node_id> joining() const { return newcomers; }
+    void send(node_id to, const envelope_body& m, channel) { sent.emplace_back(to, m); }
+    void read_barrier(const unique_function<void(bool, log_index)>& done) { done(true, log_index(10 + ++confirmed)); }
+
+    fake_mirror* mirror() const { return running; }
+    static std::string undecided() { return "undecided"; }
+    std::string waiting_for() const { return waits; }
+    log_index synced_index() const { return synced; }
+    std::string unwritable_at(log_index) const { return unwritable; }
+    std::string finally_unwritable_at(log_index) const { return unwritable; }
+
+    fake_mirror* running = this;
+    node_id leads{1};
+    std::set<node_id> in_reach{node_id(1), node_id(2), node_id(3)};
+    std::set<node_id> newcomers;
+    std::uint64_t confirmed = 0;
+    log_index synced{100};
+    std::string unwritable;
+    std::string waits;
     std::vector<std::pair<node_id, envelope_body>> sent;
     time_point at = time_point(1h);
 };
@@ -93,7 +103,7 @@ struct asked {
 
     std::uint64_t id = 0;
     fake_host host;
-    barriers barriers_ = host.make_barriers();
+    fake_barriers barriers_ = host.make_barriers();
     std::vector<barrier_result> results;
 };
 
@@ -113,7 +123,7 @@ TEST_CASE("a barrier passes once every reachable node is in sync") {
 
 TEST_CASE("a barrier names the node that it did not wait for") {
     asked a;
-    a.host.reachable.erase(node_id(3));
+    a.host.in_reach.erase(node_id(3));
     SECTION("when it passes") { a.report(2, all); }
     SECTION("when a path is unwritable") { a.report(2, log_index(1), "f: permission denied"); }
     REQUIRE(a.results.size() == 1);
@@ -122,12 +132,12 @@ TEST_CASE("a barrier names the node that it did not wait for") {
 
 TEST_CASE("a barrier for all members waits for an unreachable node") {
     asked a(barrier_scope::all_members);
-    a.host.reachable.erase(node_id(3));
+    a.host.in_reach.erase(node_id(3));
     a.report(2, all);
     a.pass(5s);
     CHECK(a.results.empty());
     SECTION("until it is in sync") {
-        a.host.reachable.insert(node_id(3));
+        a.host.in_reach.insert(node_id(3));
         a.report(2, all);
         a.report(3, all);
         REQUIRE(a.results.size() == 1);
@@ -143,8 +153,8 @@ TEST_CASE("a barrier for all members waits for an unreachable node") {
 
 TEST_CASE("a follower learns from the leader's answer which nodes are in sync") {
     fake_host host;
-    host.reachable.erase(node_id(3));
-    barriers leads = host.make_barriers();
+    host.in_reach.erase(node_id(3));
+    fake_barriers leads = host.make_barriers();
     leads.handle(node_id(2), barrier_query{7, log_index(5)});
     leads.handle(node_id(2), synced_report{std::get<synced_query>(host.sent.at(0).second).id, all, {}});
     leads.turn();
@@ -163,7 +173,7 @@ TEST_CASE("a follower asks the nodes itself if an older leader does not list the
     a.report(2, all);
     a.report(3, log_index(1), "f: permission denied");
     CHECK(a.results.empty());
-    a.pass(barriers::direct_answers_wait);
+    a.pass(fake_barriers::direct_answers_wait);
     if (scope == barrier_scope::all_members) {
         CHECK(a.results.empty());
         a.report(3, all);
@@ -219,7 +229,7 @@ TEST_CASE("a barrier reports an unreadable file once all other edits are replica
 TEST_CASE("a barrier waits for a file that becomes readable before the other edits are replicated") {
     fake_host host;
     host.unreadable = {"a", "b"};
-    barriers asks = host.make_barriers();
+    fake_barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
     const auto flush = [&] {
@@ -258,7 +268,7 @@ TEST_CASE("a barrier waits for a file that becomes readable before the other edi
 TEST_CASE("a cancelled barrier sends no more queries, and its flush ends") {
     fake_host host;
     host.unreadable = {"a"};
-    barriers asks = host.make_barriers();
+    fake_barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     const auto keep = [&](barrier_result r) { results.push_back(std::move(r)); };
     const std::uint64_t first = asks.add(host.at + 1h, keep);
@@ -283,7 +293,7 @@ TEST_CASE("a cancelled barrier sends no more queries, and its flush ends") {
 TEST_CASE("an unwritable path is recognised from the text of an older leader's answer") {
     fake_host host;
     host.leads = node_id(2);
-    barriers asks = host.make_barriers();
+    fake_barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
     for (auto& done : std::exchange(host.flushes, {})) done();
@@ -303,14 +313,14 @@ TEST_CASE("an unwritable path is recognised from the text of an older leader's a
 TEST_CASE("an unwritable path is recognised from the state in a leader's verdict, whatever its text") {
     fake_host host;
     host.leads = node_id(2);
-    barriers asks = host.make_barriers();
+    fake_barriers asks = host.make_barriers();
     std::vector<barrier_result> results;
     asks.add(host.at + 30s, [&](barrier_result r) { results.push_back(std::move(r)); });
     for (auto& done : std::exchange(host.flushes, {})) done();
     asks.turn();
     const auto id = std::get<barrier_query>(host.sent.at(0).second).id;
     asks.handle(node_id(2), barrier_verdict{id, barrier_state::unwritable, "words that may change"});
-    host.at += barriers::direct_answers_wait;
+    host.at += fake_barriers::direct_answers_wait;
     asks.turn();
     REQUIRE(results.size() == 1);
     CHECK(results[0].why == barrier_failure::unwritable);
@@ -319,7 +329,7 @@ TEST_CASE("an unwritable path is recognised from the state in a leader's verdict
 
 TEST_CASE("a leader's answer ends an older node's barrier only once the other nodes are in sync") {
     fake_host host;
-    barriers leads = host.make_barriers();
+    fake_barriers leads = host.make_barriers();
     leads.handle(node_id(2), barrier_query{7, log_index(5)});
     leads.turn();
     std::uint64_t number = 0;
@@ -341,7 +351,7 @@ TEST_CASE("a node that is asked for its progress answers at once, with what it w
     fake_host host;
     host.synced = log_index(3);
     host.waits = "its directory, which is gone";
-    barriers answers = host.make_barriers();
+    fake_barriers answers = host.make_barriers();
     answers.handle(node_id(2), synced_query{7, {}});
     REQUIRE(host.sent.size() == 1);
     CHECK(host.sent[0] == std::pair(node_id(2), envelope_body(synced_report{7, log_index(3), host.waits})));
@@ -351,7 +361,7 @@ TEST_CASE("a node tries an unwritable path once more before it names the path to
     fake_host host;
     host.synced = log_index(1);
     host.unwritable = "f: permission denied";
-    barriers answers = host.make_barriers();
+    fake_barriers answers = host.make_barriers();
     answers.handle(node_id(2), synced_query{7, all});
     CHECK(host.sent.empty());
     host.at += 200ms;
@@ -365,7 +375,7 @@ TEST_CASE("a node that is behind forgets the queries that the leader no longer r
     fake_host host;
     host.leads = node_id(2);
     host.synced = log_index(1);
-    barriers follower = host.make_barriers();
+    fake_barriers follower = host.make_barriers();
     for (std::uint64_t number = 1; number <= 100; ++number) follower.handle(host.leads, synced_query{number, all});
     host.at += 1min;
     follower.handle(host.leads, synced_query{100, all});
@@ -377,7 +387,7 @@ TEST_CASE("a node that is behind forgets the queries that the leader no longer r
 
 TEST_CASE("a barrier names a newcomer without waiting for its first copy") {
     asked a;
-    a.host.joining = {node_id(3)};
+    a.host.newcomers = {node_id(3)};
     a.report(2, all);
     REQUIRE(a.results.size() == 1);
     CHECK(a.results[0].ok);
@@ -393,7 +403,7 @@ TEST_CASE("a newcomer's own barrier waits for its first copy") {
 
 TEST_CASE("a leader says that a barrier waits once for each request, and when the reason changes") {
     fake_host host;
-    barriers leads = host.make_barriers();
+    fake_barriers leads = host.make_barriers();
     const auto answers_after_turns = [&] {
         for (int turn = 0; turn < 3; ++turn) leads.turn();
         return std::ranges::count_if(host.sent,
@@ -410,7 +420,7 @@ TEST_CASE("a leader says that a barrier waits once for each request, and when th
 
 TEST_CASE("a node that stays without a leader says so when it is asked for its progress") {
     fake_host host;
-    barriers answers = host.make_barriers();
+    fake_barriers answers = host.make_barriers();
     const auto waits_after = [&](duration time) {
         host.at += time;
         answers.turn();
@@ -419,8 +429,8 @@ TEST_CASE("a node that stays without a leader says so when it is asked for its p
     };
     host.leads = no_node;
     CHECK(waits_after(1h).empty());
-    CHECK(waits_after(barriers::leaderless_max / 2).empty());
-    CHECK(waits_after(barriers::leaderless_max / 2) == "a leader");
+    CHECK(waits_after(fake_barriers::leaderless_max / 2).empty());
+    CHECK(waits_after(fake_barriers::leaderless_max / 2) == "a leader");
     host.leads = node_id(3);
     CHECK(waits_after(1ms).empty());
 }

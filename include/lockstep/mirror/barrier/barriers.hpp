@@ -1,5 +1,4 @@
-// Runs the barriers that were requested on this node, and takes part in other nodes' barriers. Does no I/O; its callbacks
-// flush edits, confirm the commit index, send messages and supply the time.
+// Runs the barriers that were requested on this node, and takes part in other nodes' barriers. Does no I/O.
 //
 //   flush: wait until the edits saved on this node are committed ─► Raft read barrier, giving log index N
 //   ─► the leader asks every reachable node ─► each disk has all changes up to N
@@ -11,8 +10,10 @@
 // are none. If the leader's answer does not list the nodes, this node asks them itself.
 #pragma once
 
+#include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/envelope.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/mirror/barrier/barrier_desk.hpp>
 #include <lockstep/mirror/barrier/left_out.hpp>
 #include <lockstep/mirror/local/status.hpp>
@@ -27,42 +28,9 @@
 
 namespace lockstep {
 
-struct barriers_callbacks {
-    // the event loop
-    unique_function<time_point()> now;
-    unique_function<void(unique_function<void()>)> later;  ///< calls the function from the loop, never inside this call
-    unique_function<void()> turn_soon;                     ///< calls turn() in the next round of the loop
-
-    // the cluster
-    unique_function<node_id()> leader;  ///< no_node if there is none
-    unique_function<bool()> is_leader;
-    unique_function<std::set<node_id>()> peers;
-    unique_function<std::set<node_id>()> reachable;  ///< the nodes that a barrier waits for, including this one
-    unique_function<std::set<node_id>()> joining = [] { return std::set<node_id>{}; };  ///< still in their first copy
-    unique_function<void(node_id, const envelope_body&)> send;
-    unique_function<duration(node_id)> round_trip = [](node_id) { return duration{}; };
-    /// Runs a Raft read barrier. Passes false if no leader confirmed the commit index.
-    unique_function<void(unique_function<void(bool ok, log_index)>)> confirm_committed;
-
-    // edits made on this node
-    unique_function<bool()> can_sync;  ///< whether the node has begun to replicate its directory
-    /// Calls `done` once the edits of all files that were closed before the call are committed and applied. `*until` is
-    /// the deadline of the barrier, which may move to an earlier time.
-    unique_function<void(std::shared_ptr<const time_point> until, unique_function<void()> done)> flush_edits;
-    unique_function<left_out()> edits_left_out;  ///< edits that a flush skips because they cannot be replicated
-    unique_function<std::string()> undecided;    ///< describes the edits that are not committed yet
-    unique_function<std::string()> waiting_for;  ///< a phrase such as "a leader"; empty if the node waits for nothing
-
-    // writes to this node's disk
-    unique_function<log_index()> synced_index;  ///< all edits up to this log index are on the disk
-    /// The paths of edits up to the index that this node cannot write until a user acts.
-    unique_function<std::string(log_index)> unwritable_at;
-    /// Like `unwritable_at`, but empty while other edits up to the index are still being written.
-    unique_function<std::string(log_index)> finally_unwritable_at;
-    unique_function<void()> retry_writes;  ///< retries the unwritable paths at once
-};
-
-/// Runs on the event loop of node `self`. Repeats unanswered queries every `retry`.
+/// `Member` is a lockstep::member. `Disk` is a node_condition, which tells how far this node's directory is, and has its
+/// mirror. Runs on the event loop. All objects passed by reference must outlive it.
+template <class Member, class Runtime, class Disk>
 class barriers {
 public:
     /// How long a barrier for the reachable nodes waits for the nodes that it asks itself, beyond their round trip.
@@ -70,11 +38,11 @@ public:
     /// After this time without a leader, a node tells the others so. Ordinary elections are over sooner.
     static constexpr duration leaderless_max = std::chrono::seconds(5);
 
-    barriers(node_id self, duration retry, barriers_callbacks callbacks)
-        : self_(self), retry_(retry), callbacks_(std::move(callbacks)) {}
-
-    /// For a node that learns its id during its start.
-    void set_self(node_id self) noexcept { self_ = self; }
+    /// Repeats unanswered queries every `retry`.
+    barriers(Member& member, Runtime& rt, const Disk& disk, duration retry)
+        : member_(member), rt_(rt), disk_(disk), retry_(retry) {}
+    /// No `done` is called afterwards.
+    void stop() noexcept { alive_.end(); }
 
     /// Numbers new barriers from `number` + 1. The leader may still answer barriers from before a restart, so each run
     /// of the node must use different numbers.
@@ -89,10 +57,10 @@ public:
         open.number = id;
         open.scope = scope;
         open.done = std::move(done);
-        open.asked_at = callbacks_.now();
+        open.asked_at = rt_.now();
         open.deadline = std::make_shared<time_point>(deadline);
-        if (callbacks_.can_sync()) begin(id);
-        callbacks_.turn_soon();
+        if (disk_.mirror()) begin(id);
+        member_.turn_soon();
         return id;
     }
 
@@ -103,7 +71,7 @@ public:
         if (at == open_.end()) return;
         *at->second.deadline = {};  // the flush shares this deadline, so it is cancelled too
         open_.erase(at);
-        callbacks_.turn_soon();
+        member_.turn_soon();
     }
 
     /// Starts the barriers that were requested during start-up. Call once the node has begun to replicate.
@@ -112,17 +80,16 @@ public:
     }
 
     void handle(node_id from, const synced_query& q) {
-        if (q.index == log_index{})
-            return callbacks_.send(from, synced_report{q.id, callbacks_.synced_index(), obstacle()});
+        if (q.index == log_index{}) return send(from, synced_report{q.id, disk_.synced_index(), obstacle()});
         if (can_report(q.index)) report(from, q.id, q.index);
     }
     void handle(node_id from, const synced_report& r) {
         desk_.report(from, r.id, r.synced, r.unwritable);
         answered_directly(from, r);
-        callbacks_.turn_soon();
+        member_.turn_soon();
     }
     void handle(node_id from, const barrier_query& q) {
-        if (callbacks_.is_leader()) ask_all(from, q.id, q.index);
+        if (member_.is_leader()) ask_all(from, q.id, q.index);
     }
     void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing, {}); }
     void handle(node_id, const barrier_answer& a) {
@@ -135,28 +102,28 @@ public:
 
     /// Call this when time has passed, or when something changed that a barrier may wait for.
     void turn() {
-        const time_point now = callbacks_.now();
-        leaderless_since_ = callbacks_.leader() == no_node ? std::min(leaderless_since_, now) : never;
+        const time_point now = rt_.now();
+        leaderless_since_ = member_.leader() == no_node ? std::min(leaderless_since_, now) : never;
         std::erase_if(waiting_reports_, [now](const auto& each) { return each.second.expires <= now; });
         for (auto& [key, waiting] : std::map(waiting_reports_))
-            if (callbacks_.synced_index() >= waiting.index) report(key.first, key.second, waiting.index);
+            if (disk_.synced_index() >= waiting.index) report(key.first, key.second, waiting.index);
         for (auto at = open_.begin(); at != open_.end();) {
             auto next = std::next(at);
             turn(at, now);
             at = next;
         }
-        if (!callbacks_.is_leader()) return desk_.clear();
-        for (const auto& verdict : desk_.verdicts(callbacks_.reachable(), now, callbacks_.joining())) {
-            if (verdict.origin == self_) answered(verdict.id, verdict.what, verdict.missing, verdict.waited_for);
+        if (!member_.is_leader()) return desk_.clear();
+        for (const auto& verdict : desk_.verdicts(member_.reachable(), now, member_.members().joining())) {
+            if (verdict.origin == member_.id()) answered(verdict.id, verdict.what, verdict.missing, verdict.waited_for);
             else answer(verdict);
         }
     }
 
     /// Fails the barriers whose deadline has passed. Call instead of turn() until the node has joined its cluster.
-    void expire(const std::string& waiting_for) {
+    void expire() {
         for (auto at = open_.begin(); at != open_.end();) {
             auto next = std::next(at);
-            if (*at->second.deadline <= callbacks_.now()) finish(at, {false, waiting_text(waiting_for)});
+            if (*at->second.deadline <= rt_.now()) finish(at, {false, waiting_text(disk_.waiting_for())});
             at = next;
         }
     }
@@ -166,9 +133,9 @@ public:
         const auto first = std::ranges::min_element(open_, {}, [](const auto& open) { return open.second.asked_at; });
         if (first == open_.end()) return;
         const open_barrier& open = first->second;
-        std::string missing = open.begun ? open.missing : waiting_text(callbacks_.waiting_for());
-        if (missing.empty()) missing = callbacks_.undecided();
-        status.barrier = waiting_barrier{callbacks_.now() - open.asked_at, std::move(missing)};
+        std::string missing = open.begun ? open.missing : waiting_text(disk_.waiting_for());
+        if (missing.empty()) missing = disk_.undecided();
+        status.barrier = waiting_barrier{rt_.now() - open.asked_at, std::move(missing)};
     }
 
 private:
@@ -201,19 +168,21 @@ private:
     };
     using report_key = std::pair<node_id, std::uint64_t>;  ///< the leader, and its number of the barrier
 
+    void send(node_id to, const envelope_body& message) { member_.send(to, message, channel::urgent); }
+
     /// What this node waits for, for the status of other nodes. Includes an unreadable file: it may hold an edit, and
     /// nothing else would tell them so.
     std::string obstacle() {
-        std::string waits = callbacks_.waiting_for();
-        if (!waits.empty() || !callbacks_.can_sync()) return waits;
-        if (leaderless_since_ <= callbacks_.now() - leaderless_max) return "a leader";
-        const auto path = callbacks_.edits_left_out().first_unreadable();
+        std::string waits = disk_.waiting_for();
+        if (!waits.empty() || !disk_.mirror()) return waits;
+        if (leaderless_since_ <= rt_.now() - leaderless_max) return "a leader";
+        const auto path = disk_.mirror()->edits_left_out().first_unreadable();
         return path ? "read access to " + (path->empty() ? "its directory" : *path) : waits;
     }
 
     duration longest_round_trip() const {
         duration longest{};
-        for (const node_id peer : callbacks_.peers()) longest = std::max(longest, callbacks_.round_trip(peer));
+        for (const node_id peer : member_.peers()) longest = std::max(longest, member_.round_trip(peer));
         return longest;
     }
 
@@ -230,27 +199,28 @@ private:
     }
 
     void flush(std::uint64_t id) {
-        callbacks_.flush_edits(open_.at(id).deadline, [this, id] {
+        auto flushed = [this, id] {
             const auto at = open_.find(id);
             if (at == open_.end()) return;
             // A repeated flush may only shrink the list: paths that are new in it were edited after the barrier began.
-            left_out left = callbacks_.edits_left_out();
+            left_out left = disk_.mirror()->edits_left_out();
             if (at->second.left) left.keep_common(*at->second.left);
             at->second.left = std::move(left);
             confirm(id);
-        });
+        };
+        disk_.mirror()->flush(std::move(flushed), open_.at(id).deadline);
     }
 
     void confirm(std::uint64_t id) {
         auto at = open_.find(id);
         if (at == open_.end()) return;
         at->second.missing = "no leader has confirmed yet which edits are committed";
-        callbacks_.confirm_committed([this, id](bool ok, log_index index) {
+        member_.read_barrier([this, id](bool ok, log_index index) {
             auto open = open_.find(id);
             if (open == open_.end()) return;
             if (ok) open->second.index = index;
-            else open->second.ask_at = callbacks_.now() + retry_;
-            callbacks_.turn_soon();
+            else open->second.ask_at = rt_.now() + retry_;
+            member_.turn_soon();
         });
     }
 
@@ -259,16 +229,16 @@ private:
         if (can_conclude(open, now)) return conclude(at);
         if (open.answer) open.missing = unconfirmed_text(open.answer->unconfirmed);
         if (*open.deadline <= now) {
-            const std::string waits = callbacks_.waiting_for();  // for example, the replicated directory is missing
+            const std::string waits = disk_.waiting_for();  // for example, the replicated directory is missing
             if (!open.begun || !waits.empty()) return finish(at, {false, waiting_text(waits)});
-            return finish(at, {false, open.missing.empty() ? callbacks_.undecided() : open.missing});
+            return finish(at, {false, open.missing.empty() ? disk_.undecided() : open.missing});
         }
         if (open.index && open.ask_at <= now) {
             open.ask_at = now + retry_;
             if (open.answer) ask_directly(at);
-            const node_id leader = callbacks_.leader();
-            if (callbacks_.is_leader()) ask_all(self_, at->first, *open.index);
-            else if (leader != no_node) callbacks_.send(leader, barrier_query{at->first, *open.index});
+            const node_id leader = member_.leader();
+            if (member_.is_leader()) ask_all(member_.id(), at->first, *open.index);
+            else if (leader != no_node) send(leader, barrier_query{at->first, *open.index});
             else open.missing = "there is no leader";
         } else if (open.begun && !open.index && open.ask_at != time_point{} && open.ask_at <= now) {
             open.ask_at = {};
@@ -286,14 +256,14 @@ private:
             if (!open.answer) open.missing = missing;
             return;
         }
-        const time_point now = callbacks_.now();
+        const time_point now = rt_.now();
         if (!waited_for.empty()) {
-            open.answer = final_answer{what, missing, callbacks_.peers(), now};
-            open.answer->unconfirmed.insert(self_);
+            open.answer = final_answer{what, missing, member_.peers(), now};
+            open.answer->unconfirmed.insert(member_.id());
             for (node_id node : waited_for) open.answer->unconfirmed.erase(node);
         } else if (!open.answer || open.answer->what != what) {
             open.answer =
-                final_answer{what, missing, callbacks_.peers(), now + direct_answers_wait + longest_round_trip()};
+                final_answer{what, missing, member_.peers(), now + direct_answers_wait + longest_round_trip()};
             ask_directly(at);
         }
         if (can_conclude(open, now)) conclude(at);
@@ -301,7 +271,7 @@ private:
 
     void ask_directly(open_map::iterator at) {
         for (node_id node : at->second.answer->unconfirmed)
-            if (node != self_) callbacks_.send(node, synced_query{at->first, *at->second.index});
+            if (node != member_.id()) send(node, synced_query{at->first, *at->second.index});
     }
 
     void answered_directly(node_id from, const synced_report& r) {
@@ -328,7 +298,7 @@ private:
 
     void conclude(open_map::iterator at) {
         const left_out& left = *at->second.left;
-        if (!left.is_within(callbacks_.edits_left_out())) return flush_again(at);
+        if (!left.is_within(disk_.mirror()->edits_left_out())) return flush_again(at);
         const final_answer& last = *at->second.answer;
         // The leader's text may name the same paths. They are then not repeated.
         const bool said = left.empty() || last.missing.find(left.text()) != std::string::npos;
@@ -358,24 +328,24 @@ private:
     void finish(open_map::iterator at, barrier_result result) {
         auto done = std::move(at->second.done);
         open_.erase(at);
-        callbacks_.later([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });
+        rt_.post(
+            alive_.guard([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); }));
     }
 
     void ask_all(node_id origin, std::uint64_t id, log_index index) {
-        const std::uint64_t number = desk_.ask(origin, id, index, callbacks_.now());
+        const std::uint64_t number = desk_.ask(origin, id, index, rt_.now());
         const auto& open = desk_.open().at(number);
-        for (node_id peer : callbacks_.peers())
-            if (!open.answered.contains(peer)) callbacks_.send(peer, synced_query{number, index});
-        if (can_report(index)) report(self_, number, index);
-        callbacks_.turn_soon();
+        for (node_id peer : member_.peers())
+            if (!open.answered.contains(peer)) send(peer, synced_query{number, index});
+        if (can_report(index)) report(member_.id(), number, index);
+        member_.turn_soon();
     }
 
     void answer(const barrier_desk::verdict& verdict) {
         if (verdict.what == barrier_state::unwritable)
-            callbacks_.send(verdict.origin, barrier_verdict{verdict.id, verdict.what, verdict.missing});
+            send(verdict.origin, barrier_verdict{verdict.id, verdict.what, verdict.missing});
         const bool ok = verdict.what == barrier_state::in_step;
-        callbacks_.send(verdict.origin,
-                        barrier_answer{verdict.id, ok, ok ? node_list_text(verdict.waited_for) : verdict.missing});
+        send(verdict.origin, barrier_answer{verdict.id, ok, ok ? node_list_text(verdict.waited_for) : verdict.missing});
     }
 
     /// Derives the state from the text of a barrier_answer. Leaders of older releases report an unwritable path only in
@@ -386,17 +356,17 @@ private:
 
     /// Whether this node can answer the leader's query. A node that is not replicating yet answers only if it already
     /// knows that it cannot write.
-    bool can_report(log_index index) const { return callbacks_.can_sync() || !callbacks_.unwritable_at(index).empty(); }
+    bool can_report(log_index index) const { return disk_.mirror() || !disk_.unwritable_at(index).empty(); }
 
     /// Answers the leader `to` if this disk has reached log index `index`, or if unwritable paths prevent that. In
     /// addition, remembers the query until the disk has reached `index`, so that turn() can answer then.
     void report(node_id to, std::uint64_t number, log_index index) {
-        const log_index synced = callbacks_.synced_index();
+        const log_index synced = disk_.synced_index();
         const std::string unwritable = synced < index ? still_unwritable({to, number}, index) : std::string{};
         if (synced >= index) waiting_reports_.erase({to, number});
         if (synced < index && unwritable.empty()) return;
-        if (to == self_) desk_.report(to, number, synced, unwritable);
-        else callbacks_.send(to, synced_report{number, synced, unwritable});
+        if (to == member_.id()) desk_.report(to, number, synced, unwritable);
+        else send(to, synced_report{number, synced, unwritable});
     }
 
     /// The unwritable paths to report to the leader. A user may have fixed the cause just before the barrier, so the
@@ -404,23 +374,25 @@ private:
     std::string still_unwritable(const report_key& key, log_index index) {
         waiting_report& waiting = waiting_reports_[key];
         waiting.index = index;
-        waiting.expires = callbacks_.now() + barrier_desk::silence_max;
-        if (!waiting.retried_at && !callbacks_.unwritable_at(index).empty()) {
-            waiting.retried_at = callbacks_.now();
-            callbacks_.retry_writes();
+        waiting.expires = rt_.now() + barrier_desk::silence_max;
+        if (!waiting.retried_at && !disk_.unwritable_at(index).empty()) {
+            waiting.retried_at = rt_.now();
+            if (disk_.mirror()) disk_.mirror()->retry_writes();
         }
-        const bool was_retried = waiting.retried_at && callbacks_.now() - *waiting.retried_at >= retry_ / 2;
-        return was_retried ? callbacks_.finally_unwritable_at(index) : std::string{};
+        const bool was_retried = waiting.retried_at && rt_.now() - *waiting.retried_at >= retry_ / 2;
+        return was_retried ? disk_.finally_unwritable_at(index) : std::string{};
     }
 
-    node_id self_;
-    duration retry_;
-    barriers_callbacks callbacks_;
+    Member& member_;
+    Runtime& rt_;
+    const Disk& disk_;
+    const duration retry_;
     barrier_desk desk_;
     open_map open_;
     std::map<report_key, waiting_report> waiting_reports_;
     std::uint64_t last_ = 0;
     time_point leaderless_since_ = never;
+    lifetime alive_;
 };
 
 }  // namespace lockstep
