@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <set>
 
 namespace replicated_test {
 
@@ -34,7 +35,11 @@ struct history {
 
 struct notes {
     std::string text;
-    void observe(const report& r) { text += r.text + "\n"; }
+    std::set<report_kind> kinds;
+    void observe(const report& r) {
+        text += r.text + "\n";
+        kinds.insert(r.kind);
+    }
     bool tell(std::string_view what) const { return text.find(what) != std::string::npos; }
 };
 

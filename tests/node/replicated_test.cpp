@@ -223,7 +223,7 @@ TEST_CASE("a start is refused if the state directory is in use, or belongs to an
     options.id = node_id(4);
     auto result = refused(options);
     CHECK(result.code == errc::wrong_node);
-    CHECK(result.text == c.directory(1) + ": belongs to node 1, not to node 4");
+    CHECK(result.text == c.directory(1) + " belongs to node 1, not to node 4");
     options = c.options(1);
     options.peers.pop_back();
     result = refused(options);
@@ -237,6 +237,25 @@ TEST_CASE("a start is refused if the state directory is in use, or belongs to an
     // The refused starts do not prevent a correct one.
     CHECK_FALSE(c.start(1).started->code);
     CHECK(c.all_have(1));
+}
+
+TEST_CASE("a member whose state vanishes after its enrolment does not begin a new one") {
+    test_cluster c(1);
+    const state_request request{node_id(1), disk_id::from(1, 2), /*enrolled=*/true,
+                                [](const node_identity&) { return start_result{}; }};
+    const auto opened = member_state<os::posix_file_system>::open(c.fs, c.options(1), request, /*is_of_machine=*/false);
+    CHECK(opened.failure.code == errc::not_found);
+    CHECK_FALSE(std::filesystem::exists(c.directory(1) + "/identity"));
+}
+
+TEST_CASE("both ends of a connection report by its kind that one does not list the other") {
+    test_cluster c;
+    auto without_3 = c.options(1);
+    without_3.peers.pop_back();
+    c.start(1, without_3);
+    c.start(3);
+    c.rt.advance(5s);
+    for (const std::uint64_t id : {1u, 3u}) CHECK(c.at(id).observer.kinds.contains(report_kind::unknown_peer));
 }
 
 TEST_CASE("a member whose log is gone does not start with an empty one") {
@@ -317,6 +336,7 @@ TEST_CASE("a member restored from a backup catches up, but does not vote until i
     REQUIRE_FALSE(c.start(3).started->code);
     CHECK(c.at(3).observer.tell(
         "was restored from a backup or copied: node 3 catches up with the other nodes and does not vote any more"));
+    CHECK(c.at(3).observer.kinds.contains(report_kind::lost_vote));
     REQUIRE(c.propose(3, "said by the restored one"));
     REQUIRE(c.all_have(3));
 

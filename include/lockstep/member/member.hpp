@@ -66,22 +66,6 @@ public:
     member& operator=(const member&) = delete;
     ~member() { stop(); }
 
-    static start_result find_lost_log(typename P::file_system& fs, const std::string& directory,
-                                      const node_identity& identity) {
-        return check_log<typename P::log_storage>(fs, directory, identity);
-    }
-
-    /// The checks to make before the state directory is written, so that a start with wrong options changes nothing:
-    /// the stored members, the presence of the log, and the listening address. The result may outlive this object.
-    start_check check_of_start(typename P::file_system& fs) {
-        return [&fs, options = options_, listed = membership_.listed(),
-                port = try_listen()](const node_identity& stored) -> start_result {
-            if (auto why = check_identity<typename P::byte_streams>(options, listed, stored); why.code) return why;
-            if (auto lost = find_lost_log(fs, options.directory, stored); lost.code) return lost;
-            return port;
-        };
-    }
-
     /// The error that listening would give now.
     start_result try_listen() { return links_.try_listen(); }
 

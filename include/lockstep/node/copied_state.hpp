@@ -41,6 +41,13 @@ identity_file identify_file(FileSystem& fs, typename FileSystem::directory& dire
             subvolume_of(fs, directory)};
 }
 
+/// Fails with not_found if there is no identity file. Blocking.
+template <file_system FileSystem>
+result<node_identity> read_identity(FileSystem& fs, typename FileSystem::directory& state) {
+    auto bytes = storage::read_file(fs, state, identity_file_name);
+    return bytes ? decode_identity(shared_bytes(std::move(*bytes))) : bytes.error();
+}
+
 /// Replaces the identity file and fsyncs it. Blocking.
 template <file_system FileSystem>
 result<> write_identity(FileSystem& fs, typename FileSystem::directory& state, const node_identity& identity) {

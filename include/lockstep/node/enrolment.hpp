@@ -32,16 +32,14 @@ class enrolment {
     using files_type = enrolment_files<typename P::file_system>;
 
 public:
-    enrolment(member<P>& part, typename P::runtime& rt, typename P::file_system& fs, typename P::byte_streams& streams,
-              typename P::observer& observer)
-        : member_(part), rt_(rt), fs_(fs), streams_(streams), observer_(observer) {}
+    enrolment(member<P>& part, typename P::runtime& rt, typename P::file_system& fs, typename P::byte_streams& streams)
+        : member_(part), rt_(rt), fs_(fs), streams_(streams) {}
 
     /// Sets the member's id and calls `enrolled`, or refuses the member's start. `join` is an invitation, or empty.
     /// `check` makes the node's own checks before anything is written. It runs outside the event loop.
-    void begin(const std::string& state, const std::string& join, std::function<start_result()> check,
-               unique_function<void()> enrolled) {
+    void begin(const std::string& join, std::function<start_result()> check, unique_function<void()> enrolled) {
         enrolled_ = std::move(enrolled);
-        files_ = thin::make_shared<files_type>(fs_, state);
+        files_ = thin::make_shared<files_type>(fs_, member_.options().directory);
         join_ = join;
         work(
             [check = std::move(check)](files_type& files) {
@@ -156,8 +154,8 @@ private:
         ask([this, start, stored = *members](const result<join_answer>& answer) {
             if (answer && answer->verdict == join_verdict::has_cluster) return refuse_state(explain(answer));
             if (!answer || answer->verdict != join_verdict::admitted)
-                observer_.observe({report::level::warning,
-                                   "this node stays in its cluster, and ignores the invitation: " + explain(answer)});
+                member_.observe(report::level::warning,
+                                "this node stays in its cluster, and ignores the invitation: " + explain(answer));
             else if (succeeds(answer->committed, stored)) return store(answer->committed, start);
             start();
         });
@@ -233,7 +231,6 @@ private:
     typename P::runtime& rt_;
     typename P::file_system& fs_;
     typename P::byte_streams& streams_;
-    typename P::observer& observer_;
     std::shared_ptr<files_type> files_;  ///< the event loop reads it only between jobs
     std::string join_;
     std::optional<invitation> invitation_;

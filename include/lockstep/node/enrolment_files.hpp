@@ -35,14 +35,11 @@ public:
             return {};
         }
         if (rescued.error() != errc::not_found) return failed(rescued.error(), "/rescued");
-        auto bytes = storage::read_file(fs_, *directory_, identity_file_name);
-        if (bytes) {
-            auto identity = decode_identity(shared_bytes(std::move(*bytes)));
-            if (!identity) return failed(identity.error(), "/identity");
+        if (auto identity = read_identity(fs_, *directory_)) {
             is_copy_ = is_copied_state(fs_, *directory_, *identity);
             identity_ = std::move(*identity);
-        } else if (bytes.error() != errc::not_found) {
-            return failed(bytes.error(), "/identity");
+        } else if (identity.error() != errc::not_found) {
+            return failed(identity.error(), "/identity");
         }
         return read_member_files(fs_, *directory_, path_, held_);
     }

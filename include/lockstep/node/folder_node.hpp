@@ -11,7 +11,6 @@
 #include <lockstep/node/cluster_contact.hpp>
 #include <lockstep/node/conflict_copies.hpp>
 #include <lockstep/node/control_keeper.hpp>
-#include <lockstep/node/enrolment.hpp>
 #include <lockstep/node/folder_change_feed.hpp>
 #include <lockstep/node/folder_options.hpp>
 #include <lockstep/node/folder_readiness.hpp>
@@ -19,6 +18,7 @@
 #include <lockstep/node/folder_session.hpp>
 #include <lockstep/node/identity_renewal.hpp>
 #include <lockstep/node/node_condition.hpp>
+#include <lockstep/node/node_start.hpp>
 #include <lockstep/node/path_explainer.hpp>
 #include <lockstep/node/state_directory.hpp>
 #include <lockstep/node/state_guard.hpp>
@@ -63,7 +63,7 @@ public:
                                                                 .stamps = options_.history.enabled}),
           recovery_(member_, rt, fs, options_.retry_after,
                     [this](sync::recovered_disk recovered) { start_mirror(std::move(recovered)); }),
-          renewal_(member_, rt), enrolment_(member_, rt, fs, streams, observer) {}
+          renewal_(member_, rt), start_(member_, rt, fs, streams) {}
     folder_node(const folder_node&) = delete;
     folder_node& operator=(const folder_node&) = delete;
     ~folder_node() { stop(); }
@@ -72,12 +72,8 @@ public:
     /// left running. Replication starts automatically once the cluster has a leader.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
-        if (options_.id != no_node && options_.join.empty()) return open_state(/*enrolled=*/false);
         auto check = [&fs = fs_, options = options_] { return state_locks(fs, options).check(); };
-        enrolment_.begin(state_path(options_), options_.join, std::move(check), [this] {
-            options_.id = member_.id();
-            open_state(/*enrolled=*/true);
-        });
+        start_.identify(options_.join, std::move(check), [this](const state_request& request) { open_state(request); });
     }
     /// Valid once the node has started.
     node_id id() const noexcept { return options_.id; }
@@ -94,7 +90,7 @@ public:
         alive_.end();
         barriers_.stop();
         explainer_.stop();
-        enrolment_.stop();
+        start_.stop();
         former_members_.reset();
         if (has_mirror()) mirror_->stop();
         watcher_.stop();
@@ -326,37 +322,27 @@ private:
 
     // --- starting ---------------------------------------------------------------------------------------------------
 
-    void open_state(bool enrolled) {
-        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
-        const std::uint64_t hi = rt_.random();
-        barriers_.number_from(hi);
-        offload(
-            rt_, lane::files,
-            [&fs = fs_, options = options_, hi, lo = rt_.random(), check = member_.check_of_start(fs_), enrolled] {
-                return state_type::open(fs, options, disk_id::from(hi, lo), check, enrolled);
-            },
-            alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
+    void open_state(const state_request& request) {
+        options_.id = request.id;
+        barriers_.number_from(request.run);
+        start_.open([&fs = fs_, options = options_, request] { return state_type::open(fs, options, request); },
+                    [this](typename state_type::opened opened) { state_opened(std::move(opened)); });
     }
 
     void state_opened(typename state_type::opened opened) {
-        if (opened.failure.code) return member_.refuse_start(std::move(opened.failure));
-        directory_ = std::make_shared<state_type>(std::move(*opened.state));
+        LOCKSTEP_ASSERT(phase_ == folder_phase::starting && !directory_);
+        directory_ = opened.state;
         recovery_.open(directory_, std::move(opened.disk), std::move(opened.proposed));
-        for (const std::string* text : {&opened.warning, &opened.file_system, &opened.strays})
-            if (!text->empty()) observe(report::level::warning, *text);
-        if (!opened.copied.text.empty()) observer_.observe(opened.copied);
-        for (const std::string& text : opened.permissions) observe(report::level::warning, text);
-        const auto snapshot = opened.snapshot.value_or(snapshot_record{});
-        member_start with = member_start_of(directory_, snapshot);
-        with.copy_reported = !opened.copied.text.empty();
+        for (std::string& text : opened.warnings) observe(report::level::warning, std::move(text));
+        member_start with = opened.start();
+        with.has_files = true;
         with.see_logged = [this](const shared_bytes& command) { session_.see_logged(command); };
         if (!options_.found_anew_unasked)
             with.may_leave = [this](former_cluster former, unique_function<void(start_result)> done) {
                 former_members_.emplace(member_.options(), std::move(former), rt_, streams_).ask(std::move(done));
             };
-        tree_.open(
-            snapshot, [state = directory_](const snapshot_record& record) { return state->write(record); },
-            [this, with = std::move(with)]() mutable { join_cluster(std::move(with)); });
+        tree_.open(opened.snapshot, opened.writer(),
+                   [this, with = std::move(with)]() mutable { join_cluster(std::move(with)); });
     }
 
     void join_cluster(member_start with) {
@@ -535,7 +521,7 @@ private:
     folder_session<member_type, runtime_type, file_system_type> session_;
     recovery_type recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
-    enrolment<P> enrolment_;
+    node_start<P> start_;
     std::optional<former_members<P>> former_members_;
     folder_readiness readiness_;
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};

@@ -1,21 +1,14 @@
 // Translates the options of a node into those of its parts.
 #pragma once
 
-#include <lockstep/codec/state.hpp>
-#include <lockstep/member/member.hpp>
+#include <lockstep/member/member_options.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/snapshot/replicated_tree.hpp>
 
-#include <memory>
 #include <string>
 
 namespace lockstep {
-
-/// The directory in which the node keeps its state.
-inline std::string state_path(const node_options& o) {
-    return o.state_directory.empty() ? o.directory + "/.lockstep" : o.state_directory;
-}
 
 inline member_options member_options_of(const node_options& o) {
     member_options m;
@@ -79,21 +72,6 @@ inline mirror_options mirror_options_of(const node_options& o) {
     m.batch_bytes_max = o.batch_bytes_max;
     m.retry_after = o.retry_after;
     return m;
-}
-
-/// `State` is an open state_directory.
-template <class State>
-member_start member_start_of(const std::shared_ptr<State>& state, const snapshot_record& snapshot) {
-    member_start with;
-    with.identity = state->identity();
-    with.write_identity = [state](const node_identity& identity) { return state->write(identity); };
-    with.files = state->files();
-    with.write_members = [state](const raft::configuration_at& c) { return state->write(c); };
-    with.write_key = [state](const private_key& key) { return state->write(key); };
-    with.has_files = true;
-    with.snapshot = snapshot.at;
-    with.configuration = snapshot.configuration;
-    return with;
 }
 
 }  // namespace lockstep

@@ -16,10 +16,10 @@
 #include <lockstep/machine/read_calls.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/cluster_status.hpp>
-#include <lockstep/node/enrolment.hpp>
 #include <lockstep/node/founding_guard.hpp>
 #include <lockstep/node/machine_directory.hpp>
 #include <lockstep/node/machine_options.hpp>
+#include <lockstep/node/node_start.hpp>
 
 #include <chrono>
 #include <functional>
@@ -54,7 +54,7 @@ public:
         : options_(std::move(options)), takes_bytes_(kind.takes_bytes), class_versions_(kind), rt_(rt), fs_(fs),
           observer_(observer),
           member_(member_options_of(options_, tuning), rt, fs, streams, observer, callbacks_for_member()),
-          founding_(rt, fs, streams), enrolment_(member_, rt, fs, streams, observer),
+          founding_(rt, fs, streams), start_(member_, rt, fs, streams),
           machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
           keeper_(member_, machine_, rt, fs, keeper_options_of(options_, tuning),
                   {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes,
@@ -74,7 +74,7 @@ public:
         member_.begin_start(std::move(started));
         founding_.check(founding_rules_of(options_, options_.directory), [this](start_result why) {
             if (why.code) member_.refuse_start(std::move(why));
-            else enrol();
+            else identify();
         });
     }
 
@@ -82,7 +82,7 @@ public:
     void stop() {
         alive_.end();
         founding_.stop();
-        enrolment_.stop();
+        start_.stop();
         commands_.stop();
         reads_.stop();
         notes_.stop();
@@ -257,46 +257,35 @@ private:
 
     // --- starting ----------------------------------------------------------------------------------------------------
 
-    void enrol() {
-        if (options_.id != no_node && options_.join.empty()) return open_directory(/*enrolled=*/false);
+    void identify() {
         auto make_parent = [&fs = fs_, parent = split_directory_path(options_.directory).first]() -> start_result {
             const auto made = storage::make_directories(fs, parent, 0755);
             if (made) return {};
             return {made.error(), parent + ": " + made.error().message(), start_option::directory};
         };
-        enrolment_.begin(options_.directory, options_.join, std::move(make_parent), [this] {
-            options_.id = member_.id();
-            open_directory(/*enrolled=*/true);
-        });
+        start_.identify(options_.join, std::move(make_parent),
+                        [this](const state_request& request) { open_state(request); });
     }
 
-    void open_directory(bool enrolled) {
-        const std::uint64_t low = rt_.random();  // a separate statement fixes the order of the random() calls
-        auto job = [&fs = fs_, options = options_, takes_bytes = takes_bytes_, disk = disk_id::from(rt_.random(), low),
-                    check = member_.check_of_start(fs_),
-                    enrolled] { return open_machine_directory(fs, options, takes_bytes, disk, check, enrolled); };
-        offload(rt_, lane::files, std::move(job),
-                alive_.guard([this](machine_directory<file_system_type> opened) { load(std::move(opened)); }));
+    void open_state(const state_request& request) {
+        options_.id = request.id;
+        auto job = [&fs = fs_, options = options_, takes_bytes = takes_bytes_, request] {
+            return open_machine_directory(fs, options, takes_bytes, request);
+        };
+        start_.open(std::move(job), [this](const machine_directory<file_system_type>& opened) { load(opened); });
     }
 
-    void load(machine_directory<file_system_type> opened) {
-        if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
+    void load(const machine_directory<file_system_type>& opened) {
         member_start with = opened.start();
-        if (founds_anew(with.identity, options_.found_anew)) with.copy_reported = false;  // the copy will vote
-        if (with.copy_reported) observer_.observe(opened.copied);
-        with.snapshot = opened.snapshot.at;
-        with.configuration = opened.snapshot.configuration;
         with.committed = opened.applied;
         notes_.open(opened.state, opened.applied);
-        keeper_.open(
-            opened.snapshot, [state = opened.state](const snapshot_record& record) { return state->write(record); },
-            [this, with] {
-                if (machine_.has_state()) return join(with);
-                machine_.create([this, with](const storage_error& error) {
-                    if (!error.code) return join(with);
-                    member_.refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
-                });
+        keeper_.open(opened.snapshot, opened.writer(), [this, with] {
+            if (machine_.has_state()) return join(with);
+            machine_.create([this, with](const storage_error& error) {
+                if (!error.code) return join(with);
+                member_.refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
             });
+        });
     }
 
     void join(const member_start& with) {
@@ -427,7 +416,7 @@ private:
     typename P::observer& observer_;
     member_type member_;
     founding_guard<P> founding_;
-    enrolment<P> enrolment_;
+    node_start<P> start_;
     machine_type machine_;
     keeper_type keeper_;
     mark_proposer<member_type> marks_;

@@ -4,12 +4,13 @@
 #include <lockstep/base/assert.hpp>
 #include <lockstep/base/errc.hpp>
 #include <lockstep/base/ids.hpp>
+#include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/history/host.hpp>
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/local/status.hpp>
 #include <lockstep/mirror/write/unwritable.hpp>
-#include <lockstep/node/folder_options.hpp>
+#include <lockstep/node/options.hpp>
 #include <lockstep/node/status.hpp>
 
 #include <memory>

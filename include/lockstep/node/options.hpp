@@ -117,4 +117,9 @@ struct node_options {
     option_names names{};  ///< for messages
 };
 
+/// The directory in which the node keeps its state.
+inline std::string state_path(const node_options& o) {
+    return o.state_directory.empty() ? o.directory + "/.lockstep" : o.state_directory;
+}
+
 }  // namespace lockstep

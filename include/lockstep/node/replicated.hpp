@@ -9,8 +9,8 @@
 #include <lockstep/member/command_origin.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/member/session_table.hpp>
-#include <lockstep/node/enrolment.hpp>
 #include <lockstep/node/member_state.hpp>
+#include <lockstep/node/node_start.hpp>
 #include <lockstep/node/replicated_options.hpp>
 
 #include <functional>
@@ -34,9 +34,9 @@ class replicated {
 public:
     replicated(replicated_options options, Machine& machine, runtime_type& rt, file_system_type& fs,
                typename P::byte_streams& streams, typename P::observer& observer)
-        : options_(std::move(options)), machine_(machine), rt_(rt), fs_(fs), observer_(observer),
-          member_(of_member(options_), rt, fs, streams, observer, callbacks()),
-          enrolment_(member_, rt, fs, streams, observer), origin_(of_origin(options_), rt.random()) {}
+        : options_(std::move(options)), machine_(machine), rt_(rt), fs_(fs),
+          member_(of_member(options_), rt, fs, streams, observer, callbacks()), start_(member_, rt, fs, streams),
+          origin_(of_origin(options_), rt.random()) {}
     replicated(const replicated&) = delete;
     replicated& operator=(const replicated&) = delete;
     ~replicated() { stop(); }
@@ -45,14 +45,9 @@ public:
     /// left running. The cluster forms automatically once all its members have started. Call only once.
     void start(unique_function<void(start_result)> started) {
         member_.begin_start(std::move(started));
-        if (options_.id != no_node && options_.join.empty()) return open_state(/*enrolled=*/false);
-        enrolment_.begin(
-            options_.directory, options_.join, [] { return start_result{}; },
-            [this] {
-                options_.id = member_.id();
-                origin_.set_self(options_.id);
-                open_state(/*enrolled=*/true);
-            });
+        start_.identify(
+            options_.join, [] { return start_result{}; },
+            [this](const state_request& request) { open_state(request); });
     }
     /// Valid once the member has started.
     node_id id() const noexcept { return options_.id; }
@@ -60,7 +55,7 @@ public:
     /// Stops the member. No callback follows. Durable state stays as it is.
     void stop() {
         alive_.end();
-        enrolment_.stop();
+        start_.stop();
         member_.stop();
     }
 
@@ -151,25 +146,15 @@ private:
         return from;
     }
 
-    void open_state(bool enrolled) {
-        // A separate statement, so that the order of the two random() calls does not depend on the compiler.
-        const std::uint64_t low = rt_.random();
-        offload(
-            rt_, lane::files,
-            [&fs = fs_, options = options_, disk = disk_id::from(rt_.random(), low),
-             check = member_.check_of_start(fs_), enrolled] {
-                return state_type::open(fs, {options.id, options.directory, options.state_moved}, disk, check,
-                                        enrolled);
-            },
-            alive_.guard([this](typename state_type::opened opened) { state_opened(std::move(opened)); }));
-    }
-
-    void state_opened(typename state_type::opened opened) {
-        if (opened.trouble.code) return member_.refuse_start(std::move(opened.trouble));
-        member_start with = opened.start();
-        if (founds_anew(with.identity, options_.found_anew)) with.copy_reported = false;  // the copy will vote
-        if (with.copy_reported) observer_.observe(opened.copied);
-        member_.open_log({}, [this, with = std::move(with)]() mutable { member_.start(std::move(with)); });
+    void open_state(const state_request& request) {
+        options_.id = request.id;
+        origin_.set_self(request.id);
+        auto job = [&fs = fs_, options = options_, request] {
+            return state_type::open(fs, options, request, /*is_of_machine=*/false);
+        };
+        start_.open(std::move(job), [this](const typename state_type::opened& opened) {
+            member_.open_log({}, [this, with = opened.start()]() mutable { member_.start(std::move(with)); });
+        });
     }
 
     /// Called once the cluster is known. Opens a session for this node's commands.
@@ -235,9 +220,8 @@ private:
     Machine& machine_;
     runtime_type& rt_;
     file_system_type& fs_;
-    typename P::observer& observer_;
     member<P> member_;
-    enrolment<P> enrolment_;
+    node_start<P> start_;
 
     session_table sessions_;
     command_origin origin_;

@@ -89,9 +89,7 @@ template <file_system FileSystem>
 result<rescued_state> find_rescued_state(FileSystem& fs, typename FileSystem::directory& state) {
     auto place = fs.open_directory_at(state, rescued_directory_name);
     if (!place) return place.error();
-    auto bytes = storage::read_file(fs, *place, identity_file_name);
-    if (!bytes) return bytes.error();
-    auto identity = decode_identity(shared_bytes(std::move(*bytes)));
+    auto identity = read_identity(fs, *place);
     if (!identity) return identity.error();
     member_files files;
     if (const start_result why = read_member_files(fs, *place, {}, files); why.code) return why.code;
@@ -101,8 +99,7 @@ result<rescued_state> find_rescued_state(FileSystem& fs, typename FileSystem::di
     const auto log = list_segments(fs, state);
     if (!log) return log.error();
     const bool has_log = known && as_text(byte_view(*known)) == describe_files(*log);
-    auto in_place = storage::read_file(fs, state, identity_file_name);
-    const auto other = in_place ? decode_identity(shared_bytes(std::move(*in_place))) : in_place.error();
+    const auto other = read_identity(fs, state);
     const bool under_backup = other && is_copied_state(fs, state, *other);
     return rescued_state{std::move(*identity), std::move(files), has_log, under_backup};
 }

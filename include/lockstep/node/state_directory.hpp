@@ -1,10 +1,8 @@
-// The state directory of a folder_node: identity file, journals and the reference to the newest snapshot. open() checks
+// The state directory of a folder_node: an identity_store with journals, a marker and a rescue. open() checks
 // that the directory belongs to this node before it writes anything. Blocking: runs outside the event loop.
 #pragma once
 
 #include <lockstep/base/probe.hpp>
-#include <lockstep/codec/state.hpp>
-#include <lockstep/member/start_result.hpp>
 #include <lockstep/mirror/edits/proposed_edits.hpp>
 #include <lockstep/mirror/local/file_system_probe.hpp>
 #include <lockstep/mirror/local/journal_records.hpp>
@@ -14,10 +12,9 @@
 #include <lockstep/mirror/recovery/stray_files.hpp>
 #include <lockstep/mirror/scan/root_survey.hpp>
 #include <lockstep/node/control_files.hpp>
-#include <lockstep/node/copied_state.hpp>
 #include <lockstep/node/directory_place.hpp>
+#include <lockstep/node/identity_store.hpp>
 #include <lockstep/node/known_root.hpp>
-#include <lockstep/node/member_files.hpp>
 #include <lockstep/node/options.hpp>
 #include <lockstep/node/rescued_state.hpp>
 #include <lockstep/node/state_locks.hpp>
@@ -32,31 +29,23 @@
 namespace lockstep {
 
 template <file_system FileSystem>
-class state_directory {
+class state_directory : public identity_store<FileSystem> {
+    using store = identity_store<FileSystem>;
+    using store::fs_, store::home, store::identity_, store::is_new_, store::is_copy_;
+
 public:
     using directory = typename FileSystem::directory;
     using journal_type = storage::journal<FileSystem>;
 
-    struct opened {
-        start_result failure;
-        std::optional<state_directory> state;
+    struct opened : opened_state<state_directory> {
         sync::journal_state disk;
         std::vector<sync::proposed_edit> proposed;  ///< proposed edits whose results are not in the journal
-        /// A warning if the journal was damaged and has been replaced.
-        std::string warning;
-        report copied{report::level::warning, {}};  ///< a warning if a copied or restored directory was detected
-        std::string file_system;                    ///< a warning if the file system lacks a feature
-        std::string strays;                         ///< a warning if staging contains files of unknown origin
-        std::vector<std::string> permissions;       ///< warnings if other users had or have access
-        std::optional<snapshot_record> snapshot;    ///< the snapshot that the log continues from, if any
+        std::vector<std::string> warnings;
     };
 
-    /// `check` may refuse the start before anything is written. `enrolled`: a new state belongs to a cluster with keys.
-    static opened open(FileSystem& fs, const node_options& options, disk_id fresh, const start_check& check = {},
-                       bool enrolled = false) {
+    static opened open(FileSystem& fs, const node_options& options, const state_request& request) {
         opened out;
         state_directory s(fs, options);
-        s.enrolled_ = enrolled;
         auto failed = [&](start_result why) {
             out.failure = std::move(why);
             return std::move(out);
@@ -64,23 +53,23 @@ public:
         auto root = fs.open_directory(options.directory);
         if (!root) return failed(s.locks_.about_root(root.error()));
         if (auto why = s.locks_.take_existing(*root); why.code) return failed(std::move(why));
-        if (auto why = s.examine(options, *root, fresh, check); why.code) return failed(std::move(why));
+        if (auto why = s.examine(options, *root, request); why.code) return failed(std::move(why));
         if (!s.locks_.holds_all()) {
             if (auto why = s.locks_.take_rest(*root); why.code) return failed(std::move(why));
             // Another process may have used the directories while they were not locked.
-            if (auto why = s.examine(options, *root, fresh, check); why.code) return failed(std::move(why));
+            if (auto why = s.examine(options, *root, request); why.code) return failed(std::move(why));
         }
-        if (auto why = s.locks_.narrow(out.permissions); why.code) return failed(std::move(why));
+        if (auto why = s.locks_.narrow(out.warnings); why.code) return failed(std::move(why));
         auto staging = s.locks_.subdirectory(s.control(), sync::staging_name);
         auto marks = s.locks_.subdirectory(s.control(), sync::marks_name);
         if (!staging || !marks) return failed(s.locks_.about_root(errc::io_error, ": .lockstep cannot be written: "));
         s.marks_ = std::make_shared<directory>(std::move(*marks));
-        if (auto why = s.try_file_system(*root, *staging, out.file_system); why.code) return failed(std::move(why));
-        if (auto why = s.write_if_fresh(); why.code) return failed(std::move(why));
+        if (auto why = s.try_file_system(*root, *staging, out.warnings); why.code) return failed(std::move(why));
+        if (auto why = s.is_new_ ? s.store_identity() : start_result{}; why.code) return failed(std::move(why));
         if (auto why = s.adopt_rescued(out.copied); why.code) return failed(std::move(why));
         if (auto why = s.remember(*root); why.code) return failed(std::move(why));
         if (auto why = s.mark(); why.code) return failed(std::move(why));
-        if (auto why = s.handle_copy(options, fresh, out.copied); why.code) return failed(std::move(why));
+        if (auto why = s.handle_copy(options, request.fresh, out.copied); why.code) return failed(std::move(why));
         const std::optional<std::int64_t> old_journal_ns = s.mtime_of_first_format_journal();
         if (auto why = s.open_journal(options, out); why.code) return failed(std::move(why));
         if (old_journal_ns) sync::mark_absent_bind_mounts(fs, *root, out.disk.synced, *old_journal_ns);
@@ -97,41 +86,22 @@ public:
                                   " was restored from a backup: files that differ from the cluster's "
                                   "version are kept as conflict copies";
         }
-        if (s.fresh_ || s.is_copy_ || s.rescued_ || out.disk.damaged) out.strays = s.keep_strays(*root, out.disk);
+        if (s.is_new_ || s.is_copy_ || s.rescued_ || out.disk.damaged) s.keep_strays(*root, out);
         s.open_proposals(out, same_boot && !out.disk.damaged && !s.identity_.unmatched && !put_back);
         if (auto why = s.read_snapshot(out.snapshot); why.code) return failed(std::move(why));
         if (const auto rules = storage::read_file(fs, s.home(), ignore_rules_file_name))
             s.ignore_rules_ = as_text(byte_view(*rules));
         s.protect(options);
         if (s.is_guarded(options) && fs.status_at(s.control(), unmarked_name)) s.was_unmarked_ = true;
-        out.state.emplace(std::move(s));
+        out.state = std::make_shared<state_directory>(std::move(s));
         return out;
     }
 
-    /// The content of the identity file when open() returned. write() does not update this value.
-    const node_identity& identity() const noexcept { return identity_; }
-
-    /// Replaces the identity file and fsyncs it. Blocking.
-    result<> write(const node_identity& identity) const {
-        return drawing([&] { return write_identity(fs_, home(), identity); });
-    }
     /// Replaces the identity file and, with a separate state directory, `.lockstep/place`. The new birth times let the
     /// node detect a restore of any earlier backup (see identity_renewal.hpp). Blocking.
     result<> renew(const node_identity& identity) const {
         if (auto written = write_identity(fs_, home(), identity); !written || !locks_.is_apart()) return written;
         return write_place(fs_, control());
-    }
-
-    const member_files& files() const noexcept { return files_; }
-    /// Durably replaces the file `members`. Blocking.
-    result<> write(const raft::configuration_at& members) const { return write_members(fs_, home(), members); }
-    /// Durably stores the key of a member of an open cluster. Blocking.
-    result<> write(const private_key& key) const { return write_key(fs_, home(), key, key_purpose::securing); }
-
-    /// Durably replaces the file that names the snapshot to load at the next start. Blocking.
-    result<> write(const snapshot_record& snapshot) const {
-        const shared_bytes record = encode_snapshot_record(snapshot);
-        return drawing([&] { return storage::replace_file_durably(fs_, home(), snapshot_file_name, record.view()); });
     }
 
     /// The ignore rules that the last run has stored. Empty if their file is missing or damaged.
@@ -179,16 +149,12 @@ private:
     static constexpr std::uint64_t proposals_bytes_min = 1 << 20;  ///< a smaller proposal journal is not compacted
     static constexpr std::string_view unmarked_name = "unmarked";
 
-    state_directory(FileSystem& fs, const node_options& options) : fs_(fs), locks_(fs, options) {}
+    state_directory(FileSystem& fs, const node_options& options)
+        : store(fs, state_path(options),
+                options.state_directory.empty() ? start_option::none : start_option::state_directory),
+          locks_(fs, options) {}
 
-    directory& home() const noexcept { return *locks_.home(); }
     directory& control() const noexcept { return *locks_.control(); }
-
-    /// For writes without which the node can neither start nor cut its log: on a full disk, they draw on the reserve.
-    template <class Write>
-    result<> drawing(Write write_file) const {
-        return storage::write_drawing(write_file, [this] { return storage::draw_on_reserve(fs_, home()); });
-    }
 
     /// Whether the node uses the files that deal with other programs' changes.
     bool is_guarded(const node_options& options) const {
@@ -216,9 +182,9 @@ private:
         return {};
     }
 
-    /// Refuses a file system that lacks features needed to write files safely. Sets `told` to a warning if the file
+    /// Refuses a file system that lacks features needed to write files safely. Adds a warning if the file
     /// system is usable with limitations.
-    start_result try_file_system(directory& root, directory& staging, std::string& told) {
+    start_result try_file_system(directory& root, directory& staging, std::vector<std::string>& warnings) {
         if constexpr (tells_sharing<FileSystem>) {
             const std::string name = locks_.root_path() + ": ";
             const auto top = fs_.status(root), own = fs_.status_at(root, sync::control_directory),
@@ -239,79 +205,49 @@ private:
                 return {errc::unsupported, name + "its file system " + std::string(why) + ". Use another file system",
                         start_option::directory};
             if (!able->exchanges)
-                told = name + "its file system cannot exchange two names atomically, so a file disappears for a moment "
-                              "when this node replaces it with a newer version";
+                warnings.push_back(
+                    name + "its file system cannot exchange two names atomically, so a file disappears for a moment "
+                           "when this node replaces it with a newer version");
         }
         return {};
     }
 
     /// Reads the identity file, and makes the checks that need no write. The directories need not exist.
-    start_result examine(const node_options& options, directory& root, disk_id fresh, const start_check& check) {
-        if (auto why = identify(options, fresh); why.code) return why;
+    start_result examine(const node_options& options, directory& root, const state_request& request) {
+        store::home_ = locks_.home();
+        if (auto why = find_identity(options, request); why.code) return why;
         // A directory that contains the state needs no other proof.
         if (identity_.marked && locks_.is_apart() && !is_own_marker(read_marker()) && !is_known_root(fs_, home(), root))
             return {errc::not_found,
                     locks_.root_path() +
                         " does not contain this node's marker file .lockstep/marker: is its disk mounted?",
                     start_option::directory};
-        if (identity_.configured && locks_.home() && !rescued_)
-            if (auto why = read_member_files(fs_, home(), locks_.state_path(), files_); why.code) return why;
-        return check ? check(identity_) : start_result{};
+        return rescued_ ? request.check(identity_) : store::check(request);
     }
 
-    start_result identify(const node_options& options, disk_id fresh) {
+    start_result find_identity(const node_options& options, const state_request& request) {
         rescued_.reset();
         if (locks_.home() && is_guarded(options)) {
             auto rescued = find_rescued_state(fs_, home());
-            if (rescued) return identify_rescued(options, std::move(*rescued), fresh);
+            if (rescued) return identify_rescued(std::move(*rescued), request);
             if (rescued.error() != errc::not_found) return locks_.about_state(rescued.error(), "/rescued: ");
         }
-        auto bytes = locks_.home() ? storage::read_file(fs_, home(), identity_file_name)
-                                   : result<byte_buffer>(make_error_code(errc::not_found));
-        fresh_ = !bytes;
-        if (bytes) {
-            auto identity = decode_identity(shared_bytes(std::move(*bytes)));
-            if (!identity) return locks_.about_state(identity.error(), "/identity: ");
-            if (identity->node != options.id) return wrong_node(identity->node, options.id);
-            identity_ = std::move(*identity);
-            is_copy_ = is_copied_state(fs_, home(), identity_);
-            return {};
-        }
-        if (bytes.error() != errc::not_found) return locks_.about_state(bytes.error(), "/identity: ");
-        // The identity file is created before the journal. So if a journal exists, the identity file was lost.
-        if (locks_.home() && fs_.status_at(home(), journal_file_name))
-            return locks_.state_refused(
-                errc::corrupt, std::string("/identity is missing, but the state directory contains a node's journal") +
-                                   lost_state_advice);
-        // The enrolment has just read or written this state. Without a key, the path now leads somewhere else.
-        if (enrolled_ && !(locks_.home() && fs_.status_at(home(), key_file_name)))
-            return locks_.state_refused(errc::not_found, " vanished during the start: is its disk mounted?");
-        identity_ = {};
-        identity_.node = options.id;
-        identity_.disk = fresh;
-        identity_.configured = enrolled_;
-        return {};
-    }
-
-    start_result wrong_node(node_id stored, node_id wanted) const {
-        return locks_.state_refused(errc::wrong_node, " belongs to node " + std::to_string(stored.value) +
-                                                          ", not to node " + std::to_string(wanted.value));
+        return store::identify(request);
     }
 
     /// Takes the identity from a rescue (rescued_state.hpp). The node continues as if it were restored from a backup:
     /// missing files are written again. Without its log, it gives up its vote.
-    start_result identify_rescued(const node_options& options, rescued_state rescued, disk_id fresh) {
-        node_identity& identity = rescued.identity;
-        if (identity.node != options.id) return wrong_node(identity.node, options.id);
-        if (!rescued.has_log &&
-            adopt_copied_state(identity, {.is_copy = true, .files = rescued.files}, fresh) != copied_state::older)
+    start_result identify_rescued(rescued_state rescued, const state_request& request) {
+        if (auto why = store::take_identity(rescued.identity, request.id); why.code) return why;
+        if (!rescued.has_log && adopt_copied_state(identity_, {.is_copy = true, .files = rescued.files},
+                                                   request.fresh) != copied_state::older)
             return locks_.state_refused(
                 errc::corrupt, std::string(": another program removed or replaced the Raft log") + lost_state_advice);
-        identity.unmatched = true;
-        identity_ = identity;
-        files_ = rescued.files;
+        identity_.unmatched = true;
+        rescued.identity = identity_;
+        store::files_ = rescued.files;
         rescued_ = std::move(rescued);
-        fresh_ = is_copy_ = false;
+        is_new_ = is_copy_ = false;
         return {};
     }
 
@@ -327,16 +263,9 @@ private:
         return {};
     }
 
-    start_result write_if_fresh() {
-        if (!fresh_) return {};
-        if (auto written = write(identity_); !written) return locks_.about_state(written.error(), "/identity: ");
-        return {};
-    }
-
     /// If the state directory is a copy, updates the identity file and the marker file, and sets `told` to a warning.
     start_result handle_copy(const node_options& options, disk_id fresh, report& told) {
-        const copied_state what =
-            adopt_copied_state(identity_, {.is_copy = is_copy_, .moved = options.state_moved, .files = files_}, fresh);
+        const copied_state what = store::adopt_copy(options.state_moved, fresh);
         if (what == copied_state::none) return {};
         if (what == copied_state::older && !identity_.founding)
             identity_.marked = false;  // lets mark() overwrite the marker file, which has the old disk id
@@ -348,7 +277,7 @@ private:
         // marker file, their ids differ. The next start then recognises the directory by that list.
         if (auto known = remember_marker(identity_.disk.to_string()); !known)
             return locks_.about_root(known.error(), "/.lockstep/former: ");
-        if (auto written = write(identity_); !written) return locks_.about_state(written.error(), "/identity: ");
+        if (auto why = store::store_identity(); why.code) return why;
         told = copied_state_report(what, locks_.state_path(), options.id, options.names.state_moved);
         return mark();
     }
@@ -356,7 +285,7 @@ private:
     /// The journal's mtime if it has format version 1; otherwise nullopt. The version is inferred from the identity
     /// file, which has no `written_to` in version 1.
     std::optional<std::int64_t> mtime_of_first_format_journal() {
-        if (fresh_ || identity_.written_to != identity_file{}) return std::nullopt;
+        if (is_new_ || identity_.written_to != identity_file{}) return std::nullopt;
         const auto journal = fs_.status_at(home(), journal_file_name);
         return journal ? std::optional(journal->mtime_ns) : std::nullopt;
     }
@@ -368,15 +297,16 @@ private:
     }
 
     /// Preserves files in staging that the journal does not list, since they may contain users' edits. Such files occur
-    /// if the journal is new, restored from a backup, or damaged. Returns a warning if there are any.
-    std::string keep_strays(directory& root, const sync::journal_state& disk) {
+    /// if the journal is new, restored from a backup, or damaged. Adds a warning if there are any.
+    void keep_strays(directory& root, opened& out) {
         std::string places;
-        for (const std::string& path : sync::keep_stray_files(fs_, root, disk))
+        for (const std::string& path : sync::keep_stray_files(fs_, root, out.disk))
             places += (places.empty() ? "" : ", ") + locks_.root_path() + "/" + path + "/" +
                       std::string(sync::stray_prefix) + "*";
-        if (places.empty()) return {};
-        return places + ": these files may hold edits that were never replicated, and this node has lost its records "
-                        "of them. Copy what you need, then remove them";
+        if (places.empty()) return;
+        out.warnings.push_back(
+            places + ": these files may hold edits that were never replicated, and this node has lost its records "
+                     "of them. Copy what you need, then remove them");
     }
 
     /// The text of `.lockstep/marker`; empty if it cannot be read.
@@ -432,8 +362,7 @@ private:
             return locks_.about_root(written.error(), "/.lockstep/marker: ");
         // A needless write would make a restored identity file look like an original before handle_copy() has run.
         if (std::exchange(identity_.marked, true)) return {};
-        if (auto written = write(identity_); !written) return locks_.about_state(written.error(), "/identity: ");
-        return {};
+        return store::store_identity();
     }
 
     /// Opens the journal, replacing it if it is damaged. After a replacement, the node compares all its files with the
@@ -450,8 +379,9 @@ private:
         if (records.damaged) {
             sometimes(probe::journal_begun_anew);
             out.disk = sync::replay_damaged_journal(journal_->salvage());
-            out.warning = records.error.detail + ": " + records.error.code.message() +
-                          ". Created a new journal. This node compares all its files with the cluster's versions again";
+            out.warnings.push_back(
+                records.error.detail + ": " + records.error.code.message() +
+                ". Created a new journal. This node compares all its files with the cluster's versions again");
             if (auto begun = journal_->rewrite(sync::compact_journal(out.disk)); !begun)
                 return locks_.about_state(begun.error(), "/" + std::string(journal_file_name) + ": ");
         } else if (records.error.code) {
@@ -478,7 +408,8 @@ private:
     /// crash in between would make the next start skip the rehashing.
     result<> remember_boot() const {
         if (boot_.empty()) return {};
-        return drawing([this] { return storage::replace_file_durably(fs_, home(), boot_file_name, as_bytes(boot_)); });
+        return store::drawing(
+            [this] { return storage::replace_file_durably(fs_, home(), boot_file_name, as_bytes(boot_)); });
     }
 
     /// Opens the optional journal of proposed edits, discarding it unless `trusted`. Edits are listed there without an
@@ -499,32 +430,15 @@ private:
         proposals_ = std::move(journal);
     }
 
-    start_result read_snapshot(std::optional<snapshot_record>& snapshot) {
-        const std::string name = "/" + std::string(snapshot_file_name) + ": ";
-        auto bytes = storage::read_file(fs_, home(), snapshot_file_name);
-        if (!bytes && bytes.error() == errc::not_found) return {};
-        if (!bytes) return locks_.about_state(bytes.error(), name);
-        auto record = decode_snapshot_record(shared_bytes(std::move(*bytes)));
-        if (!record) return locks_.about_state(record.error(), name);
-        snapshot = std::move(*record);
-        return {};
-    }
-
-    FileSystem& fs_;
     state_locks<FileSystem> locks_;
     std::shared_ptr<directory> marks_;
     std::shared_ptr<journal_type> journal_;
     std::shared_ptr<journal_type> proposals_;
-    node_identity identity_;
-    member_files files_;
-    bool enrolled_ = false;
     std::string boot_;  ///< the boot id for remember_boot(); empty if an earlier run has stored it
     std::string state_path_text_;
     std::string ignore_rules_;
     std::optional<rescued_state> rescued_;
     bool was_unmarked_ = false;  ///< the marker was made again, and the root may have been emptied with it
-    bool fresh_ = false;
-    bool is_copy_ = false;  ///< the state directory is a copy, such as a restored backup
 };
 
 }  // namespace lockstep

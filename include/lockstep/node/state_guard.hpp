@@ -80,9 +80,7 @@ private:
         auto journal = fs.open_file(home, journal_file_name, open_mode::read, 0);
         if (state.journal()->was_taken_away()) out.harmed = harm{std::string(journal_file_name), true};
         else if (journal) out.journal = std::make_shared<file>(std::move(*journal));
-        auto bytes = storage::read_file(fs, home, identity_file_name);
-        const auto identity =
-            bytes ? decode_identity(shared_bytes(std::move(*bytes))) : result<node_identity>(bytes.error());
+        const auto identity = read_identity(fs, home);
         if (identity ? is_copied_state(fs, home, *identity) : is_harmed(identity.error()))
             out.harmed = harm{std::string(identity_file_name), true};
         // These files need not exist, but the node never removes them.

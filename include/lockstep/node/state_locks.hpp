@@ -26,7 +26,7 @@ public:
 
     state_locks(FileSystem& fs, const node_options& options)
         : fs_(fs), root_path_(options.directory), is_apart_(!options.state_directory.empty()),
-          state_path_(is_apart_ ? options.state_directory : options.directory + "/.lockstep") {
+          state_path_(lockstep::state_path(options)) {
         if constexpr (knows_users<FileSystem>) fs.guard_states();
     }
 
