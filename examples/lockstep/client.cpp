@@ -43,7 +43,7 @@ int print_status(const node_target& node, status_form form) {
     const answer got = form == status_form::json ? ask_status(node) : ask_settled_status(node);
     if (!got.problem.empty()) return complain(got.problem);
     const auto now = std::chrono::system_clock::now();
-    if (form == status_form::json) std::printf("%s\n", with_option_names(got.text).c_str());
+    if (form == status_form::json) std::printf("%s\n", got.text.c_str());
     else std::printf("%s", status_text(got.body, now, form == status_form::verbose).c_str());
     return 0;
 }

@@ -28,7 +28,7 @@ std::string progress_text(const lockstep::node_status& status) {
     if (status.fetching != 0) text += "; " + size_text(status.fetching) + " to fetch";
     if (status.to_write != 0) text += "; " + counted(status.to_write, "path", "paths") + " to write";
     // A starting node that has a leader waits only for this copy.
-    const bool flows = status.state == "starting" && status.leader != lockstep::no_node;
+    const bool flows = status.state_kind == lockstep::node_state::starting && status.leader != lockstep::no_node;
     return flows || status.waiting_for.empty() ? text : text + "; waits for " + status.waiting_for;
 }
 

@@ -1,7 +1,6 @@
 // Reads fields of a node's JSON answers, where a node of an earlier release may leave some out.
 #pragma once
 
-#include "option_names.hpp"
 #include "printable.hpp"
 
 #include <boost/json/array.hpp>
@@ -19,7 +18,7 @@ namespace program {
 inline std::string text_of(const boost::json::object& from, std::string_view key) {
     const auto* value = from.if_contains(key);
     if (!value) return "?";
-    return value->is_string() ? printable(with_option_names(value->get_string())) : boost::json::serialize(*value);
+    return value->is_string() ? printable(value->get_string()) : boost::json::serialize(*value);
 }
 
 /// The number under a key, or 0 if the key is missing or has another kind of value.

@@ -4,7 +4,6 @@
 #include "commands.hpp"
 #include "history_commands.hpp"
 #include "journal_stream.hpp"
-#include "option_names.hpp"
 #include "printable.hpp"
 #include "recover.hpp"
 #include "state_place.hpp"
@@ -152,8 +151,7 @@ int execute(const command_line& line) {
 }  // namespace
 
 int complain(const std::string& line, int code) {
-    std::fprintf(stderr, "%slockstep: %s\n", code == 0 ? "" : error_priority(),
-                 printable(with_option_names(line)).c_str());
+    std::fprintf(stderr, "%slockstep: %s\n", code == 0 ? "" : error_priority(), printable(line).c_str());
     return code;
 }
 

@@ -38,6 +38,7 @@ std::string read_peers_record(const std::string& state) {
 
 lockstep::node_options recovery_options(const found_state& found, bool force) {
     lockstep::node_options options;
+    options.names = names_of_options();
     options.directory = found.directory;
     if (found.kind == found_state::what::apart) options.state_directory = found.state;
     std::istringstream lines(read_peers_record(found.state));
@@ -64,7 +65,8 @@ lockstep::start_result start_and_stop(lockstep::node_options options) {
         rt.stop();
     };
     real_node node(rt, std::move(options), [&](const lockstep::report& r) {
-        if (r.severity == lockstep::report::level::fatal) end({lockstep::errc::other, r.text});
+        if (r.severity == lockstep::report::level::fatal)
+            end({.code = lockstep::errc::other, .text = r.text, .kind = r.kind});
         else if (r.severity == lockstep::report::level::error) complain(r.text);
     });
     node.start(end);
@@ -95,7 +97,7 @@ int recover(const std::string& directory, bool force) {
     if (result.code == lockstep::errc::refused)
         return complain(result.text + ". Start this node as usual, or recover the survivor with the newest log. "
                                       "--force makes a separate cluster of this node anyway");
-    if (result.code) return complain(with_leave_advice(result.text, *real));
+    if (result.code) return complain(result.text + advice_for(result.kind, *real));
     std::printf(
         "The node of %s is the only member of a new cluster, and keeps its files and its history.\n"
         "Committed edits that had not reached this node may be missing.\n"

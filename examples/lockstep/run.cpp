@@ -2,7 +2,6 @@
 #include "algorithms.hpp"
 #include "commands.hpp"
 #include "first_copy.hpp"
-#include "option_names.hpp"
 #include "page.hpp"
 #include "page_commands.hpp"
 #include "printable.hpp"
@@ -157,7 +156,8 @@ private:
     }
 
     void refused(const lockstep::start_result& result) {
-        std::string text = option_prefix(result.option, settings_.node) + result.text;
+        std::string text =
+            option_prefix(result.option, settings_.node) + result.text + advice_for(result.kind, directory_);
         const bool lacks_marker =
             result.option == lockstep::start_option::directory && result.code == lockstep::errc::not_found;
         if (lacks_marker && settings_.node.id == lockstep::no_node)
@@ -260,18 +260,17 @@ private:
     }
 
     void observe(const lockstep::report& r) {
-        if (r.severity != level::fatal) return write(r.severity, with_member_advice(r.text));
-        if (!starts_again()) return fail(r.text, is_lasting(node_.failure()));
-        write(level::warning, with_member_advice(r.text));
+        const std::string text = r.text + advice_for(r.kind, directory_);
+        if (r.severity != level::fatal) return write(r.severity, text);
+        if (!starts_again()) return fail(text, is_lasting(node_.failure()));
+        write(level::warning, text);
         rt_.stop();
     }
 
-    void write(level severity, const std::string& text) {
-        log_.lines().log(level_of(severity), "{}", printable(with_option_names(text)));
-    }
+    void write(level severity, const std::string& text) { log_.lines().log(level_of(severity), "{}", printable(text)); }
 
     void fail(const std::string& why, bool lasts = false) {
-        code_ = log_.complain(with_leave_advice(why, directory_));
+        code_ = log_.complain(why);
         if (lasts) code_ = needs_person;
         admin_.stop();
         end_.expires_after(last_answers_max);
@@ -319,6 +318,7 @@ int run(run_settings settings) {
     for (const int ignored : {SIGPIPE, SIGXFSZ}) std::signal(ignored, SIG_IGN);
     use_process_limits(settings.node);
     lockstep::node_options options = settings.node;
+    options.names = names_of_options();
     if (::utsname machine{}; ::uname(&machine) == 0) options.machine_name = machine.nodename;
     const auto directory = real_directory(options.directory);
     if (!directory)

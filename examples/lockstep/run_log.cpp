@@ -1,7 +1,6 @@
 #include "run_log.hpp"
 
 #include "journal_stream.hpp"
-#include "option_names.hpp"
 #include "printable.hpp"
 
 #include <spdlog/pattern_formatter.h>
@@ -69,7 +68,7 @@ run_log::run_log(const std::string& prefix, const std::string& level)
 }
 
 int run_log::complain(const std::string& line) {
-    errors_->log(spdlog::level::critical, "{}", printable(with_option_names(line)));
+    errors_->log(spdlog::level::critical, "{}", printable(line));
     return 1;
 }
 

@@ -3,8 +3,6 @@
 #include "commands.hpp"
 #include "state_place.hpp"
 
-#include <string_view>
-
 namespace program {
 
 std::string option_prefix(lockstep::start_option about, const lockstep::node_options& given) {
@@ -23,19 +21,24 @@ std::string option_prefix(lockstep::start_option about, const lockstep::node_opt
     return {};
 }
 
-std::string with_leave_advice(std::string text, const std::string& directory) {
-    constexpr std::string_view advice = "give it a new state directory";
-    const auto at = text.rfind(advice);
-    return at == std::string::npos ? text : text.replace(at, advice.size(), "run " + leave_command(directory));
+lockstep::option_names names_of_options() {
+    return {.listen = "--listen",
+            .advertise = "--advertise",
+            .state_directory = "--state",
+            .state_moved = "--state-moved",
+            .kept_bytes_max = "--kept-max"};
 }
 
-std::string with_member_advice(std::string text) {
-    for (const std::string_view lost : {"does not vote any more", "replicates but does not vote"})
-        if (const auto at = text.find(lost); at != std::string::npos)
-            return text.insert(at + lost.size(), ", until `lockstep member promote ID`");
-    if (text.ends_with("heck the peer lists of both nodes"))
-        return text + ". A node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`";
-    return text;
+std::string advice_for(lockstep::report_kind kind, const std::string& directory) {
+    using enum lockstep::report_kind;
+    switch (kind) {
+        case lost_vote: return ". The node votes again after `lockstep member promote ID`";
+        case unknown_peer:
+            return ". A node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`";
+        case needs_new_state: return ": run " + leave_command(directory);
+        case other: break;
+    }
+    return {};
 }
 
 bool is_lasting(const lockstep::start_result& refusal) {

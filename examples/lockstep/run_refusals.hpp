@@ -12,11 +12,10 @@ namespace program {
 /// The option that a failed start is about, as the beginning of its message. `given` has what the user wrote.
 std::string option_prefix(lockstep::start_option about, const lockstep::node_options& given);
 
-/// Replaces the library's advice for a directory that must leave its cluster with the command for that.
-std::string with_leave_advice(std::string text, const std::string& directory);
+lockstep::option_names names_of_options();
 
-/// Adds the `member` command to the library's reports of a node that does not vote, or that its peer does not list.
-std::string with_member_advice(std::string text);
+/// The command that helps with a message of this kind, to be appended to its text. Empty for most messages.
+std::string advice_for(lockstep::report_kind kind, const std::string& directory);
 
 /// Whether the next start would be refused for the same reason. A missing file, a taken address or a full disk may pass.
 bool is_lasting(const lockstep::start_result& refusal);
