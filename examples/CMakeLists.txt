@@ -48,7 +48,7 @@ file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockste
 list(REMOVE_ITEM sources ${main_sources} ${node_sources} lockstep/disk_jobs.cpp)
 add_library(lockstep_program STATIC ${sources})
 target_link_libraries(lockstep_program
-    PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog range-v3::range-v3 PRIVATE lockstep_warnings lockstep_quick_build)
+    PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog PRIVATE lockstep_warnings lockstep_quick_build)
 # The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
 set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 set_source_files_properties(lockstep/printable.cpp lockstep/run_log.cpp lockstep/status_text.cpp

@@ -1,10 +1,10 @@
 #include "admin_client.hpp"
 
-#include "json_fields.hpp"
 #include "node_user.hpp"
-#include "status_text.hpp"
+#include "printable.hpp"
 
 #include <lockstep/http/history_json.hpp>
+#include <lockstep/http/wording/summary.hpp>
 #include <lockstep/os/admin_socket.hpp>
 #include <lockstep/os/connect_to_any.hpp>
 
@@ -144,7 +144,7 @@ answer ask_settled_status(const node_target& node) {
     const auto give_up_at = steady_clock::now() + std::chrono::seconds(1);
     for (;;) {
         answer got = ask_status(node);
-        if (!got.problem.empty() || !is_catching_up(got.body) || steady_clock::now() >= give_up_at) return got;
+        if (!got.problem.empty() || !view::is_catching_up(got.body) || steady_clock::now() >= give_up_at) return got;
         wait_for(std::chrono::milliseconds(100));
     }
 }

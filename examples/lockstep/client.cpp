@@ -1,8 +1,10 @@
-// The commands that ask a running node about its files: status, barrier, accept-removals and restore-removals.
+// The commands that ask a running node about its files: status, page, barrier, accept-removals and restore-removals.
 #include "admin_client.hpp"
 #include "commands.hpp"
-#include "json_fields.hpp"
+#include "printable.hpp"
 #include "status_text.hpp"
+
+#include <lockstep/http/wording/json_fields.hpp>
 
 #include <boost/json/serialize.hpp>
 
@@ -45,6 +47,15 @@ int print_status(const node_target& node, status_form form) {
     const auto now = std::chrono::system_clock::now();
     if (form == status_form::json) std::printf("%s\n", got.text.c_str());
     else std::printf("%s", status_text(got.body, now, form == status_form::verbose).c_str());
+    return 0;
+}
+
+int print_page_address(const node_target& node) {
+    const answer got = post(node, "/open-page", std::chrono::seconds(30));
+    if (!got.problem.empty()) return complain(got.problem);
+    if (got.status == 404) return complain("page: the node runs an earlier release, which has no page");
+    if (!has(got.body, "url", kind::string)) return complain(unexpected_answer_text(node, got));
+    std::printf("%s\n", text_of(got.body, "url").c_str());
     return 0;
 }
 

@@ -1,6 +1,8 @@
 #include "first_copy.hpp"
 
-#include "figures.hpp"
+#include "printable.hpp"
+
+#include <lockstep/http/wording/figures.hpp>
 
 #include <sys/stat.h>
 

@@ -1,11 +1,12 @@
 #include "history_client.hpp"
 
-#include "json_fields.hpp"
+#include "printable.hpp"
 #include "when.hpp"
 
 #include <lockstep/history/path_names.hpp>
 #include <lockstep/http/history_json.hpp>
 #include <lockstep/http/query.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
 
 #include <algorithm>
 #include <cstdio>

@@ -1,11 +1,12 @@
 // The commands log, show, cat, conflicts and history.
 #include "history_client.hpp"
 #include "history_commands.hpp"
-#include "json_fields.hpp"
+#include "printable.hpp"
 #include "when.hpp"
 
 #include <lockstep/history/path_names.hpp>
 #include <lockstep/http/history_json.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
 
 #include <sys/stat.h>
 

@@ -1,8 +1,10 @@
 // The commands that ask a running node about its cluster's members: members, invite, member, secure and transfer.
 #include "admin_client.hpp"
 #include "commands.hpp"
-#include "json_fields.hpp"
 #include "members_text.hpp"
+#include "printable.hpp"
+
+#include <lockstep/http/wording/json_fields.hpp>
 
 #include <algorithm>
 #include <cctype>

@@ -1,9 +1,9 @@
 #include "members_text.hpp"
 
-#include "cluster_view.hpp"
-#include "figures.hpp"
+#include "printable.hpp"
 #include "status_text.hpp"
 
+#include <lockstep/http/wording/summary.hpp>
 #include <lockstep/member/node_names.hpp>
 
 #include <array>
@@ -79,13 +79,13 @@ const object& node_with(const cluster& all, std::uint64_t id) {
 
 std::string members_text(const object& status, wall_time now) {
     const cluster all(status);
-    auto progress = progress_of_nodes(status, now);
+    auto progress = progress_of_nodes(all, now);
     std::vector<table_row> rows{table_row{"id", "role", "address", "lag"}};
     for (const auto* member : all.members) {
         const std::uint64_t id = number_of(*member, "id");
         const std::string at = text_of(*member, "address");
         rows.push_back({std::to_string(id), role_text(all, *member), at.empty() ? "none" : at,
-                        progress[id] + (id == number_of(status, "id") ? " (this node)" : "")});
+                        progress[id].text + (id == number_of(status, "id") ? " (this node)" : "")});
     }
     return table_text(rows) + "\n" + missing_links_text(all) + failures_text(all) + " " + links_text(status) + "\n";
 }

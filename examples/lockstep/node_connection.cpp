@@ -1,9 +1,10 @@
 #include "node_connection.hpp"
 
-#include "json_fields.hpp"
 #include "node_user.hpp"
+#include "printable.hpp"
 
 #include <lockstep/http/query.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
 
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http/basic_dynamic_body.hpp>

@@ -1,7 +1,5 @@
 // The commands restore and resolve. They make ordinary edits, between two barriers.
-#include "figures.hpp"
 #include "history_commands.hpp"
-#include "json_fields.hpp"
 #include "node_user.hpp"
 #include "printable.hpp"
 #include "restorer.hpp"
@@ -10,6 +8,8 @@
 #include <lockstep/folder/ignore_rules.hpp>
 #include <lockstep/folder/path.hpp>
 #include <lockstep/http/history_json.hpp>
+#include <lockstep/http/wording/figures.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
 #include <lockstep/mirror/scan/lost_rules.hpp>
 
 #include <filesystem>

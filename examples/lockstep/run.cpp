@@ -2,7 +2,6 @@
 #include "algorithms.hpp"
 #include "commands.hpp"
 #include "first_copy.hpp"
-#include "page.hpp"
 #include "page_commands.hpp"
 #include "printable.hpp"
 #include "process_limits.hpp"
@@ -15,6 +14,7 @@
 #include "token.hpp"
 
 #include <lockstep/http/admin_server.hpp>
+#include <lockstep/http/overview_json.hpp>
 #include <lockstep/node/status_changes.hpp>
 #include <lockstep/os/asio_streams.hpp>
 

@@ -4,8 +4,6 @@
 #include <boost/json/object.hpp>
 
 #include <chrono>
-#include <cstdint>
-#include <map>
 #include <string>
 
 namespace program {
@@ -15,14 +13,7 @@ namespace program {
 std::string status_text(const boost::json::object& status, std::chrono::system_clock::time_point now,
                         bool with_details = false);
 
-/// For each node's id, a text such as "in sync" or "lacks 14 changes since 10:32".
-std::map<std::uint64_t, std::string> progress_of_nodes(const boost::json::object& status,
-                                                       std::chrono::system_clock::time_point now);
-
 /// A sentence that says whether the links between the nodes are encrypted.
 std::string links_text(const boost::json::object& status);
-
-/// Whether recent edits are still on their way. If so, ask again a moment later.
-bool is_catching_up(const boost::json::object& status);
 
 }  // namespace program

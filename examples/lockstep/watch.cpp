@@ -1,9 +1,11 @@
 // The command `watch`: prints the changes that arrive, or runs a program for them.
 #include "event_feed.hpp"
 #include "history_commands.hpp"
-#include "json_fields.hpp"
+#include "printable.hpp"
 #include "unwritten_changes.hpp"
 #include "watched_program.hpp"
+
+#include <lockstep/http/wording/json_fields.hpp>
 
 #include <algorithm>
 #include <cstdio>

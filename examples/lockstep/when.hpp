@@ -1,7 +1,9 @@
 // Reads and writes moments of the history as people name them.
 #pragma once
 
-#include "figures.hpp"
+#include "printable.hpp"
+
+#include <lockstep/http/wording/figures.hpp>
 
 #include <cstdint>
 #include <string>

@@ -1,7 +1,9 @@
 // The command `why`: says how one path stands on a node.
 #include "history_client.hpp"
 #include "history_commands.hpp"
-#include "json_fields.hpp"
+#include "printable.hpp"
+
+#include <lockstep/http/wording/json_fields.hpp>
 
 #include <algorithm>
 #include <cstdio>

@@ -2,13 +2,13 @@
 // These functions are inline even with separate compilation, so that only a program that calls them needs Boost.JSON.
 #pragma once
 
+#include <lockstep/http/wording/escapes.hpp>
 #include <lockstep/node/status.hpp>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,39 +18,7 @@ namespace lockstep {
 namespace detail {
 
 /// Converts bytes to UTF-8. Invalid bytes are shown as \xNN.
-inline std::string json_text(std::string_view bytes) {
-    static constexpr char digits[] = "0123456789abcdef";
-    std::string text;
-    for (std::size_t i = 0; i < bytes.size();) {
-        const auto lead = static_cast<unsigned char>(bytes[i]);
-        const std::size_t length = lead < 0x80                   ? 1
-                                   : lead >= 0xc2 && lead < 0xe0 ? 2
-                                   : lead >= 0xe0 && lead < 0xf0 ? 3
-                                   : lead >= 0xf0 && lead < 0xf5 ? 4
-                                                                 : 0;
-        bool good = length != 0 && i + length <= bytes.size();
-        for (std::size_t k = 1; good && k < length; ++k)
-            good = (static_cast<unsigned char>(bytes[i + k]) & 0xc0) == 0x80;
-        if (good && length == 3) {
-            const auto next = static_cast<unsigned char>(bytes[i + 1]);
-            good = !(lead == 0xe0 && next < 0xa0) && !(lead == 0xed && next >= 0xa0);
-        }
-        if (good && length == 4) {
-            const auto next = static_cast<unsigned char>(bytes[i + 1]);
-            good = !(lead == 0xf0 && next < 0x90) && !(lead == 0xf4 && next >= 0x90);
-        }
-        if (good) {
-            text.append(bytes.substr(i, length));
-            i += length;
-        } else {
-            text += "\\x";
-            text += digits[lead >> 4];
-            text += digits[lead & 15];
-            ++i;
-        }
-    }
-    return text;
-}
+inline std::string json_text(std::string_view bytes) { return wording::escaped(bytes, /*keeps_controls=*/true); }
 
 inline boost::json::array to_json_array(const named_paths& paths) {
     boost::json::array out;
@@ -233,17 +201,6 @@ inline std::string error_json(const std::string& why) {
 
 /// The bytes of a path that the status shows as `text`, with \xNN for bytes that are not UTF-8. Returns `text` itself if
 /// no other path is shown that way.
-inline std::string path_shown_as(const std::string& text) {
-    std::string path;
-    for (std::size_t i = 0; i < text.size();) {
-        const char* const at = text.data() + i;
-        unsigned byte = 0;
-        const bool is_escape = text.size() - i >= 4 && at[0] == '\\' && at[1] == 'x' &&
-                               std::from_chars(at + 2, at + 4, byte, 16).ptr == at + 4;
-        path += is_escape ? static_cast<char>(byte) : *at;
-        i += is_escape ? 4 : 1;
-    }
-    return detail::json_text(path) == text ? path : text;
-}
+inline std::string path_shown_as(const std::string& text) { return wording::unescaped(text, /*keeps_controls=*/true); }
 
 }  // namespace lockstep

@@ -19,7 +19,9 @@ inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
  *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string, warnings: string[], machine: string,
  *   counters: {skipped_files: number, unwritable_files: number, conflict_copies: number, left_over: number}}} Status
- * @typedef {{summary: string, catching_up: boolean, nodes: Record<string, string>, status: Status}} Overview
+ * @typedef {{tone: import("./page-dom.js").Tone, text: string}} NodeLine
+ * @typedef {{in_sync: boolean, headline: string, detail: string, catching_up: boolean,
+ *   nodes: Record<string, NodeLine>, status: Status}} Overview
  * @typedef {Named & {what: string, type: string, old_path?: string, conflict_of?: string}} Change
  * @typedef {{index: number, time: string, node: number, changes: Change[]}} LogRecord
  * @typedef {{oldest: number, directory: string}} Extent

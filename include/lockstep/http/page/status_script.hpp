@@ -10,7 +10,7 @@ inline constexpr asset status_script{
 import { capitalised, counted, grouped, sizeText, timeLeftText, timeText } from "./page-text.js";
 
 /** @import { Tone } from "./page-dom.js" */
-/** @import { Overview, Status, Transfer } from "./page-requests.js" */
+/** @import { NodeLine, Overview, Status, Transfer } from "./page-requests.js" */
 
 const TRANSFERS_MAX = 8;
 
@@ -24,19 +24,12 @@ function showVerdict(tone, headline, detail) {
 }
 
 /** @type {(overview: Overview) => Tone} */
-function toneOfCluster({ summary, nodes, status }) {
-  if (summary.startsWith("In sync")) return "good";
+function toneOfCluster({ in_sync: isInSync, nodes, status }) {
+  if (isInSync) return "good";
   if (status.leader === 0 || status.waiting_for !== "") return "bad";
   const isStuck = status.held.length + status.unwritable.length + status.skipped.length > 0;
-  const othersWork = status.peers.every((peer) => ["good", "busy"].includes(toneOfNode(nodes[peer.id] ?? "")));
+  const othersWork = status.peers.every((peer) => ["good", "busy"].includes(nodes[peer.id]?.tone ?? ""));
   return othersWork && !isStuck ? "busy" : "warn";
-}
-
-/** @type {(line: string) => Tone} */
-function toneOfNode(line) {
-  if (line === "in sync") return "good";
-  if (line.startsWith("unreachable")) return "bad";
-  return /^(receiving|starting)/.test(line) ? "busy" : "warn";
 }
 
 /** @type {(status: Status) => HTMLElement[]} */
@@ -65,12 +58,12 @@ function lagText(status, synced) {
   return synced >= status.commit ? "No lag" : `${counted(status.commit - synced, "change")} behind`;
 }
 
-/** @type {(status: Status, id: number, line: string | null) => HTMLElement} */
+/** @type {(status: Status, id: number, line: NodeLine | null) => HTMLElement} */
 function nodeCard(status, id, line) {
   const peer = status.peers.find((one) => one.id === id);
   const address = (peer ?? status.members.find((one) => one.id === id))?.address ?? "";
-  const tone = line === null ? "unknown" : toneOfNode(line);
-  const words = capitalised(line?.replace(` (${address})`, "") ?? "unknown");
+  const tone = line?.tone ?? "unknown";
+  const words = capitalised(line?.text.replace(` (${address})`, "") ?? "unknown");
   const lag = line === null || peer?.reachable === false ? "" : lagText(status, (peer ?? status).synced);
   const { machine } = peer ?? status;
   const aside = [machine && `Node ${id}`, peer ? "" : "this node"].filter(Boolean).join(" · ");
@@ -115,9 +108,8 @@ function showTransfers(transfers) {
 
 /** @type {(overview: Overview) => void} */
 export function showStatus(overview) {
-  const { summary, nodes, status } = overview;
-  const [headline = "", ...detail] = summary.split(": ");
-  showVerdict(toneOfCluster(overview), headline, capitalised(detail.join(": ")));
+  const { headline, detail, nodes, status } = overview;
+  showVerdict(toneOfCluster(overview), headline, capitalised(detail));
   redraw("figures", figures(status));
   redraw(
     "nodes",

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace program {
+namespace lockstep::wording {
 
 using wall_time = std::chrono::system_clock::time_point;
 
@@ -49,4 +49,4 @@ inline std::string time_left_text(std::uint64_t ms) {
     return (minutes < 60 ? "" : grouped(minutes / 60) + " h ") + std::to_string(minutes % 60) + " min";
 }
 
-}  // namespace program
+}  // namespace lockstep::wording

@@ -1,7 +1,7 @@
 // Reads fields of a node's JSON answers, where a node of an earlier release may leave some out.
 #pragma once
 
-#include "printable.hpp"
+#include <lockstep/http/wording/escapes.hpp>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-namespace program {
+namespace lockstep::wording {
 
 /// The text under a key, in a form that a terminal can show. "?" if the key is missing.
 inline std::string text_of(const boost::json::object& from, std::string_view key) {
@@ -55,4 +55,4 @@ inline const boost::json::object& group_of(const boost::json::object& from, std:
     return group && group->is_object() ? group->get_object() : none;
 }
 
-}  // namespace program
+}  // namespace lockstep::wording

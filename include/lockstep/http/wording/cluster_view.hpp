@@ -1,12 +1,8 @@
 // How the nodes of a cluster stand, according to the status JSON of one of them.
 #pragma once
 
-#include "json_fields.hpp"
-
-#include <lockstep/base/ids.hpp>
-
-#include <range/v3/range/conversion.hpp>
-#include <range/v3/view/filter.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
+#include <lockstep/node/status.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -15,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace program::view {
+namespace lockstep::wording::view {
 
 using boost::json::object;
 using std::chrono::milliseconds;
@@ -65,8 +61,9 @@ struct cluster {
         return count;
     }
     std::vector<const object*> unreachable() const {
-        const auto is_unreachable = [](const object* peer) { return standing_of(*peer) == standing::unreachable; };
-        return peers | ranges::views::filter(is_unreachable) | ranges::to_vector;
+        std::vector<const object*> found = peers;
+        std::erase_if(found, [](const object* peer) { return standing_of(*peer) != standing::unreachable; });
+        return found;
     }
     /// The time since the last of the unreachable nodes fell silent. Requires at least one such node.
     milliseconds shortest_silence() const {
@@ -75,10 +72,8 @@ struct cluster {
         return shortest;
     }
     std::size_t reachable() const { return size() - count(standing::unreachable); }
-    bool works() const {
-        const std::string state = text_of(status, "state");
-        return state == "ready" || state == "following";
-    }
+    bool is(node_state state) const { return text_of(status, "state") == to_string(state); }
+    bool works() const { return is(node_state::ready) || is(node_state::following); }
     bool has_leader() const { return number_of(status, "leader") != 0; }
     std::uint64_t lacks(const object& node) const {
         // Behind a slow link, a peer's report may be ahead of the entries.
@@ -122,8 +117,8 @@ struct cluster {
         return 0;
     }
     /// The voters that cannot vote now, in a set of voters without a majority.
-    std::vector<lockstep::node_id> needed() const {
-        std::vector<lockstep::node_id> ids;
+    std::vector<node_id> needed() const {
+        std::vector<node_id> ids;
         for (const auto* one : members)
             if (is_true(*one, "needed")) ids.emplace_back(number_of(*one, "id"));
         return ids;
@@ -134,4 +129,4 @@ struct cluster {
     std::vector<const object*> members;  ///< this node too
 };
 
-}  // namespace program::view
+}  // namespace lockstep::wording::view
