@@ -12,7 +12,7 @@ target_link_libraries(lockstep_test_main
 # Extra libraries that each area links. The real node and the simulated node are each instantiated once, in the
 # libraries of their programs.
 set(libraries_of_cluster lockstep_standard_cluster)
-set(libraries_of_embed lockstep_standard_folder)
+set(libraries_of_embed lockstep_real_node)
 set(libraries_of_explore lockstep_sim_compiled)
 set(libraries_of_manual lockstep_standard_cluster)
 set(libraries_of_mirror lockstep_sim_compiled)

@@ -3,8 +3,10 @@
 #include "node_loop.hpp"
 
 #include <examples/lockstep/process_limits.hpp>
-#include <examples/lockstep/real_node.hpp>
+#include <examples/lockstep/spare_memory.hpp>
 #include <lockstep/http/status_json.hpp>
+#include <lockstep/node/any_folder_node.hpp>
+#include <lockstep/os/asio_runtime.hpp>
 
 #include <algorithm>
 #include <cstdio>
@@ -30,22 +32,25 @@ int run_file_node(const std::vector<std::string>& arguments) {
     options.join = given.invitation;
     program::use_process_limits(options);
     lockstep::asio_runtime rt;
-    program::real_node node(rt, options, [&](const lockstep::report& r) {
+    const program::spare_memory memory(rt);
+    const auto node = lockstep::make_folder_node<lockstep::tls_policies>(rt, options, [&](const lockstep::report& r) {
         if (r.severity < lockstep::report::level::error) return;
         std::fprintf(stderr, "node %llu: %s\n", static_cast<unsigned long long>(given.id.value), r.text.c_str());
         if (r.severity == lockstep::report::level::fatal) rt.post([&] { rt.stop(); });
     });
     const orders input(rt, [&](const std::string& line) {
-        if (line == "status") return say(lockstep::to_json(node.status()));
-        if (line == "invite") return say(node.invite(lockstep::no_node).invitation);
+        if (line == "status") return say(lockstep::to_json(node->status()));
+        if (line == "invite") return say(node->invite(lockstep::no_node).invitation);
         if (line == "voters")
             return say(
-                std::to_string(std::ranges::count(node.status().members.list, true, &lockstep::member_status::voter)));
-        node.barrier(std::chrono::seconds(60), [](lockstep::barrier_result result) { say(lockstep::to_json(result)); });
+                std::to_string(std::ranges::count(node->status().members.list, true, &lockstep::member_status::voter)));
+        node->barrier(
+            std::chrono::seconds(60), [](lockstep::barrier_result result) { say(lockstep::to_json(result)); },
+            lockstep::barrier_scope::reachable_nodes);
     });
-    node.start([](const lockstep::start_result& result) { say(result.code ? "failed " + result.text : "ready"); });
+    node->start([](const lockstep::start_result& result) { say(result.code ? "failed " + result.text : "ready"); });
     rt.run();
-    node.stop();
+    node->stop();
     return 0;
 }
 

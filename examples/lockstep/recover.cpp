@@ -4,11 +4,12 @@
 #include "commands.hpp"
 #include "node_user.hpp"
 #include "printable.hpp"
-#include "real_node.hpp"
 #include "run_refusals.hpp"
 #include "state_place.hpp"
 
 #include <lockstep/mirror/local/root.hpp>
+#include <lockstep/node/any_folder_node.hpp>
+#include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
 #include <unistd.h>
@@ -64,14 +65,15 @@ lockstep::start_result start_and_stop(lockstep::node_options options) {
         outcome = std::move(result);
         rt.stop();
     };
-    real_node node(rt, std::move(options), [&](const lockstep::report& r) {
+    const auto observe = [&](const lockstep::report& r) {
         if (r.severity == lockstep::report::level::fatal)
             end({.code = lockstep::errc::other, .text = r.text, .kind = r.kind});
         else if (r.severity == lockstep::report::level::error) complain(r.text);
-    });
-    node.start(end);
+    };
+    const auto node = lockstep::make_folder_node<lockstep::tls_policies>(rt, std::move(options), observe);
+    node->start(end);
     rt.run();
-    node.stop();
+    node->stop();
     return outcome;
 }
 

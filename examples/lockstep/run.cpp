@@ -1,21 +1,22 @@
 // The command `run`: one node with its log and its admin server, until a signal or a fatal error.
 #include "algorithms.hpp"
 #include "commands.hpp"
+#include "describe_entry.hpp"
 #include "first_copy.hpp"
 #include "page_commands.hpp"
 #include "printable.hpp"
 #include "process_limits.hpp"
-#include "real_node.hpp"
 #include "recover.hpp"
 #include "run_log.hpp"
 #include "run_refusals.hpp"
 #include "socket_group.hpp"
+#include "spare_memory.hpp"
 #include "state_place.hpp"
 #include "token.hpp"
 
 #include <lockstep/http/admin_server.hpp>
-#include <lockstep/http/overview_json.hpp>
 #include <lockstep/node/status_changes.hpp>
+#include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/asio_streams.hpp>
 
 #include <boost/asio/signal_set.hpp>
@@ -47,23 +48,8 @@ void stop_on_hangup(boost::asio::signal_set& signals) {
     if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN) signals.add(SIGHUP);
 }
 
-lockstep::admin_hooks hooks_of(real_node& node, const std::string& directory, bool insecure) {
-    lockstep::admin_hooks hooks;
-    hooks.directory = directory;
-    hooks.history = &node.history();
-    hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
-    hooks.status = [&node] {
-        node.ask_peers();  // the peers' answers appear in the next status
-        return node.status();
-    };
-    hooks.open_scoped_barrier = [&node](lockstep::duration timeout, lockstep::barrier_scope scope,
-                                        lockstep::unique_function<void(lockstep::barrier_result)> done) {
-        const std::uint64_t number = node.barrier(timeout, std::move(done), scope);
-        return [&node, number] { node.give_up_barrier(number); };
-    };
-    hooks.removals = [&node](const std::string& path, lockstep::removal_choice choice) {
-        return node.decide_removals(path, choice);
-    };
+lockstep::admin_hooks hooks_with_members(lockstep::any_folder_node& node, const std::string& directory, bool insecure) {
+    lockstep::admin_hooks hooks = lockstep::hooks_of(node, directory);
     hooks.invite = [&node](lockstep::node_id replaces) {
         lockstep::invite_result made = node.invite(replaces);
         if (!made.is_early && !node.status().members.encrypted)
@@ -86,8 +72,9 @@ public:
                  run_log& log)
         : settings_(settings), directory_(std::move(directory)), is_apart_(!options.state_directory.empty()),
           state_(is_apart_ ? options.state_directory : options.directory + "/.lockstep"), log_(log),
-          node_(rt_, options, [this](const lockstep::report& r) { observe(r); }),
-          admin_(rt_.context(), hooks_of(node_, directory_, settings.insecure)),
+          node_(
+              lockstep::make_folder_node<lockstep::tls_policies>(rt_, options, [this](const auto& r) { observe(r); })),
+          admin_(rt_.context(), hooks_with_members(*node_, directory_, settings.insecure)),
           signals_(rt_.context(), SIGTERM, SIGINT), timer_(rt_.context()), end_(rt_.context()), first_copy_(state_) {}
 
     /// Returns the exit status.
@@ -98,20 +85,20 @@ public:
         }
         was_token_private_ = has_private_token(state_);
         if (const std::string problem = open_ports(); !problem.empty()) return log_.complain(problem);
-        if (settings_.log_level == "debug") node_.report_entries();
+        if (settings_.log_level == "debug") report_entries();
         const bool is_first_start =
             settings_.node.id == lockstep::no_node && is_apart_ && recorded_directory(state_).empty();
         if (is_first_start) first_size_ = disk_use_of(directory_);
         stop_on_hangup(signals_);
         await_signal();
-        node_.start([this](const lockstep::start_result& result) { result.code ? refused(result) : started(); });
+        node_->start([this](const lockstep::start_result& result) { result.code ? refused(result) : started(); });
         rt_.run();
         admin_.stop();
-        node_.stop();
+        node_->stop();
         return code_;
     }
     /// Whether the node has stopped only to take a new disk id.
-    bool starts_again() const { return node_.failure() == lockstep::errc::rolled_back && !is_stopping_; }
+    bool starts_again() const { return node_->failure() == lockstep::errc::rolled_back && !is_stopping_; }
 
 private:
     using level = lockstep::report::level;
@@ -124,14 +111,10 @@ private:
         if (const auto& port = settings_.admin)
             if (auto listening = admin_.listen(port->host, port->port); !listening)
                 return "--admin " + port->text() + ": " + listening.error().message();
-        auto overview = [this] {
-            node_.ask_peers();
-            return overview_json(node_.status());
-        };
-        admin_.serve_page(overview, page_editor());
+        admin_.serve_status_page(page_editor());
         if (const auto& port = settings_.metrics) {
             lockstep::admin_hooks hooks;
-            hooks.status = [this] { return node_.status(); };
+            hooks.status = [this] { return node_->status(); };
             metrics_ = std::make_unique<lockstep::admin_server>(rt_.context(), std::move(hooks));
             if (auto listening = metrics_->listen_for_metrics(port->host, port->port); !listening)
                 return "--metrics " + port->text() + ": " + listening.error().message();
@@ -155,6 +138,12 @@ private:
         };
     }
 
+    void report_entries() {
+        node_->on_applied([this](const lockstep::raft::entry& entry, const lockstep::folder::tree& tree) {
+            if (const std::string text = describe_entry(entry, tree); !text.empty()) write(level::debug, text);
+        });
+    }
+
     void refused(const lockstep::start_result& result) {
         std::string text =
             option_prefix(result.option, settings_.node) + result.text + advice_for(result.kind, directory_);
@@ -167,7 +156,7 @@ private:
     }
 
     void started() {
-        log_.set_prefix("node " + std::to_string(node_.status().id.value));
+        log_.set_prefix("node " + std::to_string(node_->status().id.value));
         if (auto recorded = is_apart_ ? record_directory(state_, directory_) : lockstep::result<>(); !recorded)
             write(level::warning, "cannot write " + state_ + "/" + std::string(directory_record_name) + ": " +
                                       recorded.error().message());
@@ -216,7 +205,7 @@ private:
 
     std::string serving_text() const {
         std::string listen = settings_.node.listen;
-        const lockstep::node_status status = node_.status();
+        const lockstep::node_status status = node_->status();
         // Without --listen, a node that has peers listens at the address that they know.
         for (const lockstep::member_status& member : status.members.list)
             if (listen.empty() && member.id == status.id && !status.peers.empty()) listen = member.address;
@@ -227,10 +216,9 @@ private:
                     : (listen.empty() ? ", only" : ",") + (" for admin requests on " + settings_.admin->text()));
     }
 
-    /// Asks the other nodes for their progress each second, and logs problems that began or ended.
+    /// Each second, logs the problems that began or ended.
     void watch() {
-        node_.ask_peers();
-        const lockstep::node_status status = node_.status();
+        const lockstep::node_status status = node_->status();
         for (const lockstep::report& change : changes_.update(status, rt_.now())) observe(change);
         for (const lockstep::report& progress : first_copy_.update(status, rt_.now())) observe(progress);
         if (settings_.admin_group) share_again(*settings_.admin_group);
@@ -246,7 +234,7 @@ private:
             if (cancelled) return;
             write(level::info, "stopping");
             is_stopping_ = true;
-            node_.hand_over([this] { rt_.stop(); });
+            node_->hand_over([this] { rt_.stop(); });
             await_second_signal();
         });
     }
@@ -262,7 +250,7 @@ private:
     void observe(const lockstep::report& r) {
         const std::string text = r.text + advice_for(r.kind, directory_);
         if (r.severity != level::fatal) return write(r.severity, text);
-        if (!starts_again()) return fail(text, is_lasting(node_.failure()));
+        if (!starts_again()) return fail(text, is_lasting(node_->failure()));
         write(level::warning, text);
         rt_.stop();
     }
@@ -283,7 +271,8 @@ private:
     std::string state_;
     run_log& log_;
     lockstep::asio_runtime rt_;
-    real_node node_;
+    std::unique_ptr<lockstep::any_folder_node> node_;
+    spare_memory memory_{rt_};
     lockstep::admin_server admin_;
     page_commands page_commands_{rt_.context(), state_};
     /// A server of its own, so that connections from the network cannot displace those of commands.

@@ -33,10 +33,12 @@ public:
     /// is missing. errc::would_block: embed::hosted_folder::barriers_max barriers are pending.
     template <class Token>
     auto async_barrier(within time, Token&& token) {
-        auto begin = [time](embed::node_host&, embed::hosted_folder& node, embed::call_ptr<barrier_result> c) {
-            node.barrier(time.limit, std::move(c));
-        };
-        return on_node<void(error_code, barrier_result), barrier_result>(begin, std::forward<Token>(token));
+        return async_barrier(time, barrier_scope::reachable_nodes, std::forward<Token>(token));
+    }
+    /// With barrier_scope::all_members, it also waits for unreachable nodes.
+    template <class Token>
+    auto async_barrier(within time, barrier_scope scope, Token&& token) {
+        return ask<barrier_result>(&hosted::barrier, std::forward<Token>(token), time.limit, scope);
     }
 
     /// Completes with the changes that have reached this disk since `cursor`, and waits if there are none. Completes at
@@ -46,10 +48,67 @@ public:
     /// errc::would_block: embed::hosted_folder::readers_max calls are pending.
     template <class Token>
     auto async_changes(std::uint64_t cursor, Token&& token) {
-        auto begin = [cursor](embed::node_host&, embed::hosted_folder& node, embed::call_ptr<folder_changes> c) {
-            node.changes(cursor, std::move(c));
+        return ask<folder_changes>(&hosted::changes, std::forward<Token>(token), cursor);
+    }
+
+    // A path is relative to the directory, and "" is the directory itself. errc::invalid_argument: a path has ".", ".."
+    // or an empty name, or is in `.lockstep`.
+
+    /// Accepts or restores the held removals at and below `path`. Completes with the number of paths affected.
+    template <class Token>
+    auto async_decide_removals(std::string path, removal_choice choice, Token&& token) {
+        return ask<std::size_t>(&hosted::decide_removals, std::forward<Token>(token), std::move(path), choice);
+    }
+
+    // For the next four calls, errc::would_block means that embed::hosted_folder::questions_max of them are pending, or
+    // that the history is busy. With errc::not_found, the result's `refused` says why the history lacks the answer.
+
+    /// Completes with how `path` stands on this node, and why.
+    template <class Token>
+    auto async_why(std::string path, Token&& token) {
+        return ask<path_explanation>(&hosted::why, std::forward<Token>(token), std::move(path));
+    }
+    /// Completes with one page of the history's records.
+    template <class Token>
+    auto async_records(history::record_query query, Token&& token) {
+        return ask<history::record_page>(&hosted::records, std::forward<Token>(token), std::move(query));
+    }
+    /// Completes with the names and attributes of all files at a moment.
+    template <class Token>
+    auto async_tree(history::moment at, Token&& token) {
+        return ask<history::past_tree>(&hosted::tree, std::forward<Token>(token), at);
+    }
+    /// Completes with the bytes that a file had at a moment. Errors: not_found, is_a_directory, too_large.
+    template <class Token>
+    auto async_content(std::string path, history::moment at, std::size_t bytes_max, Token&& token) {
+        return ask<file_version>(&hosted::content, std::forward<Token>(token), std::move(path), at, bytes_max);
+    }
+
+    /// Opens an `admin_port` (admin_port.hpp) until the node ends. If the node is starting, the call waits for that.
+    template <class Port, class Token>
+    auto async_serve(Port port, Token&& token) {
+        using access = typename Port::access;
+        auto begin = [wanted = std::move(port)](embed::node_host& host, hosted& node,
+                                                const embed::call_ptr<access>& c) {
+            host.watch(c, [wanted, &node, c] {
+                if (!node.place) return;
+                if (auto opened = wanted.open(node, *node.place)) c->complete({}, std::move(*opened));
+                else c->fail(opened.error());
+            });
         };
-        return on_node<void(error_code, folder_changes), folder_changes>(begin, std::forward<Token>(token));
+        return on_node<void(error_code, access), access>(std::move(begin), std::forward<Token>(token));
+    }
+
+private:
+    using hosted = embed::hosted_folder;
+
+    /// Starts a call with the signature `void(error_code, Value)`, which `function` carries out.
+    template <class Value, class Function, class Token, class... Arguments>
+    auto ask(Function function, Token&& token, Arguments... arguments) {
+        auto begin = [function, arguments...](embed::node_host&, hosted& node, const embed::call_ptr<Value>& c) {
+            (node.*function)(arguments..., c);
+        };
+        return on_node<void(error_code, Value), Value>(std::move(begin), std::forward<Token>(token));
     }
 };
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/shared_folder.hpp>
+#include <lockstep/tls_policies.hpp>
 
 #include <tests/catch.hpp>
 #include <tests/free_address.hpp>
@@ -20,6 +21,10 @@
 #include <string>
 #include <utility>
 #include <vector>
+
+// These tests use the node that is compiled for the program.
+extern template std::unique_ptr<lockstep::any_folder_node>
+lockstep::make_folder_node<lockstep::tls_policies>(asio_runtime&, node_options, report_handler);
 
 namespace embed_test {
 
@@ -47,7 +52,7 @@ private:
     std::shared_future<pair> future_ = promise_->get_future().share();
 };
 
-template <class Policies = lockstep::standard_policies>
+template <class Policies = lockstep::tls_policies>
 class folder_cluster {
 public:
     using folder = lockstep::shared_folder<Policies>;

@@ -1,6 +1,7 @@
 #include <tests/node/real_cluster.hpp>
 
-#include <examples/lockstep/real_node.hpp>
+#include <lockstep/os/asio_runtime.hpp>
+
 #include <tests/free_address.hpp>
 
 #include <boost/asio/post.hpp>
@@ -23,14 +24,15 @@ struct real_cluster::running {
         auto outcome = started.get_future();
         thread = std::thread([this, options, started = std::move(started)]() mutable {
             lockstep::asio_runtime rt;
-            program::real_node here(rt, options, [this](const lockstep::report& r) {
-                if (r.severity != lockstep::report::level::fatal) return;
-                const std::lock_guard lock(mutex);
-                fatal = r.text;
-            });
+            const auto here =
+                lockstep::make_folder_node<lockstep::tls_policies>(rt, options, [this](const lockstep::report& r) {
+                    if (r.severity != lockstep::report::level::fatal) return;
+                    const std::lock_guard lock(mutex);
+                    fatal = r.text;
+                });
             runtime = &rt;
-            node = &here;
-            here.start([&](const lockstep::start_result& result) { started.set_value(result.text); });
+            node = here.get();
+            here->start([&](const lockstep::start_result& result) { started.set_value(result.text); });
             rt.run();
         });
         if (const std::string problem = outcome.get(); !problem.empty()) {
@@ -51,7 +53,7 @@ struct real_cluster::running {
     std::mutex mutex;
     std::string fatal;  ///< guarded by `mutex`
     lockstep::asio_runtime* runtime = nullptr;
-    program::real_node* node = nullptr;
+    lockstep::any_folder_node* node = nullptr;
     std::thread thread;
 };
 
@@ -110,7 +112,7 @@ std::string real_cluster::fatal(std::uint64_t id) const {
 void real_cluster::kill(std::uint64_t id) { running_.erase(id); }
 
 template <class T>
-T real_cluster::ask(std::uint64_t id, std::function<void(program::real_node&, std::function<void(T)>)> f) {
+T real_cluster::ask(std::uint64_t id, std::function<void(lockstep::any_folder_node&, std::function<void(T)>)> f) {
     running& there = *running_.at(id);
     std::promise<T> answer;
     boost::asio::post(there.runtime->context(),
@@ -119,8 +121,9 @@ T real_cluster::ask(std::uint64_t id, std::function<void(program::real_node&, st
 }
 
 lockstep::barrier_result real_cluster::barrier(std::uint64_t id) {
-    return ask<lockstep::barrier_result>(
-        id, [](auto& node, auto answer) { node.barrier(std::chrono::seconds(60), std::move(answer)); });
+    return ask<lockstep::barrier_result>(id, [](auto& node, auto answer) {
+        node.barrier(std::chrono::seconds(60), std::move(answer), lockstep::barrier_scope::reachable_nodes);
+    });
 }
 
 lockstep::node_status real_cluster::status(std::uint64_t id) {

@@ -1,8 +1,7 @@
 // A cluster of real nodes in one process: real sockets, real disks, a thread for each node's loop.
 #pragma once
 
-#include <lockstep/node/options.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/node/any_folder_node.hpp>
 
 #include <tests/os/temporary_directory.hpp>
 
@@ -13,10 +12,6 @@
 #include <string>
 #include <thread>
 #include <vector>
-
-namespace program {
-class real_node;
-}
 
 namespace node_test {
 
@@ -50,7 +45,7 @@ private:
 
     /// Runs `f` on the loop of a node, and returns the value that `f` passes to its callback.
     template <class T>
-    T ask(std::uint64_t id, std::function<void(program::real_node&, std::function<void(T)>)> f);
+    T ask(std::uint64_t id, std::function<void(lockstep::any_folder_node&, std::function<void(T)>)> f);
 
     lockstep::testing::temporary_directory base_;
     std::map<std::uint64_t, lockstep::node_options> options_;

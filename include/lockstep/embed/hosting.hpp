@@ -57,7 +57,6 @@ public:
 
 protected:
     auto& node() noexcept { return parts_.node; }
-    Parts& parts() noexcept { return parts_; }
     void end_start(const start_result& r, const unique_function<void(error_code, std::string)>& tell) const {
         const std::string name = name_of(r.option, members_option_);
         const bool is_misspelt = r.code == errc::address_invalid;

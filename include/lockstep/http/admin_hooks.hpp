@@ -3,9 +3,7 @@
 
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
-#include <lockstep/history/reader.hpp>
-#include <lockstep/node/path_explanation.hpp>
-#include <lockstep/node/status.hpp>
+#include <lockstep/node/any_folder_node.hpp>
 
 #include <cstddef>
 #include <string>
@@ -34,5 +32,26 @@ struct admin_hooks {
     /// Without it, GET /why is refused.
     unique_function<void(std::string path, unique_function<void(path_explanation)>)> why{};
 };
+
+/// All hooks but `invite` and `change_members`. `directory` is absolute. Stop the server before the node.
+inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory) {
+    admin_hooks hooks;
+    hooks.directory = directory;
+    hooks.history = &node.history();
+    hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
+    hooks.status = [&node] {
+        node.ask_peers();  // the peers' answers appear in the next status
+        return node.status();
+    };
+    hooks.open_scoped_barrier = [&node](duration timeout, barrier_scope scope,
+                                        unique_function<void(barrier_result)> done) {
+        const std::uint64_t number = node.barrier(timeout, std::move(done), scope);
+        return [&node, number] { node.give_up_barrier(number); };
+    };
+    hooks.removals = [&node](const std::string& path, removal_choice choice) {
+        return node.decide_removals(path, choice);
+    };
+    return hooks;
+}
 
 }  // namespace lockstep

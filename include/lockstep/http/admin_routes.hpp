@@ -55,6 +55,7 @@ public:
 
     void allow_host(std::string name) { host_names_.push_back(std::move(name)); }
     void set_token(std::string token) { token_ = std::move(token); }
+    node_status status() const { return hooks_.status(); }
     page_sessions& sessions() noexcept { return sessions_; }
 
     /// An `admin_wait` refers to this object.

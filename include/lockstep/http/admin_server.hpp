@@ -1,43 +1,11 @@
 // The admin server of a node: HTTP/1.1 on a port, on a Unix socket or on both, in the event loop of the node.
-// API: docs/formats/admin.md.
-//
-//   GET /status               200 with the status as JSON
-//   GET /healthz              200 if the node works and knows a leader, else 503 with the reason
-//   GET /metrics              200 with the status in the text format of Prometheus
-//   POST /barrier             200 once the reachable nodes have all changes, 504 with what is missing after timeout_ms
-//                             (in the body or query; default 30000). With all=true it waits for every member
-//   POST /accept-removals     200 with the number of held paths that were removed. Body: a path, or empty for all
-//   POST /restore-removals    200 with the number of held paths that were restored. Body: as above
-//
-// With the token of set_token(), or on the Unix socket:
-//
-//   GET /history, /log        the extent of the history, and its records
-//   GET /tree, /file          the directory, and the bytes of a file, at an index or a time
-//   GET /conflicts            the conflict copies
-//   GET /events               the records as a stream, when they have reached the directory
-//   POST /history/trim, /history/purge
-//
-// Only on the Unix socket:
-//
-//   POST /invite              200 with an invitation for one new node
-//
-// On the Unix socket, and on a loopback port in an open cluster. Each answers 504 after timeout_ms, with what the change
-// waits for:
-//
-//   POST /add-member          200 once the new node has caught up, and has taken the place that it was given
-//   POST /remove-member       200 once the member is dropped
-//   POST /promote-member      200 once the member votes
-//   POST /demote-member       200 once the member is a learner
-//   POST /transfer            200 once another member leads
-//
-// A held path is missing on this node although no user is known to have removed it. Its removal awaits a decision.
-//
-// Errors are 400, 401, 403, 404, 405, 409, 410, 413, 431, 501 or 503, with a JSON body {"error": …}.
+// docs/formats/admin.md lists the routes, their answers, and who may use them.
 #pragma once
 
 #include <lockstep/base/result.hpp>
 #include <lockstep/http/admin_connection.hpp>
 #include <lockstep/http/admin_hooks.hpp>
+#include <lockstep/http/overview_json.hpp>
 #include <lockstep/http/page_edits.hpp>
 #include <lockstep/http/page_routes.hpp>
 #include <lockstep/os/admin_socket.hpp>
@@ -111,6 +79,11 @@ public:
                           .needs = detail::admin_route::access::anybody,
                           .react = [this](const detail::query&, const auto& asked) { return begin_session(asked); }});
         all_->routes.add(std::move(routes));
+    }
+
+    /// Serves the page with the overview of the node's status.
+    void serve_status_page(page_editor edit = {}) {
+        serve_page([this] { return overview_json(all_->routes.status()); }, std::move(edit));
     }
 
     /// Starts accepting connections on the Unix socket `admin.sock` in `directory`, which stop() removes again.

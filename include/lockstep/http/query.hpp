@@ -1,7 +1,7 @@
 // The query of a request whose values are bytes, such as "path=a%20b&at=17". API: docs/formats/admin.md.
 #pragma once
 
-#include <lockstep/folder/path.hpp>
+#include <lockstep/folder/tree_path.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -68,7 +68,7 @@ public:
             if (!value) return name + " has a % without two hexadecimal digits";
             if (!values_.emplace(name, std::move(*value)).second) return name + " is given twice";
         }
-        if (is_tree_path(path())) return {};
+        if (folder::is_tree_path(path())) return {};
         return R"(path must be relative to the replicated directory, outside .lockstep, and without "." and "..")";
     }
 
@@ -89,14 +89,6 @@ public:
     }
 
 private:
-    /// Has no limit of length, since the path of a conflict copy can be longer than a command may name.
-    static bool is_tree_path(std::string_view path) {
-        if (folder::is_reserved(path) || path.ends_with('/')) return false;
-        for (; !path.empty(); path = folder::split_first(path).second)
-            if (!folder::valid_name(folder::split_first(path).first)) return false;
-        return true;
-    }
-
     std::map<std::string, std::string, std::less<>> values_;
 };
 
