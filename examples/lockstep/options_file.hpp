@@ -1,4 +1,4 @@
-// Reads the file of `lockstep run --config`. Format: docs/operating/service.md.
+// Reads the file of `lockstep run --config`. Format: docs/operating/running.md.
 #pragma once
 
 #include <cstddef>
