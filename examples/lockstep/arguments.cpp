@@ -1,5 +1,7 @@
 #include "commands.hpp"
 
+#include <lockstep/os/asio_streams.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <charconv>
@@ -53,23 +55,12 @@ bool parse_address(std::string text, address& out) {
         text.erase(0, scheme.size());
         if (text.ends_with('/')) text.pop_back();
     }
-    const auto colon = text.rfind(':');
-    if (colon == std::string::npos) return false;
-    std::string host = colon == 0 ? "127.0.0.1" : text.substr(0, colon);
-    const std::string port = text.substr(colon + 1);
-    if (host.front() == '[') {
-        if (host.back() != ']' || host.size() < 3) return false;
-        host = host.substr(1, host.size() - 2);
-    } else if (host.find(':') != std::string::npos) {
-        return false;
-    }
+    const auto parts = lockstep::split_address(text.rfind(':') == 0 ? "127.0.0.1" + text : text);
+    if (!parts || parts->port == 0) return false;
+    const std::string& host = parts->host;
     if (host.find_first_of(" /\t\n") != std::string::npos) return false;
     if (host.find_first_not_of("0123456789.") == std::string::npos && !is_ipv4(host)) return false;
-    unsigned number = 0;
-    const auto parsed = std::from_chars(port.data(), port.data() + port.size(), number);
-    if (parsed.ec != std::errc{} || parsed.ptr != port.data() + port.size() || number == 0 || number > 65535)
-        return false;
-    out = {host, port};
+    out = {host, text.substr(text.rfind(':') + 1)};
     return true;
 }
 

@@ -4,10 +4,10 @@
 #include "members_text.hpp"
 #include "printable.hpp"
 
+#include <lockstep/http/query.hpp>
 #include <lockstep/http/wording/json_fields.hpp>
 
 #include <algorithm>
-#include <cctype>
 #include <cstdio>
 #include <string_view>
 #include <utility>
@@ -54,22 +54,11 @@ change_words words_for(change_kind kind) {
     return {"/transfer", "the transfer", "is the leader"};
 }
 
-/// Writes each byte of `text` but letters and digits as "%XX".
-std::string query_value(const std::string& text) {
-    constexpr std::string_view digits = "0123456789ABCDEF";
-    std::string value;
-    for (const char c : text) {
-        const auto byte = static_cast<unsigned char>(c);
-        value += std::isalnum(byte) != 0 ? std::string{c} : std::string{'%', digits[byte / 16u], digits[byte % 16u]};
-    }
-    return value;
-}
-
 std::string change_request(const lockstep::member_change& change, std::chrono::milliseconds wait) {
     std::string target = std::string(words_for(change.kind).path) + "?timeout_ms=" + std::to_string(wait.count());
     if (change.node != lockstep::no_node) target += "&node=" + std::to_string(change.node.value);
     if (change.force) target += "&force=true";
-    if (!change.address.empty()) target += "&address=" + query_value(change.address);
+    if (!change.address.empty()) target += "&address=" + lockstep::detail::percent_encoded(change.address);
     if (change.kind == change_kind::replace) target += "&replace=" + std::to_string(change.replaces.value);
     return target;
 }

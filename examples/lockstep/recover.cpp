@@ -6,11 +6,10 @@
 #include "printable.hpp"
 #include "run_refusals.hpp"
 #include "state_place.hpp"
+#include "state_records.hpp"
 
-#include <lockstep/mirror/local/root.hpp>
 #include <lockstep/node/any_folder_node.hpp>
 #include <lockstep/os/asio_runtime.hpp>
-#include <lockstep/os/posix_file_system.hpp>
 
 #include <unistd.h>
 
@@ -25,24 +24,14 @@
 namespace program {
 namespace {
 
-constexpr std::string_view peers_record_name = "peer-addresses";
-constexpr std::size_t peers_record_bytes_max = 4096;
-
-/// One ID=HOST:PORT a line. Empty if the file cannot be read.
-std::string read_peers_record(const std::string& state) {
-    lockstep::os::posix_file_system files;
-    auto opened = lockstep::open_own_directory(files, state);
-    if (!opened) return {};
-    const auto bytes = lockstep::sync::read_small_file(files, *opened, peers_record_name, peers_record_bytes_max);
-    return bytes ? std::string(lockstep::as_text(lockstep::byte_view(*bytes))) : std::string();
-}
+constexpr std::string_view peers_record_name = "peer-addresses";  ///< one ID=HOST:PORT a line
 
 lockstep::node_options recovery_options(const found_state& found, bool force) {
     lockstep::node_options options;
     options.names = names_of_options();
     options.directory = found.directory;
     if (found.kind == found_state::what::apart) options.state_directory = found.state;
-    std::istringstream lines(read_peers_record(found.state));
+    std::istringstream lines(read_record(found.state, peers_record_name));
     std::map<lockstep::node_id, std::string> peers;
     for (std::string line; lines >> line;) {
         lockstep::node_id id;
@@ -112,11 +101,8 @@ lockstep::result<> record_peers(const std::string& state, const std::vector<lock
     std::string text;
     for (const lockstep::peer_address& peer : peers)
         text += std::to_string(peer.node.value) + "=" + peer.address + "\n";
-    if (read_peers_record(state) == text) return {};
-    lockstep::os::posix_file_system files;
-    auto opened = lockstep::open_own_directory(files, state);
-    if (!opened) return opened.error();
-    return lockstep::sync::write_small_file(files, *opened, peers_record_name, text);
+    if (read_record(state, peers_record_name) == text) return {};
+    return write_record(state, peers_record_name, text);
 }
 
 }  // namespace program

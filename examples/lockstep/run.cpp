@@ -12,7 +12,7 @@
 #include "socket_group.hpp"
 #include "spare_memory.hpp"
 #include "state_place.hpp"
-#include "token.hpp"
+#include "state_records.hpp"
 
 #include <lockstep/http/admin_server.hpp>
 #include <lockstep/node/status_changes.hpp>

@@ -1,6 +1,7 @@
 #include "state_place.hpp"
 
 #include "printable.hpp"
+#include "state_records.hpp"
 
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/mirror/local/root.hpp>
@@ -342,10 +343,7 @@ std::string recorded_directory(const std::string& state) { return read_path(stat
 
 lockstep::result<> record_directory(const std::string& state, const std::string& directory) {
     if (recorded_directory(state) == directory) return {};
-    lockstep::os::posix_file_system files;
-    auto opened = lockstep::open_own_directory(files, state);
-    if (!opened) return opened.error();
-    return lockstep::sync::write_small_file(files, *opened, directory_record_name, directory + "\n");
+    return write_record(state, directory_record_name, directory + "\n");
 }
 
 }  // namespace program

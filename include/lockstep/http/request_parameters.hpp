@@ -1,8 +1,9 @@
 // Reads the parameters of an admin request from a query or a JSON body. API: docs/formats/admin.md.
 #pragma once
 
+#include <lockstep/http/query.hpp>
+
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <initializer_list>
 #include <string>
@@ -51,17 +52,9 @@ private:
 
     /// Decodes "%XX", which clients write for the colons and brackets of an address.
     static bool parse(std::string_view text, std::string& decoded) {
-        decoded.clear();
-        for (auto at = text.find('%'); at != std::string_view::npos; at = text.find('%')) {
-            if (text.size() - at < 3) return false;
-            const char* const digits = text.data() + at + 1;
-            unsigned char byte = 0;
-            if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return false;
-            decoded.append(text.substr(0, at)).push_back(static_cast<char>(byte));
-            text.remove_prefix(at + 3);
-        }
-        decoded.append(text);
-        return true;
+        const auto bytes = percent_decoded(text);
+        if (bytes) decoded = *bytes;
+        return bytes.has_value();
     }
 
     static bool parse(std::string_view text, bool& flag) {
@@ -70,9 +63,9 @@ private:
     }
 
     static bool parse(std::string_view text, std::uint64_t& number) {
-        const char* const end = text.data() + text.size();
-        const auto parsed = std::from_chars(text.data(), end, number);
-        return parsed.ec == std::errc{} && parsed.ptr == end;
+        const auto parsed = parse_number(text);
+        if (parsed) number = *parsed;
+        return parsed.has_value();
     }
 };
 

@@ -1,4 +1,4 @@
-// The file `<state>/token`: the secret with which a request on the admin port may read contents and history.
+// The small files that the program keeps in a node's state, among them the token of the admin port.
 #pragma once
 
 #include <lockstep/base/result.hpp>
@@ -6,6 +6,10 @@
 #include <string>
 
 namespace program {
+
+/// Empty if the file cannot be read.
+std::string read_record(const std::string& state, std::string_view name);
+lockstep::result<> write_record(const std::string& state, std::string_view name, std::string_view text);
 
 /// Whether there is a token that only its owner can read. Ask before the node starts, since it narrows permissions.
 bool has_private_token(const std::string& state);
