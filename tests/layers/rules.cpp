@@ -146,7 +146,7 @@ const std::map<std::string, area_rule, std::less<>>& layer_table() {
         {"node", {below_node, {}}},
         {"os", {{"base", "concepts"}, {"boost/asio", "boost/system"}, false}},
         {"embed", {with(below_node, {"node", "os"}), {"boost/asio"}, false}},
-        {"http", {{"base", "concepts", "folder", "history", "node", "os"}, {"boost/"}, false}},
+        {"http", {{"base", "concepts", "folder", "history", "member", "node", "os"}, {"boost/"}, false}},
         {"testing", {{"base", "concepts"}, {}, false}},
         {"sim", {simulated, {"boost/preprocessor", "cereal/"}}},
         {"commands", {with(simulated, {"sim"}), {"CLI/", "boost/json", "boost/locale"}, false}},
