@@ -73,6 +73,16 @@ if(LOCKSTEP_DEVELOPER)
     if(LOCKSTEP_BENCHMARKS)
         find_package(benchmark REQUIRED)
     endif()
+
+    # Headers and their templates take most of a source's time. An optimised build therefore compiles related sources as
+    # one. The largest of these needs 5 GB. Other builds keep the sources apart, so that an edit compiles little.
+    cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+    set(joins OFF)
+    if(CMAKE_BUILD_TYPE STREQUAL "Release" AND memory_mib GREATER 7000)
+        set(joins ON)
+    endif()
+    option(LOCKSTEP_JOIN_SOURCES "Compile related sources as one: a quicker first build, and slower edits" ${joins})
+    set(lockstep_joined UNITY_BUILD ${LOCKSTEP_JOIN_SOURCES} UNITY_BUILD_BATCH_SIZE 0)
 endif()
 
 add_subdirectory(sim)
@@ -133,33 +143,37 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
 endif()
 
 # g++ spends up to a quarter of its time collecting garbage. With enough memory it need not start before 2 GiB.
-cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
-list(POP_FRONT machine memory_mib cores)
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 math(EXPR mib_per_core "${memory_mib} / ${cores}")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND mib_per_core GREATER_EQUAL 4096)
     target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-heapsize=2097152)
 endif()
 
-# -O1 for the simulator, which is no slower with it, and for the commands of the program.
+# -O1 for the simulator, which is no slower with it, and for the commands of the program. Two analyses of g++ take
+# long in large sources, and gain little.
 add_library(lockstep_quick_build INTERFACE)
-target_compile_options(lockstep_quick_build INTERFACE $<$<CONFIG:Release>:-O1>)
+target_compile_options(lockstep_quick_build INTERFACE
+    $<$<CONFIG:Release>:-O1> "$<$<CXX_COMPILER_ID:GNU>:-fno-tree-pta;-fno-ipa-modref>")
 
 # -Og for tests and small examples. g++ compiles it faster than both -O0 and -O1.
 add_library(lockstep_quickest_build INTERFACE)
 target_compile_options(lockstep_quickest_build INTERFACE $<$<CONFIG:Release>:-Og>)
 
-# The implementation files of Boost and of the library are compiled once for all targets below. One source file per
-# layer keeps rebuilds short, and lets a mutant (sim/mutants) replace a single layer.
-set(boost_source ${PROJECT_BINARY_DIR}/generated/boost.cpp)
-file(CONFIGURE OUTPUT ${boost_source} @ONLY CONTENT [[
-#include <boost/asio/impl/src.hpp>
-#include <boost/beast/src.hpp>
-#include <boost/json/src.hpp>
-]])
-add_library(lockstep_boost STATIC ${boost_source})
-target_compile_features(lockstep_boost PUBLIC cxx_std_20)
-target_compile_definitions(lockstep_boost PUBLIC BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)
-target_link_libraries(lockstep_boost PUBLIC Boost::headers Threads::Threads)
+# The implementation files of the library and of Boost are compiled once for all targets below, in one source for each
+# layer. The simulator needs only lockstep_portable. lockstep_compiled adds the layers of the real system.
+add_library(lockstep_portable STATIC)
+target_compile_definitions(lockstep_portable PUBLIC LOCKSTEP_SEPARATE_COMPILATION LOCKSTEP_SEPARATE_DISK_JOBS)
+target_link_libraries(lockstep_portable PUBLIC lockstep::lockstep PRIVATE lockstep_warnings)
+
+set(asio_source ${PROJECT_BINARY_DIR}/generated/asio.cpp)
+set(http_source ${PROJECT_BINARY_DIR}/generated/beast_and_json.cpp)
+file(CONFIGURE OUTPUT ${asio_source} @ONLY CONTENT "#include <boost/asio/impl/src.hpp>\n")
+file(CONFIGURE OUTPUT ${http_source} @ONLY CONTENT "#include <boost/beast/src.hpp>\n#include <boost/json/src.hpp>\n")
+set_source_files_properties(${http_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
+add_library(lockstep_compiled STATIC ${asio_source} ${http_source})
+target_compile_definitions(lockstep_compiled PUBLIC BOOST_ASIO_SEPARATE_COMPILATION BOOST_BEAST_SEPARATE_COMPILATION)
+target_link_libraries(lockstep_compiled PUBLIC lockstep_portable PRIVATE lockstep_warnings)
+set_target_properties(lockstep_portable lockstep_compiled PROPERTIES ${lockstep_joined})
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_source})
 file(STRINGS ${lockstep_source} bodies REGEX "^#include <lockstep/")
@@ -170,13 +184,15 @@ foreach(body IN LISTS bodies)
     string(APPEND bodies_of_${layer} "${body}\n")
 endforeach()
 list(REMOVE_DUPLICATES layers)
-add_library(lockstep_compiled STATIC)
 foreach(layer IN LISTS layers)
-    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/${layer}.cpp @ONLY CONTENT "${bodies_of_${layer}}")
-    target_sources(lockstep_compiled PRIVATE ${PROJECT_BINARY_DIR}/generated/${layer}.cpp)
+    set(source ${PROJECT_BINARY_DIR}/generated/${layer}.cpp)
+    file(CONFIGURE OUTPUT ${source} @ONLY CONTENT "${bodies_of_${layer}}")
+    if(layer MATCHES "^(os|embed)$")
+        target_sources(lockstep_compiled PRIVATE ${source})
+    else()
+        target_sources(lockstep_portable PRIVATE ${source})
+    endif()
 endforeach()
-target_compile_definitions(lockstep_compiled PUBLIC LOCKSTEP_SEPARATE_COMPILATION LOCKSTEP_SEPARATE_DISK_JOBS)
-target_link_libraries(lockstep_compiled PUBLIC lockstep::lockstep lockstep_boost PRIVATE lockstep_warnings)
 
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/tls.cpp @ONLY CONTENT "#include <lockstep/tls_src.hpp>\n")
 add_library(lockstep_tls_compiled STATIC ${PROJECT_BINARY_DIR}/generated/tls.cpp)

@@ -19,7 +19,8 @@ target_link_libraries(lockstep-simulate-yours PRIVATE lockstep_sim_compiled lock
 add_test(NAME example_simulate_yours COMMAND lockstep-simulate-yours)
 
 add_executable(lockstep-simulate-your-storage simulate_your_storage/main.cpp)
-target_link_libraries(lockstep-simulate-your-storage PRIVATE lockstep_sim_compiled lockstep_warnings lockstep_quickest_build)
+target_link_libraries(lockstep-simulate-your-storage
+    PRIVATE lockstep_compiled lockstep_sim_compiled lockstep_warnings lockstep_quickest_build)
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/storage)
 add_test(NAME example_simulate_your_storage COMMAND lockstep-simulate-your-storage ${CMAKE_CURRENT_BINARY_DIR}/storage 200)
 set_tests_properties(example_simulate_yours example_simulate_your_storage PROPERTIES TIMEOUT 300 LABELS sim)
@@ -27,7 +28,7 @@ add_to_suites(thorough example_simulate_yours NEEDS lockstep-simulate-yours)
 add_to_suites(thorough example_simulate_your_storage NEEDS lockstep-simulate-your-storage)
 
 add_executable(lockstep-kv-simulate kv/simulate.cpp)
-target_link_libraries(lockstep-kv-simulate PRIVATE lockstep_sim_machine lockstep_warnings lockstep_quickest_build)
+target_link_libraries(lockstep-kv-simulate PRIVATE lockstep_sim_nodes lockstep_warnings lockstep_quickest_build)
 add_test(NAME example_kv_simulate COMMAND lockstep-kv-simulate 2000)
 set_tests_properties(example_kv_simulate PROPERTIES TIMEOUT 900 LABELS sim)
 add_to_suites(thorough example_kv_simulate NEEDS lockstep-kv-simulate)

@@ -19,8 +19,7 @@ if(NOT LOCKSTEP_DEVELOPER)
     return()
 endif()
 
-# The implementation files (*.ipp) and the disk jobs of the simulated file system, compiled once. The simulated node of a
-# user's machine has a source of its own, so that a change of the node rebuilds nothing else.
+# The implementation files (*.ipp) and the disk jobs of the simulated file system, compiled once.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lockstep_sim_source})
 file(STRINGS ${lockstep_sim_source} bodies REGEX "^#include <sim/")
 set(machine_body "#include <sim/user_machine/impl/machine_runs.ipp>")
@@ -31,16 +30,20 @@ file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp @ONLY CONTENT
 set(jobs_source ${CMAKE_CURRENT_SOURCE_DIR}/disk_jobs.cpp)
 add_library(lockstep_sim_compiled STATIC ${CMAKE_CURRENT_BINARY_DIR}/sim.cpp ${jobs_source})
 target_link_libraries(lockstep_sim_compiled
-    PUBLIC lockstep_compiled lockstep_sim PRIVATE lockstep_warnings lockstep_quick_build)
+    PUBLIC lockstep_portable lockstep_sim PRIVATE lockstep_warnings lockstep_quick_build)
 
-add_library(lockstep_sim_machine STATIC ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)
-target_link_libraries(lockstep_sim_machine PUBLIC lockstep_sim_compiled PRIVATE lockstep_warnings lockstep_quick_build)
+# The three kinds of simulated node. They share their member, log and transport.
+set(node_sources simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp user_machine/order_book.cpp)
+list(TRANSFORM node_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+add_library(lockstep_sim_nodes STATIC ${node_sources} ${CMAKE_CURRENT_BINARY_DIR}/machine_runs.cpp)
+target_link_libraries(lockstep_sim_nodes PUBLIC lockstep_sim_compiled PRIVATE lockstep_warnings lockstep_quick_build)
+set_target_properties(lockstep_sim_compiled lockstep_sim_nodes PROPERTIES ${lockstep_joined})
 
 set(main_source ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 # Only the program replaces operator new.
 set(operator_new_source ${CMAKE_CURRENT_SOURCE_DIR}/commands/operator_new.cpp)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
-list(REMOVE_ITEM sources ${main_source} ${operator_new_source} ${jobs_source})
+list(REMOVE_ITEM sources ${main_source} ${operator_new_source} ${jobs_source} ${node_sources})
 # Each report names the commit that the simulator was built from.
 set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 add_custom_target(lockstep_sim_version BYPRODUCTS ${version_source} VERBATIM
@@ -57,13 +60,13 @@ file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.sc
 embed_probe_scenarios(${probe_source} ${scenarios})
 
 add_library(lockstep_sim_program STATIC ${sources} ${version_source} ${view_source} ${probe_source})
-# The commands are compiled together, because headers take most of the time. The simulations stay separate.
+# The commands are compiled together, because headers take most of the time.
 set_target_properties(lockstep_sim_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-set_source_files_properties(simulation.cpp replicated/consensus.cpp user_machine/word_lists.cpp commands/explore.cpp
-    ${version_source} ${view_source} ${probe_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(commands/explore.cpp ${version_source} ${view_source} ${probe_source}
+    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_dependencies(lockstep_sim_program lockstep_sim_version)
 target_link_libraries(lockstep_sim_program
-    PUBLIC lockstep_sim_machine PRIVATE CLI11::CLI11 range-v3::range-v3 lockstep_warnings lockstep_quick_build)
+    PUBLIC lockstep_sim_nodes PRIVATE CLI11::CLI11 range-v3::range-v3 lockstep_warnings lockstep_quick_build)
 
 add_executable(lockstep-sim ${main_source} ${operator_new_source})
 set_target_properties(lockstep-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})

@@ -15,7 +15,7 @@ string(REGEX REPLACE "(, )?${CMAKE_MATCH_1}\\); }" "); }" bank "${bank}")
 file(CONFIGURE OUTPUT ${manual_dir}/changed/bank.hpp CONTENT "@bank@" @ONLY)
 file(COPY_FILE ${manual_dir}/simulate.cpp ${manual_dir}/changed/simulate.cpp ONLY_IF_DIFFERENT)
 add_executable(manual_changed_bank ${manual_dir}/changed/simulate.cpp)
-target_link_libraries(manual_changed_bank PRIVATE lockstep_sim_machine lockstep_warnings lockstep_quickest_build)
+target_link_libraries(manual_changed_bank PRIVATE lockstep_sim_nodes lockstep_warnings lockstep_quickest_build)
 add_test(NAME manual_changed_bank COMMAND manual_changed_bank)
 set_tests_properties(manual_changed_bank PROPERTIES LABELS manual
     PASS_REGULAR_EXPRESSION "^seed [0-9]+: .*leaves out a field of the machine")
