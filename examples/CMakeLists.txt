@@ -36,24 +36,24 @@ add_to_suites(thorough example_kv_simulate NEEDS lockstep-kv-simulate)
 # The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
 # instantiation of the real node. Only the node is fully optimised.
 
-add_library(lockstep_disk_jobs STATIC lockstep/disk_jobs.cpp)
+add_library(lockstep_disk_jobs STATIC lockstep/run/disk_jobs.cpp)
 target_link_libraries(lockstep_disk_jobs PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
 
-set(node_sources lockstep/real_node.cpp lockstep/describe_entry.cpp lockstep/process_limits.cpp lockstep/spare_memory.cpp)
+set(node_sources lockstep/run/real_node.cpp lockstep/run/describe_entry.cpp lockstep/run/process_limits.cpp lockstep/run/spare_memory.cpp)
 add_library(lockstep_real_node STATIC ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled lockstep_disk_jobs PRIVATE lockstep_warnings)
 
 set(main_sources lockstep/main.cpp lockstep/command_line.cpp)
-file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
-list(REMOVE_ITEM sources ${main_sources} ${node_sources} lockstep/disk_jobs.cpp)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
+list(REMOVE_ITEM sources ${main_sources} ${node_sources} lockstep/run/disk_jobs.cpp)
 add_library(lockstep_program STATIC ${sources})
 target_link_libraries(lockstep_program
     PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog PRIVATE lockstep_warnings lockstep_quick_build)
 # The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
 set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-set_source_files_properties(lockstep/printable.cpp lockstep/run_log.cpp lockstep/status_text.cpp
-    lockstep/members_text.cpp lockstep/first_copy.cpp lockstep/when.cpp lockstep/removal_run.cpp
+set_source_files_properties(lockstep/printable.cpp lockstep/run/run_log.cpp lockstep/client/status_text.cpp
+    lockstep/client/members_text.cpp lockstep/run/first_copy.cpp lockstep/history/when.cpp lockstep/history/removal_run.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_executable(lockstep_main ${main_sources})

@@ -43,6 +43,19 @@ moved_headers(sync mirror/scan listed_paths listings new_mounts open_file_pace r
 moved_headers(sync mirror/write backlog carried_attributes failed_paths materialiser publications temporary_permissions)
 moved_headers(sync/recovery mirror/recovery disk intents unrecorded_changes)
 moved_headers(sync/steps mirror/write/steps attributes batch build confirm directories move put_content take_away)
+moved_headers(node node/report conflict_copies folder_authors folder_change_feed folder_change_queue node_condition
+    path_explainer peer_disks status_changes status_parts)
+moved_headers(node node/parts commit_timer folder_options folder_readiness folder_recovery folder_session
+    machine_options)
+moved_headers(node node/state control_files control_keeper control_repair copied_state directory_place enrolment
+    enrolment_files identity_renewal known_root machine_directory member_files member_state rescued_state
+    state_directory state_files state_guard state_locks)
+moved_headers(member member/changes change_desk grant invitations inviter member_changes member_progress next_move
+    open_changes)
+moved_headers(member member/start formation identity_writes logged_configurations member_records member_recovery
+    membership new_cluster start_checks)
+moved_headers(member member/commands command_origin outbox proposal_receipts session_table undecided_commands)
+moved_headers(member/impl member/changes/impl answering_voters)
 
 merged_headers(mirror/folder_mirror mirror/disk_turns mirror/large_files mirror/large/large_files)
 merged_headers(mirror/write/folder_writer mirror/batch_contents mirror/write/batch_contents)

@@ -2,8 +2,8 @@
 #include "files.hpp"
 #include "node_loop.hpp"
 
-#include <examples/lockstep/process_limits.hpp>
-#include <examples/lockstep/spare_memory.hpp>
+#include <examples/lockstep/run/process_limits.hpp>
+#include <examples/lockstep/run/spare_memory.hpp>
 #include <lockstep/http/status_json.hpp>
 #include <lockstep/node/any_folder_node.hpp>
 #include <lockstep/os/asio_runtime.hpp>

@@ -1,8 +1,8 @@
 // The commands and options of the program, and their help texts. Values stay text: each command checks its own.
 #pragma once
 
-#include "options_file.hpp"
-#include "run_arguments.hpp"
+#include "run/options_file.hpp"
+#include "run/run_arguments.hpp"
 
 #include <optional>
 #include <string>

@@ -9,8 +9,8 @@
 
 #include <lockstep/mirror/local/root.hpp>
 #include <lockstep/mirror/scan/stored_rules.hpp>
-#include <lockstep/node/private_files.hpp>
-#include <lockstep/node/state_files.hpp>
+#include <lockstep/node/state/private_files.hpp>
+#include <lockstep/node/state/state_files.hpp>
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/storage/durable_file.hpp>

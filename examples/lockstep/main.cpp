@@ -2,7 +2,7 @@
 #include "algorithms.hpp"
 #include "command_line.hpp"
 #include "commands.hpp"
-#include "history_commands.hpp"
+#include "history/history_commands.hpp"
 #include "journal_stream.hpp"
 #include "printable.hpp"
 #include "recover.hpp"

@@ -1,12 +1,12 @@
 #include "recover.hpp"
 
 #include "algorithms.hpp"
+#include "client/node_user.hpp"
 #include "commands.hpp"
-#include "node_user.hpp"
 #include "printable.hpp"
-#include "run_refusals.hpp"
+#include "run/run_refusals.hpp"
+#include "run/state_records.hpp"
 #include "state_place.hpp"
-#include "state_records.hpp"
 
 #include <lockstep/node/any_folder_node.hpp>
 #include <lockstep/os/asio_runtime.hpp>

@@ -31,8 +31,8 @@
 #include <lockstep/history/impl/stored_record.ipp>
 #include <lockstep/history/impl/survey.ipp>
 #include <lockstep/machine/impl/machine_state.ipp>
-#include <lockstep/member/impl/grant.ipp>
-#include <lockstep/member/impl/next_move.ipp>
+#include <lockstep/member/changes/impl/grant.ipp>
+#include <lockstep/member/changes/impl/next_move.ipp>
 #include <lockstep/mirror/edits/impl/decided_edits.ipp>
 #include <lockstep/mirror/edits/impl/directory_moves.ipp>
 #include <lockstep/mirror/edits/impl/edit_tracker.ipp>

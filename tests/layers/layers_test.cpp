@@ -133,6 +133,10 @@ TEST_CASE("the rules refuse an include that points up or sideways", "[layers][ru
     CHECK(bad("include/lockstep/mirror/scan/a.hpp", "lockstep/mirror/write/backlog.hpp"));
     CHECK(bad("include/lockstep/mirror/write/steps/a.hpp", "lockstep/mirror/scan/scanner.hpp"));
     CHECK(bad("include/lockstep/mirror/local/a.hpp", "lockstep/mirror/folder_mirror.hpp"));
+    CHECK(bad("include/lockstep/member/start/a.hpp", "lockstep/member/changes/grant.hpp"));
+    CHECK(bad("include/lockstep/member/changes/impl/a.ipp", "lockstep/member/member.hpp"));
+    CHECK(bad("include/lockstep/node/state/a.hpp", "lockstep/node/report/status_board.hpp"));
+    CHECK(bad("include/lockstep/node/parts/a.hpp", "lockstep/node/folder_node.hpp"));
     CHECK(bad("include/lockstep/snapshot/a.hpp", "lockstep/mirror/edits/edit_tracker.hpp"));
     CHECK(bad("include/lockstep/node/a.hpp", "lockstep/sync/scanner.hpp"));
     CHECK(bad("include/lockstep/node/a.hpp", "lockstep/os/asio_runtime.hpp"));

@@ -19,6 +19,11 @@ const names pure_areas = {"base", "concepts", "raft", "content", "folder"};
 /// Lets real time pass between two runs of a user's machine, outside any simulation.
 constexpr std::string_view real_time_user = "sim/user_machine/later_replay.hpp";
 
+names with(names all, const names& more) {
+    all.insert(more.begin(), more.end());
+    return all;
+}
+
 bool starts_with_any(std::string_view text, const names& beginnings) {
     return std::any_of(beginnings.begin(), beginnings.end(), [&](const auto& b) { return text.starts_with(b); });
 }
@@ -39,6 +44,33 @@ std::string foreign_root_of(std::string_view include) {
     for (const auto& root : foreign_roots)
         if (include.starts_with(root)) return root;
     return {};
+}
+
+/// The folders of member/ and node/, and what each may include from the rest of its layer: values, and other folders.
+const std::map<std::string, names>& folder_table() {
+    static const names member_values = {"member_options.", "member_change.", "start_result.",
+                                        "node_names.",     "newer_format.",  "roster."};
+    static const names node_values = {"options.", "cluster_options.", "status.", "folder_changes.",
+                                      "path_explanation."};
+    static const std::map<std::string, names> table = {
+        {"member/commands/", {}},
+        {"member/start/", member_values},
+        {"member/changes/", with(member_values, {"start/"})},
+        {"node/state/", node_values},
+        {"node/report/", node_values},
+        {"node/parts/", with(node_values, {"state/"})},
+    };
+    return table;
+}
+
+/// `include` is of the same layer as `path`.
+bool folder_may_include(std::string_view path, std::string_view include) {
+    for (const auto& [folder, allowed] : folder_table()) {
+        if (!path.starts_with("include/lockstep/" + folder)) continue;
+        include.remove_prefix(std::string_view("lockstep/").size());
+        return include.starts_with(folder) || starts_with_any(include.substr(include.find('/') + 1), allowed);
+    }
+    return true;
 }
 
 struct banned_name {
@@ -105,10 +137,6 @@ std::string area_of(std::string_view path) {
 }
 
 const std::map<std::string, area_rule, std::less<>>& layer_table() {
-    static const auto with = [](names all, const names& more) {
-        all.insert(more.begin(), more.end());
-        return all;
-    };
     static const names below_mirror = {"base", "concepts", "content", "folder", "codec"};
     static const names local = with(below_mirror, {"mirror/local"});
     static const names edits = with(local, {"mirror/edits"});
@@ -231,6 +259,7 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
         std::string other;
         if (own_area(include, other)) {
             if (other != area && !rule.areas.contains(other)) complain(include, "this layer may not include that one");
+            if (other == area && !folder_may_include(path, include)) complain(include, "this folder may not");
         } else if (include.starts_with("openssl/")) {
             if (path != "include/lockstep/base/impl/sha256.ipp" && !path.starts_with("include/lockstep/os/impl/tls_"))
                 complain(include, "only base/impl/sha256.ipp and os/impl/tls_* may");

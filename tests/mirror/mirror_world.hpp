@@ -4,7 +4,7 @@
 
 #include <lockstep/concepts/watcher.hpp>
 #include <lockstep/mirror/folder_mirror.hpp>
-#include <lockstep/node/folder_options.hpp>
+#include <lockstep/node/parts/folder_options.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/faulty_file_system.hpp>
 #include <lockstep/testing/manual_runtime.hpp>

@@ -1,6 +1,6 @@
 // Which moment a command means: WHEN, and the latest run of removals.
-#include <examples/lockstep/removal_run.hpp>
-#include <examples/lockstep/when.hpp>
+#include <examples/lockstep/history/removal_run.hpp>
+#include <examples/lockstep/history/when.hpp>
 
 #include <lockstep/http/time_text.hpp>
 #include <tests/catch.hpp>

@@ -1,5 +1,5 @@
 // The output of `lockstep run`, in a process of its own whose standard output is a pipe that the test reads late.
-#include <examples/lockstep/run_log.hpp>
+#include <examples/lockstep/run/run_log.hpp>
 
 #include <tests/catch.hpp>
 

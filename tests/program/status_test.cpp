@@ -1,10 +1,10 @@
 // Tests the output of `lockstep status` and a node's log messages.
 #include <tests/program/cluster.hpp>
 
-#include <examples/lockstep/first_copy.hpp>
-#include <examples/lockstep/members_text.hpp>
+#include <examples/lockstep/client/members_text.hpp>
+#include <examples/lockstep/client/status_text.hpp>
 #include <examples/lockstep/printable.hpp>
-#include <examples/lockstep/status_text.hpp>
+#include <examples/lockstep/run/first_copy.hpp>
 
 #include <boost/json/parse.hpp>
 

@@ -100,7 +100,7 @@ struct join_answer {
     friend bool operator==(const join_answer&, const join_answer&) = default;
 };
 
-/// Sent to the leader behind proposals: see member/proposal_receipts.hpp.
+/// Sent to the leader behind proposals: see member/commands/proposal_receipts.hpp.
 struct log_end_query {
     std::uint64_t number = 0;
     friend bool operator==(const log_end_query&, const log_end_query&) = default;

@@ -1,9 +1,9 @@
 // Creates the directories that a shared_folder needs for its start. Blocking.
 #pragma once
 
-#include <lockstep/node/member_files.hpp>
 #include <lockstep/node/options.hpp>
-#include <lockstep/node/rescued_state.hpp>
+#include <lockstep/node/state/member_files.hpp>
+#include <lockstep/node/state/rescued_state.hpp>
 
 #include <string>
 #include <vector>

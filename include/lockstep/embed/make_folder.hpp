@@ -7,7 +7,7 @@
 #include <lockstep/embed/hosted_folder.hpp>
 #include <lockstep/embed/hosting.hpp>
 #include <lockstep/embed/real_folder.hpp>
-#include <lockstep/node/founding_guard.hpp>
+#include <lockstep/node/state/founding_guard.hpp>
 
 #include <memory>
 #include <string>

@@ -12,7 +12,7 @@
 #include <lockstep/machine/command_format.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/machine/shape_gate.hpp>
-#include <lockstep/member/command_origin.hpp>
+#include <lockstep/member/commands/command_origin.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -15,7 +15,7 @@
 #include <lockstep/machine/reload_trial.hpp>
 #include <lockstep/machine/shape_table.hpp>
 #include <lockstep/machine/version_table.hpp>
-#include <lockstep/member/session_table.hpp>
+#include <lockstep/member/commands/session_table.hpp>
 #include <lockstep/raft/entry.hpp>
 
 #include <cstdint>

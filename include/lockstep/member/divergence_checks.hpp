@@ -6,7 +6,7 @@
 #include <lockstep/member/digest_watch.hpp>
 #include <lockstep/member/node_names.hpp>
 #include <lockstep/member/rollback_watch.hpp>
-#include <lockstep/member/start_checks.hpp>
+#include <lockstep/member/start/start_checks.hpp>
 
 #include <cstdint>
 #include <map>

@@ -9,22 +9,22 @@
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/secure_streams.hpp>
+#include <lockstep/member/changes/member_changes.hpp>
+#include <lockstep/member/commands/proposal_receipts.hpp>
 #include <lockstep/member/divergence_checks.hpp>
 #include <lockstep/member/hanging_disk.hpp>
-#include <lockstep/member/member_changes.hpp>
 #include <lockstep/member/member_condition.hpp>
 #include <lockstep/member/member_links.hpp>
-#include <lockstep/member/member_opening.hpp>
 #include <lockstep/member/member_options.hpp>
-#include <lockstep/member/member_records.hpp>
-#include <lockstep/member/member_recovery.hpp>
 #include <lockstep/member/members_report.hpp>
-#include <lockstep/member/membership.hpp>
 #include <lockstep/member/newer_format.hpp>
 #include <lockstep/member/peer_standings.hpp>
-#include <lockstep/member/proposal_receipts.hpp>
 #include <lockstep/member/replica.hpp>
-#include <lockstep/member/start_checks.hpp>
+#include <lockstep/member/start/member_opening.hpp>
+#include <lockstep/member/start/member_records.hpp>
+#include <lockstep/member/start/member_recovery.hpp>
+#include <lockstep/member/start/membership.hpp>
+#include <lockstep/member/start/start_checks.hpp>
 #include <lockstep/member/start_result.hpp>
 
 #include <algorithm>
@@ -72,7 +72,7 @@ public:
     static bool is_address(std::string_view text) { return is_member_address<typename P::byte_streams>(text); }
     bool listens() const noexcept { return !options_.listen.empty(); }
 
-    // --- before the start, for a node that has no id yet (node/enrolment.hpp) ----------------------------------------
+    // --- before the start, for a node that has no id yet (node/state/enrolment.hpp) ----------------------------------------
 
     std::string own_address() const { return reachable_address(options_); }
     const member_options& options() const noexcept { return options_; }

@@ -4,8 +4,8 @@
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/codec/envelope.hpp>
 #include <lockstep/concepts/policies.hpp>
-#include <lockstep/member/invitations.hpp>
-#include <lockstep/member/member_changes.hpp>
+#include <lockstep/member/changes/invitations.hpp>
+#include <lockstep/member/changes/member_changes.hpp>
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/member/members_report.hpp>
 #include <lockstep/member/roster.hpp>

@@ -3,10 +3,10 @@
 
 #include <lockstep/base/thin_deque.hpp>
 #include <lockstep/base/thin_map.hpp>
+#include <lockstep/member/changes/member_progress.hpp>
 #include <lockstep/member/member_change.hpp>
-#include <lockstep/member/member_progress.hpp>
-#include <lockstep/member/membership.hpp>
 #include <lockstep/member/node_names.hpp>
+#include <lockstep/member/start/membership.hpp>
 
 #include <algorithm>
 #include <bit>

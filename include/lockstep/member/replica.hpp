@@ -9,8 +9,8 @@
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/runtime.hpp>
+#include <lockstep/member/commands/undecided_commands.hpp>
 #include <lockstep/member/notice_pause.hpp>
-#include <lockstep/member/undecided_commands.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <algorithm>

@@ -1,1 +1,1 @@
-#include <lockstep/member/command_origin.hpp>  // the header has moved
+#include <lockstep/member/commands/command_origin.hpp>  // the header has moved

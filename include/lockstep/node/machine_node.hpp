@@ -16,10 +16,10 @@
 #include <lockstep/machine/read_calls.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/cluster_status.hpp>
-#include <lockstep/node/founding_guard.hpp>
-#include <lockstep/node/machine_directory.hpp>
-#include <lockstep/node/machine_options.hpp>
-#include <lockstep/node/node_start.hpp>
+#include <lockstep/node/parts/machine_options.hpp>
+#include <lockstep/node/state/founding_guard.hpp>
+#include <lockstep/node/state/machine_directory.hpp>
+#include <lockstep/node/state/node_start.hpp>
 
 #include <chrono>
 #include <functional>

@@ -6,12 +6,12 @@
 
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/concepts/state_machine.hpp>
-#include <lockstep/member/command_origin.hpp>
+#include <lockstep/member/commands/command_origin.hpp>
+#include <lockstep/member/commands/session_table.hpp>
 #include <lockstep/member/member.hpp>
-#include <lockstep/member/session_table.hpp>
-#include <lockstep/node/member_state.hpp>
-#include <lockstep/node/node_start.hpp>
 #include <lockstep/node/replicated_options.hpp>
+#include <lockstep/node/state/member_state.hpp>
+#include <lockstep/node/state/node_start.hpp>
 
 #include <functional>
 #include <memory>

@@ -1,1 +1,1 @@
-#include <lockstep/member/session_table.hpp>  // the header has moved
+#include <lockstep/member/commands/session_table.hpp>  // the header has moved

@@ -1,1 +1,1 @@
-#include <lockstep/member/undecided_commands.hpp>  // the header has moved
+#include <lockstep/member/commands/undecided_commands.hpp>  // the header has moved

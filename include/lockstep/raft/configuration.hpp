@@ -19,7 +19,7 @@ inline constexpr std::size_t voters_max = 9;  ///< in each set of voters
 inline constexpr std::size_t members_max = 64;
 inline constexpr std::size_t address_bytes_max = 300;
 
-/// What is to become of a member. The core ignores goals: member/next_move.hpp turns them into configurations.
+/// What is to become of a member. The core ignores goals: member/changes/next_move.hpp turns them into configurations.
 enum class member_goal : std::uint8_t {
     automatic = 0,  ///< a learner becomes a voter if that gives the cluster three or five
     voter = 1,

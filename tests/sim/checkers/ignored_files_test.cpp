@@ -5,7 +5,7 @@
 #include <sim/workload/private_names.hpp>
 
 #include <lockstep/codec/command.hpp>
-#include <lockstep/node/state_files.hpp>
+#include <lockstep/node/state/state_files.hpp>
 
 using namespace lockstep;
 using namespace lockstep::sim;

@@ -1,6 +1,6 @@
 // Opens the root: the replicated directory. It may disappear at any time, so each job opens it anew, and checks that
 // the file `.lockstep/marker` has this node's id. A missing or foreign root is an error, and never a reason to propose
-// removals. If users remove the marker of the right directory, node/control_keeper.hpp makes it again.
+// removals. If users remove the marker of the right directory, node/state/control_keeper.hpp makes it again.
 #pragma once
 
 #include <lockstep/base/ids.hpp>

@@ -1,0 +1,115 @@
+// The commands that ask a running node about its files: status, page, barrier, accept-removals and restore-removals.
+#include "../commands.hpp"
+#include "../printable.hpp"
+#include "admin_client.hpp"
+#include "status_text.hpp"
+
+#include <lockstep/http/wording/json_fields.hpp>
+
+#include <boost/json/serialize.hpp>
+
+#include <algorithm>
+#include <cstdio>
+
+namespace program {
+namespace {
+
+using boost::json::kind;
+using std::chrono::steady_clock;
+
+bool is_barrier_result(const boost::json::object& body) {
+    return has(body, "ok", kind::bool_) && has(body, "missing", kind::string);
+}
+
+/// Names the nodes that a barrier did not wait for. Empty if there are none.
+std::string not_waited_for_text(const boost::json::object& result) {
+    if (!has(result, "not_waited_for", kind::array))
+        return "the node runs an earlier release, which does not name the nodes that it did not wait for";
+    std::string nodes;
+    for (const auto& id : result.at("not_waited_for").get_array())
+        nodes += (nodes.empty() ? "node " : ", node ") + boost::json::serialize(id);
+    return nodes.empty() ? nodes : "did not wait for " + nodes + " (unreachable)";
+}
+
+/// Reports a barrier that has passed, or that lacks only paths that need a person. Returns the exit status.
+int report_barrier(const boost::json::object& result, bool all) {
+    const std::string absent = not_waited_for_text(result);
+    if (all && !absent.empty()) return complain("barrier: --all: " + absent);
+    if (is_true(result, "ok")) return absent.empty() ? 0 : complain("barrier: " + absent, 0);
+    return complain("barrier: " + text_of(result, "missing") + (absent.empty() ? "" : "; " + absent), needs_person);
+}
+
+}  // namespace
+
+int print_status(const node_target& node, status_form form) {
+    const answer got = form == status_form::json ? ask_status(node) : ask_settled_status(node);
+    if (!got.problem.empty()) return complain(got.problem);
+    const auto now = std::chrono::system_clock::now();
+    if (form == status_form::json) std::printf("%s\n", got.text.c_str());
+    else std::printf("%s", status_text(got.body, now, form == status_form::verbose).c_str());
+    return 0;
+}
+
+int print_page_address(const node_target& node) {
+    const answer got = post(node, "/open-page", std::chrono::seconds(30));
+    if (!got.problem.empty()) return complain(got.problem);
+    if (got.status == 404) return complain("page: the node runs an earlier release, which has no page");
+    if (!has(got.body, "url", kind::string)) return complain(unexpected_answer_text(node, got));
+    std::printf("%s\n", text_of(got.body, "url").c_str());
+    return 0;
+}
+
+int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout, lockstep::barrier_scope scope) {
+    const bool all = scope == lockstep::barrier_scope::all_members;
+    const auto deadline = steady_clock::now() + timeout;
+    std::string missing;
+    do {
+        const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - steady_clock::now());
+        const auto wait = std::max(left, std::chrono::milliseconds(0));
+        const std::string target = "/barrier?timeout_ms=" + std::to_string(wait.count()) + (all ? "&all=true" : "");
+        const answer got = post(node, target, wait + std::chrono::seconds(1));
+        const auto& body = got.body;
+        if (got.is_hopeless) return complain(got.problem);
+        if (!got.problem.empty()) {
+            missing = got.problem;
+        } else if (is_barrier_result(body) && got.status == (is_true(body, "ok") ? 200u : 504u)) {
+            // Nodes of the first release give no reason.
+            const bool is_late = !body.contains("reason") || text_of(body, "reason") == "late";
+            if (is_true(body, "ok") || !is_late) return report_barrier(body, all);
+            missing = text_of(body, "missing");
+        } else if (got.status >= 500) {  // the node is stopping or busy, or a proxy cannot reach it yet
+            missing = has(body, "error", kind::string) ? text_of(body, "error") : unexpected_answer_text(node, got);
+        } else if (all && got.status == 400 && text_of(body, "error").starts_with("timeout_ms")) {
+            return complain("barrier: --all: the node runs an earlier release, which cannot wait for every member");
+        } else {
+            return complain(unexpected_answer_text(node, got));
+        }
+        wait_for(
+            std::clamp<steady_clock::duration>(deadline - steady_clock::now(), {}, std::chrono::milliseconds(100)));
+    } while (steady_clock::now() < deadline);
+    return complain("barrier: " + missing);
+}
+
+int decide_removals(const node_target& node, const std::string& path, lockstep::removal_choice choice) {
+    const bool accepts = choice == lockstep::removal_choice::accept;
+    const std::string command = accepts ? "accept-removals" : "restore-removals";
+    std::uint64_t count = 0;
+    // The path may be a copy from `lockstep status`, where \xNN stands for a byte that a terminal cannot show.
+    for (const std::string& name : {path, from_printable(path)}) {
+        if (count != 0) break;
+        const answer got = post(node, "/" + command, std::chrono::seconds(30), name);
+        if (!got.problem.empty()) return complain(got.problem);
+        const auto& body = got.body;
+        if (got.status != 200 || !has(body, "paths", kind::int64)) return complain(unexpected_answer_text(node, got));
+        count += number_of(body, "paths");
+    }
+    if (count == 0)
+        return complain(command + ": no missing files are held" +
+                        (path.empty() ? " (for an unmounted disk, give its PATH; " : " at " + path + " (") +
+                        "see `lockstep status`)");
+    std::printf("%s %llu %s\n", accepts ? "removed" : "restoring", static_cast<unsigned long long>(count),
+                count == 1 ? "path" : "paths");
+    return 0;
+}
+
+}  // namespace program

@@ -1,0 +1,45 @@
+// Finds the node of a directory on this machine, and turns the user's paths into paths of the replicated tree.
+#pragma once
+
+#include "../commands.hpp"
+
+#include <lockstep/os/posix_file_system.hpp>
+
+#include <optional>
+#include <string>
+
+namespace program {
+
+/// All paths are absolute.
+struct local_node {
+    std::string directory;  ///< the replicated directory
+    std::string state;
+    std::string here;  ///< where the user's paths start: the current directory, or that of -C
+    ::uid_t user = 0;  ///< who must listen on the socket in `state`
+};
+
+struct node_search {
+    std::optional<local_node> node{};
+    std::string problem{};    ///< why there is no node
+    bool is_hopeless = true;  ///< the problem remains even if a node is just starting
+};
+/// `target` may also name a state directory. If its node does not answer, `directory` may be that state directory.
+/// `takes_admin`: the command has the option --admin, so the problem may suggest it.
+node_search search_local_node(const node_target& target, bool takes_admin);
+
+/// Complains if there is none; the exit status is then 1. The node need not be running.
+std::optional<local_node> find_local_node(const node_target& target);
+
+/// Opens a directory that the user has named for a command's output. Follows no link that a user of this machine or of
+/// another node could have placed.
+lockstep::result<lockstep::os::posix_file_system::directory> open_for_output(const local_node& node,
+                                                                             const std::string& path, bool creates);
+
+/// The path in the tree, "" for its top. Follows no link inside the directory. Complains if `given` is empty, outside
+/// the directory or in `.lockstep`; the exit status is then `wrong_usage`.
+std::optional<std::string> tree_path(const local_node& node, const std::string& given);
+
+/// A path of the tree for a terminal; "." for the top.
+std::string shown_path(const std::string& path);
+
+}  // namespace program

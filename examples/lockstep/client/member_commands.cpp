@@ -1,0 +1,153 @@
+// The commands that ask a running node about its cluster's members: members, invite, member, secure and transfer.
+#include "../commands.hpp"
+#include "../printable.hpp"
+#include "admin_client.hpp"
+#include "members_text.hpp"
+
+#include <lockstep/http/query.hpp>
+#include <lockstep/http/wording/json_fields.hpp>
+
+#include <algorithm>
+#include <cstdio>
+#include <string_view>
+#include <utility>
+
+namespace program {
+namespace {
+
+using std::chrono::steady_clock;
+using change_kind = lockstep::member_change::what;
+
+/// A command waits this long for a node that is starting, since scripts start one just before.
+constexpr std::chrono::seconds node_start_max{3};
+constexpr std::chrono::seconds election_max{10};
+/// A change is asked for again after this time, and the command says what it waits for.
+constexpr std::chrono::milliseconds change_step{2000};
+/// A promotion of a voter that does not answer ends only after 3 s, in which the voter may start with a wiped disk.
+constexpr std::chrono::milliseconds promotion_step{4000};
+
+void await_start(const node_target& node) {
+    const auto is_starting = [](const answer& got) {
+        if (!got.problem.empty()) return !got.is_hopeless;
+        return got.body.contains("members") && list_of(got.body, "members").empty();
+    };
+    const auto give_up_at = steady_clock::now() + node_start_max;
+    while (is_starting(ask_status(node)) && steady_clock::now() < give_up_at) wait_for(std::chrono::milliseconds(50));
+}
+
+struct change_words {
+    const char* path;    ///< of the request
+    const char* name;    ///< as in "the removal waits for"
+    const char* result;  ///< as in "node 3 is removed"
+};
+
+change_words words_for(change_kind kind) {
+    switch (kind) {
+        case change_kind::add: return {"/add-member", "the addition", "is a member"};
+        case change_kind::replace: return {"/add-member", "the replacement", "has replaced"};
+        case change_kind::remove: return {"/remove-member", "the removal", "is removed"};
+        case change_kind::promote: return {"/promote-member", "the promotion", "is a voter"};
+        case change_kind::demote: return {"/demote-member", "the demotion", "is a learner"};
+        case change_kind::secure: return {"/secure", "the change to keys", ""};
+        case change_kind::transfer: break;
+    }
+    return {"/transfer", "the transfer", "is the leader"};
+}
+
+std::string change_request(const lockstep::member_change& change, std::chrono::milliseconds wait) {
+    std::string target = std::string(words_for(change.kind).path) + "?timeout_ms=" + std::to_string(wait.count());
+    if (change.node != lockstep::no_node) target += "&node=" + std::to_string(change.node.value);
+    if (change.force) target += "&force=true";
+    if (!change.address.empty()) target += "&address=" + lockstep::detail::percent_encoded(change.address);
+    if (change.kind == change_kind::replace) target += "&replace=" + std::to_string(change.replaces.value);
+    return target;
+}
+
+/// The leader that the node knows. 0: none, or the node does not answer.
+std::uint64_t known_leader(const node_target& node) { return number_of(ask_status(node).body, "leader"); }
+
+/// Waits a moment, since the member that is to be replaced may have led until now.
+bool lacks_leader(const node_target& node) {
+    const auto give_up_at = steady_clock::now() + election_max;
+    for (;; wait_for(std::chrono::milliseconds(100))) {
+        const answer got = ask_status(node);
+        if (!got.problem.empty() || number_of(got.body, "leader") != 0) return false;
+        if (steady_clock::now() >= give_up_at) return true;
+    }
+}
+
+int report_keys(const node_target& node) {
+    const answer got = ask_status(node);
+    if (!got.problem.empty()) return complain("the cluster has keys, but they cannot be shown: " + got.problem);
+    std::printf("Links are encrypted. Compare these keys with the one that `lockstep status` shows on each machine:\n");
+    for (const auto* member : list_of(got.body, "members"))
+        std::printf("node %s  %s\n", text_of(*member, "id").c_str(), text_of(*member, "key").c_str());
+    return 0;
+}
+
+int report_change(const node_target& node, const lockstep::member_change& change) {
+    if (change.kind == change_kind::secure) return report_keys(node);
+    const std::uint64_t id = change.node == lockstep::no_node ? known_leader(node) : change.node.value;
+    std::string line = (id == 0 ? "another node" : "node " + std::to_string(id)) + " " + words_for(change.kind).result;
+    if (change.kind == change_kind::replace) line += " node " + std::to_string(change.replaces.value);
+    std::printf("%s\n", line.c_str());
+    return 0;
+}
+
+}  // namespace
+
+int print_members(const node_target& node, bool json) {
+    await_start(node);
+    const answer got = ask_settled_status(node);
+    if (!got.problem.empty()) return complain(got.problem);
+    if (!got.body.contains("members")) return complain("the node runs an earlier release: use `lockstep status`");
+    if (list_of(got.body, "members").empty())
+        return complain("the node does not know its cluster yet: it waits for " + text_of(got.body, "waiting_for"));
+    const auto now = std::chrono::system_clock::now();
+    std::printf("%s", (json ? members_json(got.body) + "\n" : members_text(got.body, now)).c_str());
+    return 0;
+}
+
+int invite(const node_target& node, lockstep::node_id replaces) {
+    const std::string id = std::to_string(replaces.value);
+    await_start(node);
+    if (replaces != lockstep::no_node && lacks_leader(node))
+        return complain("no member can be replaced while there is no leader: see `lockstep status`");
+    const answer got = post(node, "/invite?replace=" + id, std::chrono::seconds(5));
+    if (!got.problem.empty()) return complain(got.problem);
+    if (got.status != 200) return complain(unexpected_answer_text(node, got));
+    // Standard output has only the command, so that a file with it serves as --join @FILE.
+    std::fprintf(stderr,
+                 "Run this on the %s, with its own directory and address. It works once, within an hour, while "
+                 "this node runs:\n",
+                 replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str());
+    std::printf("lockstep run DIR --listen HOST:PORT --join %s\n", shell_word(text_of(got.body, "invitation")).c_str());
+    return 0;
+}
+
+int change_members(const node_target& node, lockstep::member_change change, std::chrono::milliseconds timeout) {
+    const bool goes_on = change.kind != change_kind::transfer;
+    const std::string name = words_for(change.kind).name;
+    const auto step = change.kind == change_kind::promote ? promotion_step : change_step;
+    await_start(node);
+    const auto deadline = steady_clock::now() + timeout;
+    // A transfer to any voter must not be repeated once it has happened.
+    const std::uint64_t old_leader = !goes_on && change.node == lockstep::no_node ? known_leader(node) : 0;
+    for (std::string told;;) {
+        const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - steady_clock::now());
+        const auto wait = std::clamp(left, std::chrono::milliseconds(0), step);
+        const answer got = post(node, change_request(change, wait), wait + std::chrono::seconds(10));
+        if (!got.problem.empty()) return complain(got.problem);
+        if (got.body.contains("warning")) complain(text_of(got.body, "warning"));
+        if (got.status == 200) return report_change(node, change);
+        if (got.status != 504) return complain(unexpected_answer_text(node, got));
+        const std::uint64_t leader = old_leader == 0 ? 0 : known_leader(node);
+        if (leader != 0 && leader != old_leader) return report_change(node, change);
+        const std::string waits = name + " waits for " + text_of(got.body, "waiting_for");
+        if (steady_clock::now() >= deadline)
+            return complain("timed out: " + waits + (goes_on ? ". Give the command again to wait longer" : ""));
+        if (std::exchange(told, waits) != waits) complain(waits);
+    }
+}
+
+}  // namespace program

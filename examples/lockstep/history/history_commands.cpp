@@ -1,0 +1,91 @@
+// Checks the values of a command for the history, and runs it.
+#include "history_commands.hpp"
+
+#include "../client/node_connection.hpp"
+#include "when.hpp"
+
+#include <lockstep/http/query.hpp>
+
+#include <algorithm>
+#include <cstdio>
+#include <string_view>
+
+namespace program {
+namespace {
+
+struct history_command {
+    std::string_view name;
+    int (*run)(node_connection&, const history_request&);
+    const char* required = nullptr;  ///< the operand that must be given
+};
+
+constexpr history_command all_history_commands[] = {
+    {"log", print_log},
+    {"show", print_tree},
+    {"cat", print_file, "PATH"},
+    {"restore", restore_paths, "PATH"},
+    {"history", print_history},
+    {"history trim", trim_history},
+    {"history purge", purge_history, "PATH"},
+    {"watch", watch_changes},
+    {"why", print_why, "PATH"},
+    {"conflicts", print_conflicts},
+    {"resolve", resolve_conflict, "COPY"},
+};
+
+/// Returns what is wrong with the options, or nothing.
+std::string check_history_options(const command_line& line) {
+    const history_arguments& given = line.history;
+    if (given.limit && !lockstep::detail::parse_number(*given.limit))
+        return "-n " + *given.limit + ": expected a number";
+    if (given.after && !lockstep::detail::parse_number(*given.after))
+        return "--after " + *given.after + ": expected an index, as `lockstep log` shows it";
+    if (given.unchanged_since && !lockstep::detail::parse_number(*given.unchanged_since))
+        return "--unchanged-since " + *given.unchanged_since + ": expected an index, as `lockstep log` shows it";
+    if (given.unchanged_since && given.to) return "--unchanged-since and --to exclude each other";
+    if (given.at && given.follows) return "--at and --follow exclude each other";
+    if (given.to == "") return "--to is empty: name a directory";
+    if (given.cursor == "") return "--cursor is empty: name a file";
+    if (given.deletes && given.to) return "--delete and --to exclude each other: no history has the files of DIR";
+    if (given.deletes && !given.at) return "--delete needs --at";
+    if (given.program && given.program->empty()) return "a program is required after --";
+    if (line.command == "resolve" && given.keep != "copy" && given.keep != "original")
+        return "--keep copy or --keep original is required";
+    return {};
+}
+
+}  // namespace
+
+std::optional<int> run_history_command(const command_line& line, const node_target& target) {
+    const auto* const command = std::ranges::find(all_history_commands, line.command, &history_command::name);
+    if (command == std::end(all_history_commands)) return std::nullopt;
+    const history_arguments& given = line.history;
+    if (command->required && line.operands.empty())
+        return complain(command->required + (" is required (see lockstep " + line.command + " --help)"), wrong_usage);
+    if (const std::string wrong = check_history_options(line); !wrong.empty()) return complain(wrong, wrong_usage);
+    const parsed_when when = given.at ? parse_when(*given.at, std::chrono::system_clock::now()) : parsed_when();
+    if (!when.problem.empty()) return complain("--at " + given.at.value_or("") + ": " + when.problem, wrong_usage);
+
+    const auto place = find_local_node(target);
+    if (!place) return 1;
+    const auto path = line.operands.empty() ? std::string() : tree_path(*place, line.operands.front());
+    if (!path) return wrong_usage;
+    const history_request asked{.path = *path,
+                                .at = when.at,
+                                .limit = given.limit.value_or(""),
+                                .after = given.after.value_or(""),
+                                .unchanged_since = given.unchanged_since.value_or(""),
+                                .to = given.to.value_or(""),
+                                .cursor = given.cursor.value_or(""),
+                                .program = given.program.value_or(std::vector<std::string>()),
+                                .json = line.json,
+                                .deletes = given.deletes,
+                                .is_dry = given.is_dry,
+                                .counts_own = given.counts_own,
+                                .keeps_copy = given.keep == "copy"};
+    node_connection node(*place);
+    const int code = given.follows ? follow_file(node, asked) : command->run(node, asked);
+    return std::fflush(stdout) == 0 && std::ferror(stdout) == 0 ? code : complain("cannot write the output");
+}
+
+}  // namespace program

@@ -1,0 +1,209 @@
+#include "restorer.hpp"
+
+#include "../printable.hpp"
+
+#include <lockstep/folder/path.hpp>
+#include <lockstep/http/history_json.hpp>
+
+#include <csignal>
+#include <filesystem>
+#include <set>
+#include <vector>
+
+namespace program {
+namespace {
+
+constexpr int stopping_signals[] = {SIGINT, SIGTERM, SIGHUP};
+volatile std::sig_atomic_t is_interrupted = 0;
+
+/// Leaves a signal ignored if it is, as under `nohup`.
+void handle_stopping_signals(void (*handler)(int)) {
+    for (const int number : stopping_signals)
+        if (std::signal(number, SIG_IGN) != SIG_IGN) std::signal(number, handler);
+}
+
+}  // namespace
+
+restorer::restorer(node_connection& node, const history_request& asked, guarded_directory& disk, tree_items current)
+    : node_(node), asked_(asked), disk_(disk), current_(std::move(current)), ahead_(node.node()) {
+    // Directories must get their modes back. A second signal does not wait for that.
+    handle_stopping_signals([](int number) {
+        is_interrupted = 1;
+        std::signal(number, SIG_DFL);
+    });
+    for (const int ignored : {SIGPIPE, SIGXFSZ}) std::signal(ignored, SIG_IGN);
+}
+
+void restorer::restore(const restore_plan& plan) {
+    std::set<std::string, std::less<>> missing;  // paths that could not be made; only the topmost are named
+    auto unread = plan.wanted.begin();
+    for (const auto& [path, wanted] : plan.wanted) {
+        if (!asked_.is_dry && unread != plan.wanted.end() && unread->first == path)
+            unread = ahead_.read(unread, plan.wanted.end(), current_);
+        if (is_stopped()) return;
+        if (missing.contains(lockstep::folder::split_last(path).first) || !place(path, wanted)) missing.insert(path);
+    }
+    if (!asked_.deletes) return;
+    // Removals come last: a newer name may hold the only copy of a content that was to be restored.
+    std::vector<std::string> newer;
+    for (const auto& [path, item] : current_) {
+        if (plan.wanted.contains(path)) continue;
+        if (missing.contains(lockstep::folder::split_last(path).first)) missing.insert(path);
+        else newer.push_back(path);
+    }
+    for (auto at = newer.rbegin(); at != newer.rend() && !is_stopped(); ++at) remove(*at);
+}
+
+bool restorer::place(const std::string& path, const wanted_item& wanted) {
+    const auto seen = disk_.look(path);
+    if (!seen) return check(path, seen.error());
+    if (!*seen && current_.contains(path))
+        return fail(path, "the cluster has it, but this disk does not: see `lockstep status`");
+    if (!*seen) return create(path, wanted, std::nullopt);
+    const bool overwrites = !asked_.at.empty() && asked_.to.empty() && !wanted.is_parent;
+    return overwrites ? replace(path, wanted, **seen) : leave_in_place(path, wanted, **seen);
+}
+
+bool restorer::leave_in_place(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen) {
+    if (wanted.item.is_directory())
+        return seen.type == lockstep::file_type::directory || fail(path, "it is no directory any more, and stays");
+    if (!asked_.to.empty()) return disk_.holds(path, seen, wanted.item) || fail(path, "it exists, and stays");
+    ++tally_.present;
+    return true;
+}
+
+bool restorer::replace(const std::string& path, const wanted_item& wanted, const lockstep::file_status& seen) {
+    const auto known = current_.find(path);
+    const bool is_known = known != current_.end();
+    if (wanted.item.is_directory() && seen.type == lockstep::file_type::directory) {
+        if (!is_known || known->second == wanted.item) return true;
+        if (asked_.is_dry || check(path, disk_.set_directory_mode(path, wanted.item.mode)))
+            done("restore", path, tally_.restored);
+        return true;
+    }
+    const bool is_as_wanted = is_known && known->second == wanted.item;
+    if (is_as_wanted && seen.size == wanted.item.size && seen.mtime_ns == wanted.item.mtime_ns) return true;
+    if ((is_as_wanted || !is_known) && disk_.holds(path, seen, wanted.item)) return true;
+    if (!is_in_history(path, seen)) return false;
+    bool has_entries = false;
+    for_each_below(current_, path, [&](const std::string&, const tree_item&) { has_entries = true; });
+    if (has_entries && !asked_.deletes)
+        return fail(path, "it is a directory with newer files, which stay without --delete");
+    return create(path, wanted, seen);
+}
+
+bool restorer::create(const std::string& path, const wanted_item& wanted, seen_entry seen) {
+    if (!wanted.item.is_directory() && !fetch(path, wanted)) return false;
+    if (seen && (wanted.item.is_directory() || seen->type == lockstep::file_type::directory)) {
+        const std::uint64_t failed = tally_.failed;
+        if (!remove_all(path))
+            return !is_stopped() && tally_.failed == failed && fail(path, "it could not be replaced");
+        seen.reset();
+    }
+    if (asked_.is_dry) return done("restore", path, tally_.restored);
+    const auto made =
+        wanted.item.is_directory() ? disk_.make_directory(path, wanted.item.mode) : disk_.install(path, seen);
+    return check(path, made) && done("restore", path, tally_.restored);
+}
+
+bool restorer::fetch(const std::string& path, const wanted_item& wanted) {
+    const std::string at = std::to_string(wanted.index);
+    lockstep::result<> written;
+    if (!asked_.is_dry && !check(path, disk_.stage(path, wanted.item))) return false;
+    if (const std::string* const bytes = ahead_.find(wanted.item))
+        return check(path, disk_.append(*bytes)) && check(path, disk_.seal());
+    const answer got = asked_.is_dry ? node_.head(with_query("/file", {{"path", wanted.source}, {"at", at}}))
+                                     : read_content(node_, wanted.source, at, [&](std::string_view piece) {
+                                           if (written) written = disk_.append(piece);
+                                       });
+    if (got.status == 410) {
+        complain(shown_path(path) + ": this node no longer keeps its content of index " + at);
+        ++tally_.gone;
+        return false;
+    }
+    if (got.status == 0) is_hopeless_ = true;
+    if (!got.problem.empty()) return fail(path, got.problem);
+    if (got.status != 200) return fail(path, unexpected_answer_text({}, got));
+    return asked_.is_dry || (check(path, written) && check(path, disk_.seal()));
+}
+
+/// Whether a directory holds something that the cluster does not have.
+bool restorer::holds_unknown(const std::string& top) {
+    const auto seen = disk_.look(top);
+    if (!seen || !*seen || (*seen)->type != lockstep::file_type::directory) return false;
+    const std::filesystem::path root = node_.node().directory;
+    std::error_code error;
+    for (std::filesystem::recursive_directory_iterator at(root / top, error), end; !error && at != end;
+         at.increment(error))
+        if (!current_.contains(at->path().lexically_relative(root).string())) return true;
+    return false;
+}
+
+bool restorer::remove_all(const std::string& top) {
+    if (holds_unknown(top)) return fail(top, "it holds files that are not in the history, and stays");
+    std::vector<std::string> paths{top};
+    for_each_below(current_, top, [&](const std::string& path, const tree_item&) { paths.push_back(path); });
+    bool are_gone = true;
+    for (auto at = paths.rbegin(); at != paths.rend(); ++at) are_gone = !is_stopped() && remove(*at) && are_gone;
+    return are_gone;
+}
+
+bool restorer::remove(const std::string& path) {
+    const auto seen = disk_.look(path);
+    if (!seen) return check(path, seen.error());
+    if (!*seen) return true;
+    if (!is_in_history(path, **seen)) return false;
+    const auto removed = asked_.is_dry ? lockstep::result<>() : disk_.remove(path, **seen);
+    current_.erase(path);
+    if (!removed && removed.error() == lockstep::errc::not_empty) {
+        complain(shown_path(path) + " stays, since it holds files that are not in the history");
+        return false;
+    }
+    return check(path, removed) && done("remove", path, tally_.removed);
+}
+
+bool restorer::is_in_history(const std::string& path, const lockstep::file_status& seen) {
+    const auto known = current_.find(path);
+    if (known == current_.end()) return fail(path, "it is ignored or not replicated, and stays");
+    return disk_.holds(path, seen, known->second) || fail(path, "it has an edit that is not replicated yet, and stays");
+}
+
+bool restorer::check(const std::string& path, const lockstep::result<>& outcome) {
+    if (outcome) return true;
+    const lockstep::error_code why = outcome.error();
+    if (why == lockstep::errc::no_space) is_hopeless_ = true;
+    const bool is_raced = why == lockstep::errc::busy || why == lockstep::errc::already_exists;
+    return fail(path, is_raced ? "another program has just written it, and it stays" : why.message());
+}
+
+bool restorer::fail(const std::string& path, const std::string& why) {
+    complain(lockstep::folder::join(asked_.to, shown_path(path)) + ": " + why);
+    ++tally_.failed;
+    return false;
+}
+
+bool restorer::done(const char* action, const std::string& path, std::uint64_t& count) const {
+    ++count;
+    if (asked_.json) {
+        boost::json::object line{{"action", action}};
+        lockstep::detail::put_path(line, "path", path);
+        print_line(boost::json::serialize(line));
+    } else if (asked_.is_dry) {
+        print_line("would " + (action + (" " + printable(path))));
+    }
+    return true;
+}
+
+bool restorer::is_stopped() const { return is_hopeless_ || is_interrupted != 0; }
+
+restorer::tally restorer::finish() {
+    disk_.finish([this](const std::string& path, lockstep::error_code why) { check(path, why); });
+    handle_stopping_signals(SIG_DFL);
+    if (is_stopped()) {
+        complain("stopped before the end: give the command again");
+        ++tally_.failed;
+    }
+    return tally_;
+}
+
+}  // namespace program

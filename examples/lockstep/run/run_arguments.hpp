@@ -1,0 +1,24 @@
+// Checks the options of `lockstep run`, and turns them into settings.
+#pragma once
+
+#include "../commands.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace program {
+
+/// As the user wrote them.
+struct run_arguments {
+    std::optional<std::string> id, directory, listen, advertise, join, admin, admin_group, metrics, state, history_max;
+    std::string watcher = "auto", log_level = "info", inline_max = "64K", log_size = "64M", kept_max = "1G";
+    std::string election_timeout = "500ms", history_age = "30d";
+    std::vector<std::string> peers, admin_hosts;
+    bool insecure = false, state_moved = false, found_on_request = false;
+};
+
+/// Returns an error message, or nothing. Changes no file.
+std::string check_run(const run_arguments& given, run_settings& out);
+
+}  // namespace program

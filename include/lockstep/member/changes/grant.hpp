@@ -1,0 +1,34 @@
+// Decides whether the leader grants a request for a change of members, and when the request is done. A granted request
+// only writes goals into the configuration; next_move.hpp pursues them. Pure functions.
+#pragma once
+
+#include <lockstep/base/config.hpp>
+#include <lockstep/codec/member_messages.hpp>
+#include <lockstep/member/changes/member_progress.hpp>
+#include <lockstep/raft/configuration.hpp>
+
+#include <optional>
+#include <string>
+
+namespace lockstep {
+
+struct granted_request {
+    std::optional<raft::configuration> next;  ///< empty if the configuration already has the request's goal
+    std::string refusal;
+    std::string waits_for{};  ///< if set, the request is to be repeated
+};
+
+/// Writes the goal of a request into `present`. Precondition: it is no `transfer`.
+LOCKSTEP_DECL granted_request grant(const raft::configuration& present, const change_request& request,
+                                    const progress_map& progress);
+/// Whether a request is done. For `promote`, the caller must also check the voter's disk.
+LOCKSTEP_DECL bool is_fulfilled(const raft::configuration& committed, const change_request& request);
+
+/// The member that has this key, or no_node.
+LOCKSTEP_DECL node_id owner_of(const raft::configuration& c, const public_key& key);
+
+}  // namespace lockstep
+
+#ifndef LOCKSTEP_SEPARATE_COMPILATION
+#include <lockstep/member/changes/impl/grant.ipp>
+#endif

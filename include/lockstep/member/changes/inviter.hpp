@@ -1,0 +1,98 @@
+// Gives invitations, and answers the nodes that show one. A newcomer is answered once a committed configuration lists its
+// key. A listed key always gets that answer, so a crash or a lost answer costs no invitation.
+#pragma once
+
+#include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/time.hpp>
+#include <lockstep/base/unique_function.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/member/changes/grant.hpp>
+#include <lockstep/member/changes/invitations.hpp>
+#include <lockstep/member/member_change.hpp>
+#include <lockstep/member/node_names.hpp>
+#include <lockstep/member/roster.hpp>
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+/// `Member` is a lockstep::member. Runs on the event loop.
+template <class Member>
+class inviter {
+public:
+    /// How long a newcomer waits for the leader. It is shorter than the transport's limit for an answer.
+    static constexpr duration patience = std::chrono::seconds(8);
+    using answer_handler = unique_function<void(const join_answer&)>;
+
+    explicit inviter(Member& member) : member_(member) {}
+
+    invite_result invite(const invitation_secret& secret, node_id replaces, duration lifetime, time_point now) {
+        if (!member_.core()) return {{}, "this node waits for " + member_.waiting_for(), /*is_early=*/true};
+        if (!known().is_keyed()) return {{}, "only a cluster with keys takes invitations"};
+        const std::string address = member_.listens() ? known().address_of(member_.id()) : std::string();
+        const option_names& names = member_.options().names;
+        if (address.empty())
+            return {{},
+                    "this node has no address that others can reach. Start it with " + names.listen + ", and with " +
+                        names.advertise + " if it listens on all addresses"};
+        if (replaces != no_node && !known().newest().members.contains(replaces))
+            return {{}, node_text(replaces) + " is not a member"};
+        if (!given_.add(secret, replaces, now + lifetime, now))
+            return {{}, std::to_string(invitations::kept_max) + " invitations are open already"};
+        return {to_text({address, hash_of(known().own().key), secret}), {}};
+    }
+
+    /// `key` has been proven.
+    void handle(const public_key& key, const join_request& request, answer_handler answer, time_point now) {
+        if (is_listed(key)) {
+            // This uses the invitation up, so that it may stay among the options of a node that is restored later.
+            given_.show({request.secret, request.address}, key, now);
+            given_.admitted(key);
+            return answer({join_verdict::admitted, {}, known().committed()});
+        }
+        const invitations::shown shown = given_.show(request, key, now);
+        if (shown.verdict != join_verdict::waiting) return answer({shown.verdict});
+        const auto [waiting, is_new] = waiting_.emplace(key);
+        waiting->second = std::move(answer);
+        if (!is_new) return;  // the first request is still open
+        change_request add{
+            .kind = change_request::what::add, .node = shown.replaces, .key = key, .address = request.address};
+        member_.changes().request(std::move(add), patience,
+                                  [this, key](const change_result& result) { ended(key, result); });
+    }
+
+    /// Call when the committed configuration has changed.
+    void reconfigured() {
+        for (const auto& [node, record] : known().committed().value.members) {
+            given_.admitted(record.key);
+            reply(record.key, {join_verdict::admitted, {}, known().committed()});
+        }
+    }
+
+private:
+    const roster& known() const { return member_.members().known(); }
+    bool is_listed(const public_key& key) const {
+        return known().has_changed() && owner_of(known().committed().value, key) != no_node;
+    }
+
+    /// Does nothing if reconfigured() has answered already, as it usually has.
+    void ended(const public_key& key, const change_result& result) {
+        // The leader's answer can arrive before its configuration. reconfigured() then answers a moment later.
+        if (result.outcome == change_result::what::done) return;
+        if (result.outcome == change_result::what::waiting) return reply(key, {join_verdict::waiting, result.text});
+        given_.refused(key);
+        reply(key, {join_verdict::refused, result.text});
+    }
+
+    void reply(const public_key& key, const join_answer& answer) {
+        if (auto waiting = waiting_.extract(key)) waiting.mapped()(answer);
+    }
+
+    Member& member_;
+    invitations given_;
+    thin::map<public_key, answer_handler> waiting_;  ///< at most one for each invitation
+};
+
+}  // namespace lockstep

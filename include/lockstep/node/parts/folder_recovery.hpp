@@ -1,0 +1,165 @@
+// Recovery at startup. Compares the previous run's journal with the replicated directory and the committed tree. Until
+// recovery has succeeded, the node neither proposes local edits nor writes other nodes' edits.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/mirror/edits/proposed_edits.hpp>
+#include <lockstep/mirror/recovery/recovery_job.hpp>
+#include <lockstep/mirror/recovery/seen_versions.hpp>
+#include <lockstep/mirror/write/unwritable.hpp>
+#include <lockstep/node/state/state_directory.hpp>
+
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// `Member` is a lockstep::member. Runs on the event loop.
+template <class Member, runtime Runtime, file_system FileSystem>
+class folder_recovery {
+    using state_type = state_directory<FileSystem>;
+
+public:
+    folder_recovery(Member& member, Runtime& rt, FileSystem& fs, duration retry_after,
+                    unique_function<void(sync::recovered_disk)> recovered)
+        : member_(member), rt_(rt), fs_(fs), retry_after_(retry_after), recovered_(std::move(recovered)) {}
+
+    /// Sets the input of recovery. `recorded` is the replayed journal. `proposed` lists edits that earlier runs
+    /// proposed, but whose results are not in the journal.
+    void open(std::shared_ptr<state_type> state, sync::journal_state recorded,
+              std::vector<sync::proposed_edit> proposed) {
+        state_ = std::move(state);
+        recorded_ = std::move(recorded);
+        proposed_ = std::move(proposed);
+        const node_identity& identity = state_->identity();
+        records_are_older_ = identity.unmatched && !identity.copied_from.empty();
+    }
+    /// Sets the last index of the Raft log as found at startup. Call before the first command is received.
+    void log_ends_at(log_index index) { last_run_end_ = index; }
+
+    /// Call before applying a command to `committed`. The committed tree tracks only a node's newest session. So if the
+    /// command replaces a session of this node, this function saves the old session's last applied sequence number.
+    /// Recovery then knows that proposals with higher numbers never took effect.
+    void before(const folder::command& command, const folder::tree& committed) {
+        if (command.what != folder::operation::open_session || command.session.node != state_->identity().node) return;
+        const auto last = committed.session(command.session.node);
+        if (last && command.session.number > last->number) ended_sessions_[last->number] = last->last;
+    }
+    /// Call after applying a command. Remembers this node's own edits, since a crash may have kept the last ones out of
+    /// the journal. After the state directory was restored from a backup, also remembers each file version: the
+    /// replicated directory may be newer than the backup, and already contain that version.
+    void after(log_index index, const folder::command& command, const folder::outcome& outcome) {
+        if (!is_done_ && command.what == folder::operation::write && command.session.node == state_->identity().node)
+            own_edits_[command.entry] = index;
+        if (records_are_older_) seen_.add(index, command, outcome);
+    }
+
+    /// Starts recovery, and calls `recovered` once it has succeeded. After an error, is_due() returns true when it is
+    /// time to call this again.
+    void begin(const folder::tree& committed, const sync::root_location& root) {
+        LOCKSTEP_ASSERT(state_ && !is_done_);
+        auto known = sync::with_decided_edits(recorded_.synced, proposed_, ended_sessions_, committed);
+        auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known), tree = committed,
+                    last_run_end = last_run_end_, own_edits = own_edits_, older = records_are_older_, seen = seen_,
+                    state_path = member_.options().directory]() mutable {
+            auto changes = sync::changed_since(known.local, tree);
+            for (auto& move : changes.moved) move.maybe_done = move.placement_version <= last_run_end;
+            for (const auto& [entry, index] : own_edits)
+                if (const auto record = known.local.find(entry); record && record->content_version < index)
+                    changes.own_edits.insert(entry);
+            if (older)
+                if (auto opened = sync::open_root(fs, root)) {
+                    known.local =
+                        sync::seen_files<FileSystem>(fs, opened->root, std::move(known.local)).run(changes.now, seen);
+                    changes = sync::changed_since(known.local, changes.now);
+                }
+            const auto synced = std::exchange(disk.synced, known.local);
+            auto recovered = sync::run_recovery(fs, root, std::move(disk), std::move(changes));
+            if (recovered.root_error) return attempt{std::move(recovered), root.native_path};
+            auto written = state->record(recovered, synced, std::move(known));
+            recovered.state.synced = recovered.state.synced.sharing(tree);
+            if (!written) {
+                recovered.root_error = written.error();
+                recovered.final = bool(state->journal()->failed());
+            }
+            return attempt{std::move(recovered), state_path};
+        };
+        offload(rt_, lane::files, std::move(job), alive_.guard([this](attempt made) { ended(std::move(made)); }));
+    }
+    /// Whether it is time to call begin() again.
+    bool is_due(time_point now) {
+        if (again_at_ > now) return false;
+        again_at_ = never;
+        return true;
+    }
+
+    /// The records that the last run has left. Precondition: `recovered` has not been called.
+    const sync::local_tree& recorded() const noexcept { return recorded_.synced; }
+
+    /// Why the last attempt failed, if it did.
+    error_code error() const noexcept { return error_; }
+    /// The directory in which error() occurred: the replicated directory or the state directory.
+    const std::string& failed_path() const noexcept { return failed_path_; }
+    /// Returns error() as text for a message. Precondition: there is an error.
+    std::string explain() const {
+        return (is_disk_trouble(error_) ? "the disk of " + failed_path_ : "its directory") + ": " + error_.message();
+    }
+
+private:
+    struct attempt {
+        sync::recovered_disk recovered;
+        std::string path;  ///< the directory that the attempt worked on last
+    };
+
+    void ended(attempt made) {
+        sync::recovered_disk& recovered = made.recovered;
+        const error_code why = recovered.root_error;
+        if (recovered.final && why != errc::halted)
+            return member_.fail("writing to " + made.path + " failed, this node stops (" + why.message() + ")");
+        if (why) {
+            const bool is_new = std::exchange(error_, why) != why;
+            failed_path_ = std::move(made.path);
+            if (is_new && why != errc::halted)
+                member_.observe(report::level::error, "replication cannot start: this node waits for " + explain());
+            again_at_ = rt_.now() + retry_after_;
+            return;
+        }
+        if (error_)
+            member_.observe(report::level::info, "the disk and the directory are usable again: replication starts");
+        error_ = {};
+        records_are_older_ = false;
+        seen_ = {};
+        proposed_ = std::vector<sync::proposed_edit>();
+        rt_.offload(
+            lane::reads, [large = std::move(recorded_)]() mutable { large = {}; }, [] {});
+        own_edits_.clear();
+        is_done_ = true;
+        recovered_(std::move(recovered));
+    }
+
+    Member& member_;
+    Runtime& rt_;
+    FileSystem& fs_;
+    const duration retry_after_;
+    unique_function<void(sync::recovered_disk)> recovered_;
+    std::shared_ptr<state_type> state_;
+    sync::journal_state recorded_;
+    std::vector<sync::proposed_edit> proposed_;
+    sync::ended_sessions ended_sessions_;
+    log_index last_run_end_;
+    std::map<entry_id, log_index> own_edits_;  ///< for each file, the log index of this node's last applied write
+    sync::seen_versions seen_;                 ///< file versions seen in the log; collected only if records_are_older_
+    bool records_are_older_ = false;           ///< the journal comes from a backup, and may be older than the files
+    bool is_done_ = false;
+    error_code error_;
+    std::string failed_path_;
+    time_point again_at_ = never;
+    lifetime alive_;
+};
+
+}  // namespace lockstep

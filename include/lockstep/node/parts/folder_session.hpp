@@ -1,0 +1,185 @@
+// A session numbers the commands that a node proposes in one run. This class opens the session, and resends commands
+// that may have been lost. A command is "undecided" until it is committed and applied.
+#pragma once
+
+#include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/probe.hpp>
+#include <lockstep/codec/command.hpp>
+#include <lockstep/codec/node_messages.hpp>
+#include <lockstep/concepts/file_system.hpp>
+#include <lockstep/concepts/runtime.hpp>
+#include <lockstep/folder/apply.hpp>
+#include <lockstep/folder/tree.hpp>
+#include <lockstep/member/commands/outbox.hpp>
+#include <lockstep/node/parts/commit_timer.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace lockstep {
+
+/// What an applied command means for this run's session.
+enum class command_standing : std::uint8_t {
+    foreign,     ///< the command belongs to another session
+    superseded,  ///< the command opened a later session of this node, so another process runs under the node's id
+    opened,      ///< the command opened this session
+    undecided,   ///< the command had no effect: it was a duplicate, or an earlier one is missing
+    decided,     ///< the command was applied or refused
+};
+
+struct folder_session_options {
+    duration resend_after{};       ///< time before undecided commands are sent again
+    duration resend_lost_after{};  ///< replaces resend_after once a command is known to be lost
+    std::uint8_t log_format = 0;   ///< the newest log format that this node writes
+    bool stamps = false;           ///< whether commands get the time
+};
+
+/// `Member` is a lockstep::member. Runs on the event loop.
+template <class Member, runtime Runtime, file_system FileSystem>
+class folder_session {
+public:
+    /// `committed` must outlive this object.
+    folder_session(Member& member, Runtime& rt, FileSystem& fs, const folder::tree& committed,
+                   const folder_session_options& options)
+        : member_(member), rt_(rt), fs_(fs), committed_(committed), options_(options), outbox_(options.resend_after) {}
+
+    /// The id of the session. Its number is 0 until the session is proposed.
+    session_id id() const noexcept { return id_; }
+    const duration_histogram& commit_durations() const noexcept { return timer_.durations(); }
+
+    /// Takes a command of the log at the start. Without a leader, none of them is applied.
+    void see_logged(const shared_bytes& bytes) {
+        const auto command = decode_command(bytes);
+        if (!command || command->what != folder::operation::open_session) return;
+        std::uint64_t& newest = logged_sessions_[command->session.node];
+        newest = std::max(newest, command->session.number);
+    }
+    /// The number of the newest session that a node is known to have opened, or 0.
+    std::uint64_t newest_of(node_id node) const {
+        const std::uint64_t applied_number = committed_.session(node).value_or(folder::session_state{}).number;
+        return logged_sessions_.contains(node) ? std::max(applied_number, logged_sessions_.at(node)) : applied_number;
+    }
+
+    /// Opens a session, once this node has applied all log entries that were committed before it started.
+    void begin() {
+        member_.read_barrier([this](bool ok, log_index) {
+            if (ok) return choose_number();
+            sometimes(probe::start_waited_for_leader);
+            begin_again_at_ = rt_.now() + options_.resend_lost_after;
+        });
+    }
+    /// Retries begin() if its last attempt found no leader and the pause has passed.
+    void begin_again(time_point now) {
+        if (begin_again_at_ > now) return;
+        begin_again_at_ = never;
+        begin();
+    }
+
+    /// Proposes a command. Commands of one turn of the loop are sent together, in order.
+    void submit(folder::command command) {
+        if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
+        timer_.proposed(command.sequence, rt_.now());
+        if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
+        rt_.post(alive_.guard([this] { propose(outbox_.take_leaving()); }));
+    }
+
+    /// Call after a command was applied. Returns what it means for this session.
+    command_standing applied(const folder::command& command, folder::outcome_kind outcome) {
+        if (command.what == folder::operation::purge) return command_standing::foreign;
+        const bool opens = command.what == folder::operation::open_session;
+        if (command.session != id_) {
+            const bool is_later =
+                id_.number != 0 && command.session.node == id_.node && command.session.number > id_.number;
+            return opens && is_later ? command_standing::superseded : command_standing::foreign;
+        }
+        if (opens) {
+            outbox_.decided(0, rt_.now());
+            return command_standing::opened;
+        }
+        if (outcome == folder::outcome_kind::gap) lost();
+        if (outcome == folder::outcome_kind::gap || outcome == folder::outcome_kind::duplicate)
+            return command_standing::undecided;
+        outbox_.decided(command.sequence, rt_.now());
+        timer_.decided(command.sequence, rt_.now());
+        return command_standing::decided;
+    }
+
+    /// Call after another node's snapshot has replaced the committed tree. `newest` is this node's latest session
+    /// according to the snapshot.
+    command_standing installed(const folder::session_state& newest) {
+        if (id_.number == 0 || newest.number < id_.number) return command_standing::foreign;
+        if (newest.number > id_.number) return command_standing::superseded;
+        outbox_.decided_up_to(newest.last, rt_.now());
+        return command_standing::decided;
+    }
+
+    /// Call when a proposal may have been lost.
+    void lost() { outbox_.doubt_by(rt_.now() + options_.resend_lost_after); }
+    void leader_elected() { outbox_.resend_by(rt_.now()); }
+
+    /// Sends all undecided commands again, if it is time.
+    void turn(time_point now) {
+        if (outbox_.resend_due(now, member_.are_settled())) {
+            sometimes(probe::commands_said_again);
+            propose(outbox_.take_all(now));
+        }
+    }
+
+private:
+    void choose_number() {
+        logged_sessions_.clear();
+        member_.worked();
+        node_identity identity = member_.identity();
+        const auto seen = committed_.session(member_.id());
+        std::uint64_t last = std::max(identity.session, seen ? seen->number : 0);
+        // After the state directory was wiped, the session numbers of earlier runs are unknown. Their commands may
+        // still be in transit, and only a higher session number makes the cluster reject them. The current time in
+        // nanoseconds is higher than any earlier number.
+        if (identity.session == 0 && !member_.members().is_founder()) {
+            sometimes(probe::session_numbers_lost);
+            last = std::max(last, static_cast<std::uint64_t>(fs_.clock_ns()));
+        }
+        identity.session = last + 1;
+        member_.write_identity(identity, [this, number = identity.session] { open(number); });
+    }
+
+    /// Opens the session. From then on, the cluster rejects commands of all earlier sessions of this node.
+    void open(std::uint64_t number) {
+        id_ = {member_.id(), number};
+        folder::command command;
+        command.session = id_;
+        command.what = folder::operation::open_session;
+        submit(std::move(command));
+    }
+
+    /// Proposes commands, re-encoding any that are too new for some member to read. The format is checked on each send,
+    /// because a member may have restarted with an older release.
+    void propose(std::vector<outbox::piece> pieces) {
+        const std::uint8_t newest = member_.members().log_format(options_.log_format);
+        for (auto& piece : pieces) {
+            for (auto& command : piece)
+                if (version_of_command(command.view()) > newest) {
+                    sometimes(probe::command_written_for_older_program);
+                    command = encode_command_for(newest, *decode_command(command));
+                }
+            member_.propose(std::move(piece));
+        }
+    }
+
+    Member& member_;
+    Runtime& rt_;
+    FileSystem& fs_;
+    const folder::tree& committed_;
+    folder_session_options options_;
+    session_id id_;
+    std::map<node_id, std::uint64_t> logged_sessions_;  ///< until this node has caught up
+    time_point begin_again_at_ = never;
+    outbox outbox_;
+    commit_timer timer_;
+    lifetime alive_;
+};
+
+}  // namespace lockstep

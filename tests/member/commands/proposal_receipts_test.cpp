@@ -1,0 +1,88 @@
+// A command is sent again only once it is known to be lost.
+#include <lockstep/member/commands/outbox.hpp>
+#include <lockstep/member/commands/proposal_receipts.hpp>
+#include <lockstep/member/member_options.hpp>
+
+#include <tests/catch.hpp>
+
+#include <vector>
+
+namespace proposal_receipts_test {
+
+using namespace lockstep;
+using namespace std::chrono_literals;
+
+constexpr node_id the_leader(2);
+
+/// A follower with one undecided command, and the parts of a member that proposal_receipts uses.
+struct follower {
+    follower() { box.add(1, shared_bytes::copy_of("command"), now); }
+
+    bool resends_after(duration time) {
+        now += time;
+        return box.resend_due(now, [this](time_point since) { return receipts.are_settled(since, now); });
+    }
+
+    static node_id leader() { return the_leader; }
+    static bool is_leader() { return false; }
+    static log_index log_end() { return {}; }
+    static member_options options() { return {}; }
+    static void turn_soon() {}
+    log_index applied_index() const { return applied; }
+    const follower& members() const { return *this; }
+    const follower& transport() const { return *this; }
+    bool reads_configurations(node_id) const { return !has_old_leader; }
+    std::size_t queued_bytes(node_id, channel) const { return queued; }
+    void send(node_id, const member_message& m) { queries.push_back(std::get<log_end_query>(m.body)); }
+
+    time_point now{};
+    outbox box{2s};
+    proposal_receipts<follower> receipts{*this};
+    std::vector<log_end_query> queries;
+    log_index applied;
+    bool has_old_leader = false;
+    std::size_t queued = 0;
+};
+
+TEST_CASE("a command is resent once the leader's whole log is applied without it, however late the answer is") {
+    follower f;
+    CHECK_FALSE(f.resends_after(1s));
+    CHECK(f.queries.empty());
+    for (int i = 0; i < 100; ++i) CHECK_FALSE(f.resends_after(1s));
+    CHECK(f.queries.size() == 100);
+    f.receipts.handle(log_end_answer{f.queries.front().number, log_index(9)});
+    f.receipts.handle(log_end_answer{f.queries.back().number, log_index(50)});
+    CHECK_FALSE(f.resends_after(60s));
+    f.applied = log_index(9);
+    CHECK(f.resends_after(0s));
+}
+
+TEST_CASE("an answer says nothing about commands that were sent after its query") {
+    follower f;
+    CHECK_FALSE(f.resends_after(2s));
+    f.box.add(2, shared_bytes::copy_of("later"), f.now);
+    f.box.decided(1, f.now);
+    CHECK_FALSE(f.resends_after(2s));
+    f.receipts.handle(log_end_answer{f.queries.front().number, {}});
+    CHECK_FALSE(f.resends_after(0s));
+}
+
+TEST_CASE("a new leader gets the commands without a query, and a suspected loss needs one") {
+    follower f;
+    f.box.doubt_by(f.now);
+    CHECK_FALSE(f.resends_after(0s));
+    f.box.resend_by(f.now);
+    CHECK(f.resends_after(0s));
+}
+
+TEST_CASE("an older leader is not asked, and gets the commands again once the queue is empty") {
+    follower f;
+    f.has_old_leader = true;
+    f.queued = 1;
+    CHECK_FALSE(f.resends_after(60s));
+    f.queued = 0;
+    CHECK(f.resends_after(0s));
+    CHECK(f.queries.empty());
+}
+
+}  // namespace proposal_receipts_test
