@@ -205,12 +205,6 @@ add_library(lockstep_standard_cluster STATIC ${PROJECT_BINARY_DIR}/generated/sta
 target_compile_definitions(lockstep_standard_cluster INTERFACE LOCKSTEP_COMPILED)
 target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE lockstep_warnings lockstep_quickest_build)
 
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/standard_folder.cpp @ONLY
-    CONTENT "#include <lockstep/embed/impl/standard_folder.ipp>\n")
-add_library(lockstep_standard_folder STATIC ${PROJECT_BINARY_DIR}/generated/standard_folder.cpp)
-target_compile_definitions(lockstep_standard_folder INTERFACE LOCKSTEP_COMPILED)
-target_link_libraries(lockstep_standard_folder PUBLIC lockstep_disk_jobs PRIVATE lockstep_warnings lockstep_quickest_build)
-
 enable_testing()
 include(tests/suites.cmake)
 add_subdirectory(examples)

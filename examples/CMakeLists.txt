@@ -13,6 +13,8 @@ add_to_suites(thorough example_follow_folder NEEDS lockstep-follow-folder)
 add_executable(lockstep-kv kv/main.cpp)
 target_link_libraries(lockstep-kv PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
 
+add_subdirectory(policies)
+
 # These examples show how to simulate your own state machine and your own policy.
 add_executable(lockstep-simulate-yours simulate_yours/main.cpp)
 target_link_libraries(lockstep-simulate-yours PRIVATE lockstep_sim_compiled lockstep_warnings lockstep_quickest_build)
@@ -36,27 +38,22 @@ add_to_suites(thorough example_kv_simulate NEEDS lockstep-kv-simulate)
 # The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
 # instantiation of the real node. Only the node is fully optimised.
 
-add_library(lockstep_disk_jobs STATIC lockstep/run/disk_jobs.cpp)
-target_link_libraries(lockstep_disk_jobs PUBLIC lockstep_compiled PRIVATE lockstep_warnings)
-
-set(node_sources lockstep/run/real_node.cpp lockstep/run/describe_entry.cpp lockstep/run/process_limits.cpp lockstep/run/spare_memory.cpp)
+set(node_sources real_node.cpp disk_jobs.cpp describe_entry.cpp process_limits.cpp spare_memory.cpp)
+list(TRANSFORM node_sources PREPEND lockstep/run/)
 add_library(lockstep_real_node STATIC ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled lockstep_disk_jobs PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
+set_target_properties(lockstep_real_node PROPERTIES ${lockstep_joined})
 
-set(main_sources lockstep/main.cpp lockstep/command_line.cpp)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
-list(REMOVE_ITEM sources ${main_sources} ${node_sources} lockstep/run/disk_jobs.cpp)
+list(REMOVE_ITEM sources lockstep/main.cpp ${node_sources})
 add_library(lockstep_program STATIC ${sources})
 target_link_libraries(lockstep_program
     PUBLIC lockstep_real_node CLI11::CLI11 spdlog::spdlog PRIVATE lockstep_warnings lockstep_quick_build)
-# The commands are compiled together, because headers take most of the time. Sources that tests link stay separate.
+# The commands are compiled together, because headers take most of the time.
 set_target_properties(lockstep_program PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-set_source_files_properties(lockstep/printable.cpp lockstep/run/run_log.cpp lockstep/client/status_text.cpp
-    lockstep/client/members_text.cpp lockstep/run/first_copy.cpp lockstep/history/when.cpp lockstep/history/removal_run.cpp
-    PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-add_executable(lockstep_main ${main_sources})
+add_executable(lockstep_main lockstep/main.cpp)
 set_target_properties(lockstep_main PROPERTIES OUTPUT_NAME lockstep RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 target_link_libraries(lockstep_main PRIVATE lockstep_program lockstep_warnings lockstep_quickest_build)
 install(TARGETS lockstep_main)

@@ -18,7 +18,7 @@ set(libraries_of_manual lockstep_standard_cluster)
 set(libraries_of_mirror lockstep_sim_compiled)
 set(libraries_of_node lockstep_real_node lockstep_standard_cluster)
 set(libraries_of_os lockstep_tls_compiled)
-set(libraries_of_policies lockstep_disk_jobs)
+set(libraries_of_policies lockstep_real_node)
 set(libraries_of_program lockstep_program)
 set(libraries_of_sim lockstep_sim_program)
 

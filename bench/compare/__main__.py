@@ -1,4 +1,4 @@
-"""Runs the same work on Lockstep and on its installed peers (docs/comparison.md): python3 bench/compare --help"""
+"""Runs the same work on Lockstep and on its installed peers (bench/README.md): python3 bench/compare --help"""
 
 import os
 import platform

@@ -130,7 +130,7 @@ def parse(arguments: Sequence[str]) -> Options:
     }
     for name, program in programs.items():
         if program is not None and not (os.path.isfile(program) and os.access(program, os.X_OK)):
-            _refuse(f"{name} {program}: no such program; docs/comparison.md says how to build it")
+            _refuse(f"{name} {program}: no such program; bench/README.md says how to build it")
     if not _is_writable_directory(options.directory):
         _refuse(f"--directory {options.directory}: want a writable directory")
     if file_system_of(options.directory) == "tmpfs" and rows - {"tmpfs", "cpu"}:

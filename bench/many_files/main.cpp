@@ -178,7 +178,7 @@ int main(int argc, char** argv) {
                  program_name};
     app.add_option("--files", given.files, "file counts to measure, such as 1000,10000")->delimiter(',');
     app.add_option("--edits", given.edits, "number of single-file edits to measure at the end");
-    app.add_flag("--json", given.json, "print JSON, as described in docs/performance.md");
+    app.add_flag("--json", given.json, "print JSON, as described in bench/README.md");
     app.add_option("--directory", given.directory, "directory for the nodes' files, on the disk to be measured");
     app.add_option("--state-directory", given.state_directory, "directory for the nodes' state, if not the same");
     app.add_flag("--whole-rest", given.whole_rest, "rest for three minutes, and measure a full scan");

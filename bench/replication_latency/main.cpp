@@ -204,7 +204,7 @@ int main(int argc, char** argv) {
     arguments given;
     CLI::App app{"Measures commit and file latency on three nodes, compared with raw disk and network operations.",
                  "replication_latency"};
-    app.add_flag("--json", given.json, "print JSON, as described in docs/performance.md");
+    app.add_flag("--json", given.json, "print JSON, as described in bench/README.md");
     app.add_option("--svg", given.svg, "also write an SVG plot to this file");
     app.add_flag("--quick", given.quick, "take fewer and smaller samples: a smoke test, not a measurement");
     app.add_option("--only", given.only, "run only one of " + names_of_cases(false));

@@ -18,7 +18,7 @@ const fs::path top = LOCKSTEP_SOURCE_DIR;
 
 std::vector<fs::path> pages() {
     std::vector<fs::path> found{top / "README.md", top / "examples/README.md", top / "examples/kv/README.md",
-                                top / "sim/mutants/README.md"};
+                                top / "sim/mutants/README.md", top / "bench/README.md"};
     for (const auto& item : fs::recursive_directory_iterator(top / "docs"))
         if (item.path().extension() == ".md") found.push_back(item.path());
     return found;
