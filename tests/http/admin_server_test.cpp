@@ -45,7 +45,7 @@ TEST_CASE("/healthz returns 200 while the node works and knows a leader") {
     served s;
     client c(s);
     CHECK(c.ask("GET", "/healthz").result_int() == 200);
-    s.status.set_state(node_state::following);
+    s.status.state = "following";
     CHECK(c.ask("GET", "/healthz").result_int() == 200);
 
     s.status.leader = no_node;
@@ -54,7 +54,7 @@ TEST_CASE("/healthz returns 200 while the node works and knows a leader") {
     CHECK(error_of(got) == "no leader");
 
     s.status.leader = node_id(2);
-    s.status.set_state(node_state::root_missing);
+    s.status.state = "root_missing";
     s.status.waiting_for = "its directory, which is gone";
     got = c.ask("GET", "/healthz");
     CHECK(got.result_int() == 503);

@@ -30,7 +30,7 @@ TEST_CASE("metrics give times in seconds, and large numbers exactly") {
     status.behind = 1500ms;
     status.history_oldest_ms = 1'900'000'000'125;
     status.bytes_sent = UINT64_MAX;
-    status.set_state(node_state::disk_full);
+    status.state = "disk_full";
     CHECK(has_sample(status, "behind_seconds 1.5"));
     CHECK(has_sample(status, "history_oldest_timestamp_seconds 1900000000.125"));
     CHECK(has_sample(status, "sent_bytes_total 18446744073709551615"));

@@ -25,7 +25,7 @@ using response = http::response<http::string_body>;
 struct served {
     explicit served(history::reader* past = nullptr) {
         status.id = node_id(1);
-        status.set_state(node_state::ready);
+        status.state = "ready";
         status.role = "follower";
         status.leader = node_id(2);
         admin_hooks hooks;

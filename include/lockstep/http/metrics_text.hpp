@@ -78,7 +78,7 @@ inline void write_progress(metrics_writer& out, const node_status& s) {
                               "too_many_open_files", "stopped"})
         out.sample("state", state, s.state == state);
     out.gauge("has_leader", "Whether this node knows a leader.", s.leader != no_node);
-    out.gauge("is_leader", "Whether this node leads.", s.leads());
+    out.gauge("is_leader", "Whether this node leads.", s.role == "leader");
     out.gauge("term", "The Raft term.", s.term.value);
     out.gauge("commit_index", "The last log index known to be committed.", s.commit.value);
     out.gauge("applied_index", "The last log index that this node has applied.", s.applied.value);

@@ -112,8 +112,8 @@ struct node_status : mirror_status {
         state = to_string(to);
     }
     /// Whether the node reads and writes its directory.
-    bool works() const { return state_kind == node_state::ready || state_kind == node_state::following; }
-    bool leads() const { return leader != no_node && leader == id; }
+    /// Reads the word, because a program that fills in a status for its admin_hooks may set only that.
+    bool works() const { return state == to_string(node_state::ready) || state == to_string(node_state::following); }
 };
 
 }  // namespace lockstep
