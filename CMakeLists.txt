@@ -149,8 +149,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND mib_per_core GREATER_EQUAL 4096)
     target_compile_options(lockstep_warnings INTERFACE --param=ggc-min-heapsize=2097152)
 endif()
 
-# -O1 for the simulator, which is no slower with it, and for the commands of the program. Two analyses of g++ take
-# long in large sources, and gain little.
+# -O1 for the simulator and the program. Their time goes to the kernel and to the layers below, which keep -O2. Two
+# analyses of g++ take long in large sources, and gain little.
 add_library(lockstep_quick_build INTERFACE)
 target_compile_options(lockstep_quick_build INTERFACE
     $<$<CONFIG:Release>:-O1> "$<$<CXX_COMPILER_ID:GNU>:-fno-tree-pta;-fno-ipa-modref>")

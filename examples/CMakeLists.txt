@@ -36,13 +36,13 @@ set_tests_properties(example_kv_simulate PROPERTIES TIMEOUT 900 LABELS sim)
 add_to_suites(thorough example_kv_simulate NEEDS lockstep-kv-simulate)
 
 # The program `lockstep`. Everything but its main() is in libraries, so that tests and benchmarks use the one
-# instantiation of the real node. Only the node is fully optimised.
+# instantiation of the real node.
 
 set(node_sources real_node.cpp disk_jobs.cpp describe_entry.cpp process_limits.cpp spare_memory.cpp)
 list(TRANSFORM node_sources PREPEND lockstep/run/)
 add_library(lockstep_real_node STATIC ${node_sources})
 target_include_directories(lockstep_real_node PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings)
+target_link_libraries(lockstep_real_node PUBLIC lockstep_tls_compiled PRIVATE lockstep_warnings lockstep_quick_build)
 set_target_properties(lockstep_real_node PROPERTIES ${lockstep_joined})
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lockstep/*.cpp)
