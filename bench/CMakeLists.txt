@@ -23,7 +23,8 @@ add_executable(bench_replication_latency ${sources})
 set_target_properties(bench_replication_latency PROPERTIES OUTPUT_NAME replication_latency UNITY_BUILD ON)
 set_source_files_properties(replication_latency/commit_node.cpp replication_latency/cluster_node.cpp
     PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_link_libraries(bench_replication_latency PRIVATE lockstep_program bench_standard_cluster range-v3::range-v3 lockstep_warnings)
+target_link_libraries(bench_replication_latency
+    PRIVATE lockstep_program bench_standard_cluster range-v3::range-v3 lockstep_warnings)
 
 # Measures the cost of many small files, with the same node processes: build/<preset>/bench/many_files.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/many_files/*.cpp)

@@ -3,8 +3,6 @@
 #include "command_line.hpp"
 #include "commands.hpp"
 #include "history/history_commands.hpp"
-#include "journal_stream.hpp"
-#include "printable.hpp"
 #include "recover.hpp"
 #include "state_place.hpp"
 
@@ -149,11 +147,6 @@ int execute(const command_line& line) {
 }
 
 }  // namespace
-
-int complain(const std::string& line, int code) {
-    std::fprintf(stderr, "%slockstep: %s\n", code == 0 ? "" : error_priority(), printable(line).c_str());
-    return code;
-}
 
 }  // namespace program
 

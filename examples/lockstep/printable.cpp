@@ -1,5 +1,10 @@
 #include "printable.hpp"
 
+#include "commands.hpp"
+#include "journal_stream.hpp"
+
+#include <cstdio>
+
 namespace program {
 namespace {
 
@@ -25,6 +30,11 @@ std::string shell_word(std::string_view text) {
     std::string word = "'";
     for (const char c : text) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
     return word + "'";
+}
+
+int complain(const std::string& line, int code) {
+    std::fprintf(stderr, "%slockstep: %s\n", code == 0 ? "" : error_priority(), printable(line).c_str());
+    return code;
 }
 
 }  // namespace program
