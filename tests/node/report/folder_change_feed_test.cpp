@@ -125,7 +125,7 @@ TEST_CASE("the changes lead from any local tree to the next, in an order that a 
             });
             for (const folder_change& change : disk.next().changes) {
                 const std::set<std::string> old_names = known.names;
-                REQUIRE(known.apply(change) == "");
+                REQUIRE(known.apply(change).empty());
                 contents.erase(change.path);
                 for (const std::string& name : old_names)
                     if (!change.from.empty() && sync::lies_in(name, change.from))
