@@ -15,6 +15,7 @@
 #endif
 
 #include <concepts>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -106,6 +107,42 @@ public:
         return on_node<void(error_code, log_index), log_index>(
             [](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<log_index> c) {
                 node.snapshot(std::move(c));
+            },
+            std::forward<Token>(token));
+    }
+
+    /// Completes with `(error_code, term)` once this node leads, and has applied all entries of earlier terms. Another
+    /// node may lead by then: give the term to other systems as a fencing token. Has no time limit.
+    template <class Token>
+    auto async_lead(Token&& token) {
+        return on_node<void(error_code, term), term>(
+            [](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<term> c) { node.lead(std::move(c)); },
+            std::forward<Token>(token));
+    }
+    /// Completes once this node does not lead in the term `mine`, even if it leads in a later one. Has no time limit.
+    template <class Token>
+    auto async_deposed(term mine, Token&& token) {
+        return on_node<void(error_code)>([mine](embed::node_host&, embed::hosted_cluster& node,
+                                                embed::call_ptr<> c) { node.deposed(mine, std::move(c)); },
+                                         std::forward<Token>(token));
+    }
+
+    /// Completes with `(error_code, cluster_events)` once there are events after `cursor`. Cursor 0, or one that is too
+    /// old or of another run, completes at once with `missed`. Has no time limit.
+    template <class Token>
+    auto async_events(std::uint64_t cursor, Token&& token) {
+        return on_node<void(error_code, cluster_events), cluster_events>(
+            [cursor](embed::node_host&, embed::hosted_cluster& node, embed::call_ptr<cluster_events> c) {
+                node.events(cursor, std::move(c));
+            },
+            std::forward<Token>(token));
+    }
+    /// Completes with `(error_code, cluster_metrics)`. metrics_text() turns them into text for Prometheus.
+    template <class Token>
+    auto async_metrics(Token&& token) {
+        return on_node<void(error_code, cluster_metrics), cluster_metrics>(
+            [](embed::node_host&, embed::hosted_cluster& node, const embed::call_ptr<cluster_metrics>& c) {
+                c->complete({}, node.metrics());
             },
             std::forward<Token>(token));
     }

@@ -50,8 +50,8 @@ std::string foreign_root_of(std::string_view include) {
 const std::map<std::string, names>& folder_table() {
     static const names member_values = {"member_options.", "member_change.", "start_result.",
                                         "node_names.",     "newer_format.",  "roster."};
-    static const names node_values = {"options.", "cluster_options.", "status.", "folder_changes.",
-                                      "path_explanation."};
+    static const names node_values = {"options.",          "cluster_options.", "status.",         "folder_changes.",
+                                      "path_explanation.", "cluster_status.",  "cluster_events.", "cluster_metrics."};
     static const std::map<std::string, names> table = {
         {"member/commands/", {}},
         {"member/start/", member_values},

@@ -5,18 +5,26 @@
 #include <lockstep/embed/hosted_node.hpp>
 #include <lockstep/machine/any_machine.hpp>
 #include <lockstep/machine/calls.hpp>
+#include <lockstep/node/cluster_events.hpp>
+#include <lockstep/node/cluster_metrics.hpp>
 #include <lockstep/node/cluster_options.hpp>
 #include <lockstep/node/cluster_status.hpp>
 
+#include <cstdint>
+
 namespace lockstep::embed {
 
-/// Each function completes its call, and lets the user cancel it.
+/// Each function that takes a call completes it, and lets the user cancel it.
 class hosted_cluster : public hosted_node {
 public:
     virtual void apply(machine_command command, duration timeout, call_ptr<machine_answer> pending) = 0;
     virtual void read(read_kind kind, machine_reader reader, duration timeout, call_ptr<> pending) = 0;
     virtual void snapshot(call_ptr<log_index> pending) = 0;
+    virtual void events(std::uint64_t cursor, call_ptr<cluster_events> pending) = 0;
+    virtual void lead(call_ptr<term> pending) = 0;
+    virtual void deposed(term mine, call_ptr<> pending) = 0;
     virtual cluster_status status() = 0;
+    virtual cluster_metrics metrics() = 0;
 };
 
 /// Defined in make_cluster.hpp.

@@ -36,6 +36,8 @@ public:
     virtual void stop() = 0;
     /// Called after stop(), once no background job runs. Completes the calls for which errc::halted would be wrong.
     virtual void abandon_calls() {}
+    /// A node that has events calls `listener` at each. It replaces an earlier one, and may only ask for the status.
+    virtual void listen_to_events([[maybe_unused]] unique_function<void()> listener) {}
     /// The cause of a fatal report.
     virtual error_code failure() const = 0;
 

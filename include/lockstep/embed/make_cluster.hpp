@@ -62,7 +62,20 @@ public:
         let_cancel(*pending,
                    node().snapshot([pending](error_code error, log_index at) { pending->complete(error, at); }));
     }
+    void events(std::uint64_t cursor, call_ptr<cluster_events> pending) override {
+        let_cancel(*pending, node().events(cursor, [pending](error_code error, cluster_events news) {
+            pending->complete(error, std::move(news));
+        }));
+    }
+    void lead(call_ptr<term> pending) override {
+        let_cancel(*pending, node().lead([pending](error_code error, term mine) { pending->complete(error, mine); }));
+    }
+    void deposed(term mine, call_ptr<> pending) override {
+        let_cancel(*pending, node().deposed(mine, [pending](error_code error, term) { pending->complete(error); }));
+    }
     cluster_status status() override { return node().status(); }
+    cluster_metrics metrics() override { return node().metrics(); }
+    void listen_to_events(unique_function<void()> listener) override { node().listen_to_events(std::move(listener)); }
     void abandon_calls() override { node().abandon_calls(); }
 
 private:

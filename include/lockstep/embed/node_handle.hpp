@@ -59,10 +59,11 @@ public:
         return async_wait_status([](const Status&) { return true; }, std::forward<Token>(token));
     }
     /// Completes with the first status for which `holds` returns true. `holds` runs on the node's thread, every 20 ms.
+    /// In a `cluster`, it also runs at each event.
     template <std::predicate<const Status&> Holds, class Token>
     auto async_wait_status(Holds holds, Token&& token) {
         auto begin = [test = std::move(holds)](node_host& host, Node& node, const call_ptr<Status>& c) mutable {
-            host.watch(c, [&node, c, is_it = std::move(test)]() mutable {
+            host.watch_status(c, [&node, c, is_it = std::move(test)]() mutable {
                 try {
                     if (Status now = node.status(); std::invoke(is_it, std::as_const(now)))
                         c->complete({}, std::move(now));

@@ -58,22 +58,27 @@ public:
     LOCKSTEP_DECL void start(call_ptr<> started);
     LOCKSTEP_DECL void stop(call_ptr<> stopped);
     LOCKSTEP_DECL void await_end(call_ptr<> ended);
-    // These three require node().
+    // These require node().
     LOCKSTEP_DECL void change_members(const member_change& change, call_ptr<> changed);
     LOCKSTEP_DECL void invite(node_id replaces, const call_ptr<std::string>& invited);
     /// Runs `look` now and then regularly, until it has completed the call.
     LOCKSTEP_DECL void watch(std::shared_ptr<call> waiting, task_type look);
+    /// Like watch(), and also runs `look` at each event of the node. So `look` may only ask the node for its status.
+    LOCKSTEP_DECL void watch_status(std::shared_ptr<call> waiting, task_type look);
 
 private:
     enum class phase : std::uint8_t { idle, running, handing_over, ending, ended };
     struct watcher {
         std::shared_ptr<call> waiting;
         task_type look;
+        bool wants_events = false;
     };
 
     LOCKSTEP_DECL void run();
     LOCKSTEP_DECL void run_inbox();
+    LOCKSTEP_DECL void look_and_keep(watcher w);
     LOCKSTEP_DECL void look_again();
+    LOCKSTEP_DECL void look_at_event();
     LOCKSTEP_DECL void observe(const report& r);
     LOCKSTEP_DECL void end(error_code cause = {}, std::string text = {});
     LOCKSTEP_DECL void free_node();

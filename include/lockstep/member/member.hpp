@@ -300,6 +300,9 @@ public:
         }));
     }
 
+    /// Calls `changed` after each turn, and whenever the leader, the members, a connection or diverged() may have changed.
+    void watch(unique_function<void()> changed) { changed_ = std::move(changed); }
+
     /// Explains why too few members can vote to ever elect a leader. Empty if an election is possible.
     std::string without_majority() const { return membership_.without_majority(options_.names.state_moved); }
 
@@ -368,10 +371,12 @@ private:
             membership_.connected(peer);
             standings_.connected(peer);
             divergence_.connected(peer);
+            tell_change();
         });
         callbacks.disconnected = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_down) callbacks_.peer_down(peer);
             step(raft::input::peer_unreachable{peer});
+            tell_change();
         });
         callbacks.drained = alive_.guard([this](node_id peer) {
             if (callbacks_.peer_drained) callbacks_.peer_drained(peer);
@@ -430,6 +435,7 @@ private:
         if (stopped_ || !records_.is_configured()) return;
         membership_.reconfigured(core()->committed_configuration(), core()->configurations());
         changes_.turn_soon();
+        tell_change();
     }
 
     void roster_changed(bool committed) {
@@ -487,6 +493,7 @@ private:
 
     void on(const raft::role_changed&) {}
     void on(const raft::leader_changed& e) {
+        tell_change();
         if (e.leader == no_node) return;
         condition_.tell_leader(e);
         callbacks_.leader_elected();
@@ -507,12 +514,13 @@ private:
             return;
         }
         links_.heard(from);
-        if (auto* m = std::get_if<raft::message>(body)) received(from, std::move(*m));
-        else if (auto* query = std::get_if<founding_query>(body)) membership_.handle(from, *query);
+        if (auto* m = std::get_if<raft::message>(body)) return received(from, std::move(*m));
+        if (auto* query = std::get_if<founding_query>(body)) membership_.handle(from, *query);
         else if (auto* state = std::get_if<founding_state>(body)) membership_.handle(from, *state);
         else if (auto* digest = std::get_if<digest_report>(body)) divergence_.handle(from, *digest);
         else if (change) received(from, change->body);
         else if (callbacks_.message) callbacks_.message(from, *body);
+        tell_change();
     }
 
     void received(node_id from, raft::message m) {
@@ -555,6 +563,11 @@ private:
     void turn() {
         membership_.turn();
         callbacks_.turn();
+        tell_change();
+    }
+
+    void tell_change() const {
+        if (changed_ && !stopped_) changed_();
     }
 
     member_options options_;
@@ -567,6 +580,7 @@ private:
     membership membership_;
 
     started_handler started_;
+    unique_function<void()> changed_;
     std::unique_ptr<replica_type> replica_;
     divergence_checks<member> divergence_{*this};
     proposal_receipts<member> receipts_{*this};

@@ -14,6 +14,7 @@ struct member_info {
     std::string address;
     bool votes = false;
     bool reachable = false;  ///< this node, or a member that it is connected to
+    std::uint64_t lag = 0;   ///< on the leader: the log entries that the member has not acknowledged; otherwise 0
     friend bool operator==(const member_info&, const member_info&) = default;
 };
 

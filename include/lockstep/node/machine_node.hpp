@@ -16,13 +16,18 @@
 #include <lockstep/machine/read_calls.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/cluster_status.hpp>
+#include <lockstep/node/parts/leadership_waits.hpp>
 #include <lockstep/node/parts/machine_options.hpp>
+#include <lockstep/node/report/cluster_event_feed.hpp>
+#include <lockstep/node/report/machine_members.hpp>
+#include <lockstep/node/report/machine_meter.hpp>
 #include <lockstep/node/state/founding_guard.hpp>
 #include <lockstep/node/state/machine_directory.hpp>
 #include <lockstep/node/state/node_start.hpp>
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -63,7 +68,12 @@ public:
           marks_(member_, kind, tuning.window_time_max, tuning.resend_after),
           digests_(member_, machine_, rt, tuning.withhold_time_max),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
-          reads_(member_, machine_, rt, options_.reads_max) {}
+          reads_(member_, machine_, rt, options_.reads_max) {
+        member_.watch([this] {
+            events_.look();
+            leadership_.look();
+        });
+    }
     machine_node(const machine_node&) = delete;
     machine_node& operator=(const machine_node&) = delete;
     ~machine_node() { stop(); }
@@ -96,6 +106,8 @@ public:
     void abandon_calls() {
         commands_.abandon();
         reads_.abandon();
+        events_.abandon();
+        leadership_.abandon();
         fail_snapshot_calls(errc::halted);
         notes_.finish();
     }
@@ -106,11 +118,14 @@ public:
     /// failed be applied. The id of an opened session is the index of its answer.
     std::uint64_t apply(machine_command command, duration timeout, answer_handler done) {
         if (command.kind == machine_command::what::open_session) command.sessions_max = options_.sessions_max;
+        const time_point now = rt_.now();
+        done = meter_.count_command(std::move(done), now);
         if (member_.stopped() || is_stopping_) done(errc::halted, {});
-        else commands_.add(last_ticket_ + 1, command, deadline_after(rt_.now(), timeout), std::move(done));
+        else commands_.add(last_ticket_ + 1, command, deadline_after(now, timeout), std::move(done));
         return ++last_ticket_;
     }
     std::uint64_t read(read_kind kind, machine_reader reader, duration timeout, read_handler done) {
+        if (kind != read_kind::until_true) done = meter_.count_read(std::move(done));
         if (member_.stopped()) done(errc::halted);
         else reads_.add(last_ticket_ + 1, kind, std::move(reader), deadline_after(rt_.now(), timeout), std::move(done));
         return ++last_ticket_;
@@ -125,10 +140,22 @@ public:
         }
         return ++last_ticket_;
     }
+    /// `done` gets the events after `cursor`, once there are any.
+    std::uint64_t events(std::uint64_t cursor, events_handler done) {
+        if (member_.stopped()) done(errc::halted, {});
+        else events_.add(last_ticket_ + 1, cursor, std::move(done));
+        return ++last_ticket_;
+    }
+    /// `done` gets the term, once this node leads and has applied all entries of earlier terms.
+    std::uint64_t lead(term_handler done) { return await_leadership(std::nullopt, std::move(done)); }
+    /// Calls `done` once this node does not lead in `mine`.
+    std::uint64_t deposed(term mine, term_handler done) { return await_leadership(mine, std::move(done)); }
     /// Ends a call with `why`, or with outcome_unknown. A read whose reader runs at this moment ends after it.
     void give_up(std::uint64_t ticket, error_code why) {
         commands_.give_up(ticket, why);
         reads_.give_up(ticket, why);
+        events_.give_up(ticket, why);
+        leadership_.give_up(ticket, why);
         if (const auto ended = snapshot_calls_.extract(ticket)) ended.mapped().done(why, {});
     }
     /// Whether a pending call would leave an effect if it were given up.
@@ -152,6 +179,13 @@ public:
     }
 
     cluster_status status() const {
+        cluster_status s = brief_status();
+        add_addresses(member_, s.members);
+        s.waiting_for = keeper_.is_catching_up() ? "the snapshot of another node" : member_.waiting_for();
+        return s;
+    }
+    /// Leaves the texts empty, and is cheap enough for every turn.
+    cluster_status brief_status() const {
         cluster_status s;
         s.id = options_.id;
         s.leader = member_.leader();
@@ -167,14 +201,20 @@ public:
         // The opening of this run's session is a barrier too, since it follows all earlier commits in the log.
         s.caught_up = member_.members().has_worked() || reads_.was_confirmed();
         s.installs = keeper_.count().installs;
-        for (const member_status& m : member_.status_of_members().list) {
-            const bool is_reachable = m.id == s.id || member_.transport().is_connected(m.id, channel::control);
-            s.members.push_back({m.id, m.address, m.voter && m.counts, is_reachable});
-        }
-        s.waiting_for = keeper_.is_catching_up() ? "the snapshot of another node" : member_.waiting_for();
+        s.members = brief_members_of(member_);
         s.version = commands_.version_reached();
         return s;
     }
+    cluster_metrics metrics() {
+        cluster_metrics m = meter_.counted();
+        m.log_bytes = member_.log_bytes();
+        m.snapshot_bytes = keeper_.snapshots().newest_bytes();
+        m.log_sync_time = member_.log_sync_durations();
+        m.status = status();
+        return m;
+    }
+    /// Calls `listener` after each change that is an event. It may call status().
+    void listen_to_events(unique_function<void()> listener) { events_.set_listener(std::move(listener)); }
     /// Why the node has stopped by itself. The observer has received the message.
     error_code failure() const noexcept { return member_.failure(); }
 
@@ -199,6 +239,12 @@ private:
         log_index wanted;
         snapshot_handler done;
     };
+
+    std::uint64_t await_leadership(std::optional<term> until_end_of, term_handler done) {
+        if (member_.stopped()) done(errc::halted, {});
+        else leadership_.add(last_ticket_ + 1, until_end_of, std::move(done));
+        return ++last_ticket_;
+    }
 
     member_callbacks callbacks_for_member() {
         member_callbacks callbacks;
@@ -225,6 +271,7 @@ private:
         callbacks.leader_elected = [this] {
             commands_.leader_came();
             marks_.leader_came();
+            meter_.leader_came();
             member_.turn_soon();
         };
         callbacks.proposals_lost = [this] { commands_.lost(); };
@@ -332,6 +379,7 @@ private:
     // --- the applied state -------------------------------------------------------------------------------------------
 
     void applied(applied_batch batch) {
+        meter_.batch_applied(batch, rt_.now());
         for (const raft::entry& e : batch.entries) {
             keeper_.applied(e.index, e.data.size());
             if (on_applied) on_applied(e);
@@ -394,6 +442,7 @@ private:
         keeper_.exchange().turn();
         if (can_read_ && machine_.is_idle()) {
             if (machine_.applied().index >= notes_.replay_end()) reads_.run_ready();
+            meter_.batch_begins(rt_.now());
             if (!puts_off_applying()) machine_.flush();
         }
         if (!member_.core()) return;
@@ -414,6 +463,7 @@ private:
     runtime_type& rt_;
     file_system_type& fs_;
     typename P::observer& observer_;
+    machine_meter meter_;
     member_type member_;
     founding_guard<P> founding_;
     node_start<P> start_;
@@ -423,6 +473,8 @@ private:
     digest_judge<member_type, runtime_type> digests_;
     command_calls<member_type, runtime_type> commands_;
     read_calls<member_type, machine_type, runtime_type> reads_;
+    cluster_event_feed<machine_node, runtime_type> events_{*this, rt_};
+    leadership_waits<member_type, machine_type> leadership_{member_, machine_};
     applied_notes<runtime_type, file_system_type> notes_{rt_};
     thin::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;

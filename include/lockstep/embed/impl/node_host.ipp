@@ -164,16 +164,30 @@ LOCKSTEP_DECL void node_host::invite(node_id replaces, const call_ptr<std::strin
 }
 
 LOCKSTEP_DECL void node_host::watch(std::shared_ptr<call> waiting, task_type look) {
-    look();
-    if (waiting->is_done()) return;
-    if (watchers_.size() >= watches_max) return waiting->fail(errc::would_block);
+    look_and_keep({std::move(waiting), std::move(look)});
+}
+
+LOCKSTEP_DECL void node_host::watch_status(std::shared_ptr<call> waiting, task_type look) {
+    look_and_keep({std::move(waiting), std::move(look), /*wants_events=*/true});
+}
+
+LOCKSTEP_DECL void node_host::look_and_keep(watcher w) {
+    w.look();
+    if (w.waiting->is_done()) return;
+    if (watchers_.size() >= watches_max) return w.waiting->fail(errc::would_block);
+    if (w.wants_events) node_->listen_to_events([this] { look_at_event(); });
     if (watchers_.empty()) runtime_->schedule(runtime_->now() + watch_interval, [this] { look_again(); });
-    watchers_.push_back({std::move(waiting), std::move(look)});
+    watchers_.push_back(std::move(w));
 }
 
 LOCKSTEP_DECL void node_host::look_again() {
     for (watcher& w : std::exchange(watchers_, {}))
-        if (!w.waiting->is_done()) watch(std::move(w.waiting), std::move(w.look));
+        if (!w.waiting->is_done()) look_and_keep(std::move(w));
+}
+
+LOCKSTEP_DECL void node_host::look_at_event() {
+    for (const watcher& w : watchers_)
+        if (w.wants_events && !w.waiting->is_done()) w.look();
 }
 
 LOCKSTEP_DECL void node_host::observe(const report& r) {
