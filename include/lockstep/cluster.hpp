@@ -3,7 +3,9 @@
 
 #include <lockstep/base/byte_arena.hpp>
 #include <lockstep/base/thin_shared.hpp>
+#include <lockstep/embed/fitting_machine.hpp>
 #include <lockstep/embed/hosted_cluster.hpp>
+#include <lockstep/embed/in_term.hpp>
 #include <lockstep/embed/node_handle.hpp>
 #include <lockstep/embed/on_loop.hpp>
 #include <lockstep/machine/replicable.hpp>
@@ -25,11 +27,11 @@
 
 namespace lockstep {
 
-/// One node. It owns its `Machine`, and has threads of its own. The base class has the calls that start and stop the
+/// One node. It owns its `Machine`, which must be `replicable`, and has threads of its own. The base class has the calls that start and stop the
 /// node and change the members, and the rules for threads and handlers.
 ///
 /// Each `async_` call takes an Asio completion token last. Without `within`, its limit is cluster_options::timeout.
-template <replicable Machine, class Policies = standard_policies>
+template <embed::names_commands Machine, class Policies = standard_policies>
 class cluster : public embed::node_handle<embed::hosted_cluster, cluster_status> {
 public:
     using command = typename Machine::command;
@@ -49,6 +51,20 @@ public:
     template <class Token>
     auto async_apply(const command& c, Token&& token) {
         return async_apply(c, timeout_, std::forward<Token>(token));
+    }
+
+    /// Like async_apply(), but the command counts only if the leader of that term logs it. Otherwise it is never applied,
+    /// and the error is errc::not_leader.
+    template <class Token>
+    auto async_apply(const command& c, within time, in_term bound, Token&& token) {
+        machine_command fenced = encode(c);
+        fenced.kind = machine_command::what::in_term;
+        fenced.term = bound.term;
+        return send<answer>(std::move(fenced), time, std::forward<Token>(token), &to_answer);
+    }
+    template <class Token>
+    auto async_apply(const command& c, in_term bound, Token&& token) {
+        return async_apply(c, timeout_, bound, std::forward<Token>(token));
     }
 
     /// Completes with `(error_code, client_id)`. The session is valid on every node.
@@ -152,13 +168,18 @@ private:
     static constexpr std::size_t usual_command_bytes = 512;
 
     static embed::node_factory factory_of(const cluster_options& options) {
-        return [options](asio_runtime& rt, report_handler reports) {
-            using chosen = embed::unwrapped<Policies>;
-            auto made =
-                embed::make_cluster<typename chosen::policies>(rt, std::move(reports), options, kind_of<Machine>());
-            made.on_loop = chosen::on_loop;
-            return made;
-        };
+        if constexpr (replicable<Machine>) {
+            return [options](asio_runtime& rt, report_handler reports) {
+                using chosen = embed::unwrapped<Policies>;
+                auto made =
+                    embed::make_cluster<typename chosen::policies>(rt, std::move(reports), options, kind_of<Machine>());
+                made.on_loop = chosen::on_loop;
+                return made;
+            };
+        } else {
+            embed::reject_machine<Machine>();
+            return {};
+        }
     }
     static const Machine& as_machine(const void* machine) { return *static_cast<const Machine*>(machine); }
 
@@ -169,16 +190,20 @@ private:
         return commands_.copy_of(bytes);
     }
     machine_command encode(const command& c) {
-        const std::uint32_t version = version_of<Machine>(c);
+        std::uint32_t version = 1;
         byte_sink bytes;
         bytes.held().reserve(usual_command_bytes);
-        archives::write_value(bytes, c, version);
+        if constexpr (replicable<Machine>) {  // otherwise the constructor gives the one error
+            version = version_of<Machine>(c);
+            archives::write_value(bytes, c, version);
+        }
         return {.bytes = to_node(std::move(bytes.held())), .version = version};
     }
     static answer to_answer(const machine_answer& encoded, error_code& error) {
         try {
             auto decoded = answer();
-            if (!error) archives::read_value(encoded.bytes, decoded, encoded.version);
+            if constexpr (replicable<Machine>)
+                if (!error) archives::read_value(encoded.bytes, decoded, encoded.version);
             return decoded;
         } catch (...) {
             error = errc::outcome_unknown;  // any other error would promise that the command was not applied

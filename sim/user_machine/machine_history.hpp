@@ -103,7 +103,7 @@ private:
             const machine_command& command = step.command.encoded;
             if (command.version > older.version) break;
             byte_sink answer;
-            if (run_guarded([&] { m->apply(step.index, command.bytes, command.version, answer); }).code)
+            if (run_guarded([&] { m->apply({step.index}, command.bytes, command.version, answer); }).code)
                 return causes::changed_command;
             if (!is_right(step, shared_bytes(std::move(answer.held())), older.version)) return causes::changed_answer;
         }
@@ -121,7 +121,7 @@ private:
                 const history_step& step = steps_[at];
                 byte_sink answer;
                 if (how == way::original) step.command.apply_original(*m, step.index, answer);
-                else m->apply(step.index, step.command.encoded.bytes, step.command.encoded.version, answer);
+                else m->apply({step.index}, step.command.encoded.bytes, step.command.encoded.version, answer);
                 if (step.command.encoded.version > version) version = subject_.kind.version;
                 if (how >= way::reloaded && std::min(at, size() - at) < repeated_loads_max) m = reloaded(*m, version);
                 if (!std::ranges::equal(answer.held(), step.answer.view()) || m->digest() != step.digest || !holds(*m))

@@ -58,7 +58,7 @@ template <replicable M>
 bool apply_original(const typename M::command& command, any_machine& to, log_index index, byte_sink& out) {
     using answer_type = typename M::answer;
     constexpr std::uint32_t version = version_of_machine<M>();
-    const answer_type answer = apply_to(*const_cast<M*>(static_cast<const M*>(to.get())), command, index);
+    const answer_type answer = apply_to(*const_cast<M*>(static_cast<const M*>(to.get())), command, {index});
     archives::write_value(out, answer, version);
     const auto bytes = shared_bytes::copy_of(byte_view(out.held()));
     try {

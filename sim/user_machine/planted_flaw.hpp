@@ -80,8 +80,9 @@ private:
         flawed_machine(const planted_flaw& flaw, node_id node, std::unique_ptr<any_machine> sound)
             : flaw_(flaw), node_(node), sound_(std::move(sound)) {}
 
-        void apply(log_index index, const shared_bytes& command, std::uint32_t version, byte_sink& answer) override {
-            sound_->apply(index, command, version, answer);
+        void apply(const apply_context& at, const shared_bytes& command, std::uint32_t version,
+                   byte_sink& answer) override {
+            sound_->apply(at, command, version, answer);
         }
         std::uint64_t digest() const override {
             const std::size_t commands = static_cast<const machine_copy*>(get())->commands;

@@ -60,7 +60,7 @@ public:
         const history_step& step = history_[copy.commands++];
         const machine_command& command = step.command.encoded;
         if (const auto thrown =
-                attempt([&] { copy.machine->apply(step.index, command.bytes, command.version, answer); }))
+                attempt([&] { copy.machine->apply({step.index}, command.bytes, command.version, answer); }))
             return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
         const auto given = shared_bytes::copy_of(byte_view(answer.held()));
         const std::uint32_t version = version_of(copy);

@@ -32,7 +32,8 @@ public:
         : world_(w), same_(same), promises_(promises),
           node_(node), copy_{"node " + std::to_string(node.value), same.is_older(kind), kind.make()} {}
 
-    void apply(log_index index, const shared_bytes& command, std::uint32_t, byte_sink& answer) override {
+    void apply(const apply_context& at, const shared_bytes& command, std::uint32_t, byte_sink& answer) override {
+        const log_index index = at.index;
         answer.set_unifies_nans(false);  // as for the reference machine
         const auto number = byte_reader(command.view()).number<std::uint64_t>();
         const machine_history& history = same_.history();

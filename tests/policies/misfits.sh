@@ -1,5 +1,5 @@
 #!/bin/bash
-# misfits.sh COMPILER [FLAG...]: a policy that does not fit gives one error, which names the policy and its page.
+# misfits.sh COMPILER [FLAG...]: a policy or a machine that does not fit gives one error, which names the part and its page.
 set -u
 cases=(
     "transport does not fit: see docs/concepts/transport.md|using transport = nothing;"
@@ -10,15 +10,37 @@ cases=(
     "watcher needs a constructor|using watcher = without_constructor<standard_policies::watcher>;"
     "keep its runtime and its observer|using observer = nothing;"
 )
+opens='explicit machine(const std::filesystem::path&);'
+commits='void commit(const lockstep::shared_bytes&, bool);'
+tells='lockstep::shared_bytes bookmark() const;'
+copies='void checkpoint(const std::filesystem::path&) const;'
+saves='void serialize(auto&) {}'
+machines=(
+    "on disk needs a constructor|$commits $tells $copies"
+    "on disk needs \`void commit|$opens $tells $copies"
+    "on disk needs \`shared_bytes bookmark() const|$opens $commits ${tells/ const/} $copies"
+    "on disk needs \`checkpoint|$opens $commits $tells ${copies/void/int}"
+    "in memory needs a default constructor, serialize()|"
+    "timers need both|$saves void on_time(const lockstep::apply_context&);"
+    "needs \`answer apply|$saves int apply(int, int);"
+    "command and answer need|$saves using answer = nothing; nothing apply(int);"
+)
 
 # All cases share one source, since the headers take most of the time.
 source_text() {
     echo '#include <lockstep/shared_folder.hpp>'
+    echo '#include <lockstep/cluster.hpp>'
     echo 'struct nothing {};'
+    echo 'struct adding { using command = int; using answer = int; int apply(int); };'
     echo 'template <class Fitting> struct without_constructor : Fitting { without_constructor(); };'
     for i in "${!cases[@]}"; do
         echo "struct misfit_$i : lockstep::standard_policies { ${cases[i]#*|} };"
         echo "void use_$i(boost::asio::any_io_executor on) { lockstep::shared_folder<misfit_$i> folder(on, {}); }"
+    done
+    for i in "${!machines[@]}"; do
+        echo "namespace misfit_machine_$i { struct machine : adding { ${machines[i]#*|} };"
+        echo "void use(boost::asio::any_io_executor on) {"
+        echo "    lockstep::cluster<machine>(on, {}).async_apply(1, [](lockstep::error_code, machine::answer) {}); } }"
     done
 }
 
@@ -29,6 +51,7 @@ fail() {
     printf '%s\n%s\n' "$output" "$1" >&2
     exit 1
 }
+cases+=("${machines[@]}")
 for case in "${cases[@]}"; do
     [[ $(grep -cF "${case%|*}" <<<"$errors") == 1 ]] || fail "expected one error with: ${case%|*}"
 done

@@ -13,6 +13,7 @@
 #include <optional>
 #include <set>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -21,7 +22,7 @@ namespace lockstep {
 /// A machine_state as of log position `at`.
 struct machine_snapshot {
     log_position at{};
-    shared_bytes manifest{};
+    shared_bytes manifest{};  ///< empty for a machine on disk, unless a checkpoint was made or received
     /// Set in a snapshot that was loaded. The state is moved out when it becomes the applied one.
     std::shared_ptr<machine_state> loaded{};
     std::optional<raft::configuration_at> configuration{};  ///< in force at `at`; empty if that is the founding one
@@ -57,21 +58,25 @@ public:
 
     /// A node without a snapshot passes an empty one at position 0, and calls create() next.
     void begin(machine_snapshot snapshot, snapshot_record_writer write) {
-        state_ = std::move(snapshot.loaded);
+        if (snapshot.loaded) state_ = std::move(snapshot.loaded);
         if (state_) at_start_ = {state_->nodes(), state_->version_reached(), state_->marks()};
         this->begin_with(std::move(snapshot), std::move(write));
     }
     bool has_state() const noexcept { return state_ != nullptr; }
-    void create(unique_function<void(const storage_error&)> done) {
+    /// Like run(), on a new state.
+    template <class Job, class Done>
+    void create(Job job, Done done) {
         state_ = fresh_state();
-        run([](machine_state& state) { return state.create(); }, std::move(done));
+        run(std::move(job), std::move(done));
     }
     /// Call once the cluster is known, before the first entry. Returns what the snapshot of the start holds.
-    installed_state found(std::set<node_id> founders) {
-        if (this->applied().index == log_index{})
+    installed_state found(const cluster_id& cluster, std::set<node_id> founders) {
+        if (is_lost_) return {session_table()};
+        if (this->applied().index == log_index{} || is_stored())
             run(
-                [ids = std::move(founders)](machine_state& state) {
-                    state.found(ids);
+                [cluster, ids = std::move(founders)](machine_state& state) {
+                    state.set_cluster(cluster);
+                    if (state.position().index == log_index{}) state.found(ids);
                     return true;
                 },
                 [](bool) {});
@@ -91,7 +96,7 @@ public:
     bool gathers() { return !queued_.empty() && batch_timer_.goes_on(); }
     /// Gives the queued entries to the lane.
     void flush() {
-        if (queued_.empty()) return;
+        if (queued_.empty() || is_lost_) return;
         batch_timer_.batch_left();
         const job_length length = length_of(queued_);
         auto job = [entries = std::exchange(queued_, {}), self = member_.id(),
@@ -113,16 +118,69 @@ public:
     void install_newest(unique_function<void(const machine_snapshot&, std::optional<installed_state>)> done) {
         flush();
         const machine_snapshot snapshot = this->newest_snapshot();
-        auto job = [loaded = snapshot.loaded](machine_state& state) -> std::optional<installed_state> {
+        auto job = [loaded = snapshot.loaded, cluster = member_.members().cluster(),
+                    stop = stop_](machine_state& state) -> replacement {
             machine_state other = std::move(*loaded);  // a large machine takes long to destroy, so that happens here
-            if (other.position().index <= state.position().index) return std::nullopt;
+            if (other.position().index <= state.position().index) return {};
+            if (storage_error failure = other.reopen(); failure.code) {
+                *stop = true;
+                return {std::nullopt, std::move(failure)};
+            }
+            other.set_cluster(cluster);
             std::swap(state, other);
-            return installed_state{state.nodes(), state.version_reached(), state.marks()};
+            return {installed_state{state.nodes(), state.version_reached(), state.marks()}};
         };
-        run(std::move(job), [this, snapshot, then = std::move(done)](std::optional<installed_state> installed) {
-            if (installed) this->set_applied(snapshot.at);
-            then(snapshot, std::move(installed));
+        ++installs_;
+        run(std::move(job), [this, snapshot, then = std::move(done)](replacement r) {
+            --installs_;
+            if (r.failure.code) return stop_node("while a checkpoint was installed", r.failure);
+            if (r.installed) this->set_applied(snapshot.at);
+            is_lost_ = false;
+            then(snapshot, std::move(r.installed));
         });
+    }
+    bool is_installing() const noexcept { return installs_ != 0; }
+
+    // --- a machine on disk -------------------------------------------------------------------------------------------
+
+    bool is_stored() const noexcept { return kind_.open != nullptr; }
+    /// Call after begin() if the log cannot bring the state up to the snapshot. Entries then wait for an install.
+    void lose() noexcept {
+        is_lost_ = true;
+        this->set_applied({});
+    }
+    bool is_lost() const noexcept { return is_lost_; }
+
+    /// Commits, and runs `next(const machine_state&)` before any other job. `done` gets the position and the result of
+    /// `next`. A failed commit may have undone commands, so it stops the node instead.
+    template <class Next, class Done>
+    void commit(bool durable, Next next, Done done) {
+        struct committed {
+            storage_error failure;
+            log_position at;
+            std::invoke_result_t<Next&, const machine_state&> made{};
+        };
+        auto job = [durable, then = std::move(next), stop = stop_](machine_state& state) {
+            committed out{state.commit(durable), state.position()};
+            if (out.failure.code) *stop = true;
+            else out.made = then(state);
+            return out;
+        };
+        run(std::move(job), [this, then = std::move(done)](committed out) mutable {
+            if (out.failure.code) stop_node("in commit()", out.failure);
+            else then(out.at, std::move(out.made));
+        });
+    }
+    /// Commits for a stop, so that the next start applies nothing. The log covers a failure. Blocking. Precondition:
+    /// stop() was called, and no background job runs.
+    void finish() {
+        if (state_ && state_->has_unsaved()) (void)state_->commit(/*durable=*/true);
+    }
+
+    // -----------------------------------------------------------------------------------------------------------------
+
+    void stop_node(const std::string& when, const storage_error& failure) {
+        member_.fail("the machine failed " + when + ", this node stops (" + failure.detail + ")", failure.code);
     }
 
     /// Runs `job(machine_state&)` on the lane, and passes its result to `done`. The owner's next turn follows.
@@ -145,6 +203,10 @@ public:
     void check_invariants() const { state_->check_invariants(); }
 
 private:
+    struct replacement {
+        std::optional<installed_state> installed{};
+        storage_error failure{};
+    };
     static constexpr std::size_t brief_entries_max = 16;
     static constexpr std::size_t brief_bytes_max = 64 << 10;
 
@@ -165,6 +227,8 @@ private:
     installed_state at_start_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max
     std::size_t jobs_ = 0;
+    std::size_t installs_ = 0;  ///< among the jobs
+    bool is_lost_ = false;
     batch_timer<Member, Runtime> batch_timer_{member_, rt_};
     lifetime alive_;
 };

@@ -21,12 +21,13 @@ struct request_id {
 };
 
 struct machine_command {
-    enum class what : std::uint8_t { plain = 0, request = 1, open_session = 2 };
+    enum class what : std::uint8_t { plain = 0, request = 1, open_session = 2, in_term = 3 };
     what kind = what::plain;
     shared_bytes bytes{};            ///< the user's command; empty for `open_session`
     std::uint32_t version = 1;       ///< of the user's command
     request_id request{};            ///< for `request`
     std::uint64_t sessions_max = 0;  ///< for `open_session`
+    lockstep::term term{};           ///< for `in_term`: every node skips the command if its entry has another term
     friend bool operator==(const machine_command&, const machine_command&) = default;
 };
 

@@ -12,6 +12,7 @@
 #include <lockstep/machine/command_format.hpp>
 #include <lockstep/machine/machine_state.hpp>
 #include <lockstep/machine/shape_gate.hpp>
+#include <lockstep/machine/time_proposer.hpp>
 #include <lockstep/member/commands/command_origin.hpp>
 
 #include <algorithm>
@@ -46,8 +47,8 @@ public:
         if (calls_.size() >= limits_.proposals_max || (!calls_.empty() && bytes_ + bytes > limits_.proposal_bytes_max))
             return done(errc::would_block, {});
         bytes_ += bytes;
-        calls_.push_back(
-            {ticket, encode_machine_command(command, payloads_), bytes, command.version, 0, deadline, std::move(done)});
+        calls_.push_back({ticket, encode_machine_command(command, payloads_), bytes, command.version,
+                          command.kind == machine_command::what::in_term, 0, deadline, std::move(done)});
         wake_by(deadline);
         if (!gathers()) member_.turn_soon();
     }
@@ -108,10 +109,13 @@ public:
     void leader_came() { origin_.leader_came(rt_.now()); }
 
     /// Proposes what is due. Do not call while a snapshot is fetched: the node cannot see what is committed.
-    void turn(shape_gate& shapes) {
+    void turn(shape_gate& shapes, time_proposer<Member, Runtime>& time) {
         const bool may_send = origin_.is_open() && member_.leader() != no_node && numbered_ < calls_.size();
         const bool has_more = may_send && !gathers() && number_waiting(shapes);
-        for (auto& piece : origin_.take(rt_.now(), member_.are_settled())) member_.propose(std::move(piece));
+        for (auto& piece : origin_.take(rt_.now(), member_.are_settled())) {
+            time.stamp();
+            member_.propose(std::move(piece));
+        }
         if (has_more) member_.turn_soon();
     }
 
@@ -121,6 +125,7 @@ private:
         shared_bytes payload;  ///< empty once the origin has it
         std::size_t bytes = 0;
         std::uint32_t version = 1;
+        bool needs_marks = false;
         std::uint64_t number = 0;  ///< 0 until the command leaves the node
         time_point deadline{};
         answer_handler done;
@@ -156,7 +161,8 @@ private:
     }
 
     shape_gate::verdict judge(const call& c, shape_gate& shapes, bool may_wait) const {
-        if (c.version > version_reached_) return may_wait ? shape_gate::verdict::wait : shape_gate::verdict::refuse;
+        const bool is_too_new = c.version > version_reached_ || (c.needs_marks && !shapes.has_marks());
+        if (is_too_new) return may_wait ? shape_gate::verdict::wait : shape_gate::verdict::refuse;
         return shapes.is_open() ? shape_gate::verdict::send : shapes.judge(c.payload, may_wait);
     }
 

@@ -20,6 +20,7 @@ inline shared_bytes encode_machine_command(const machine_command& c, byte_arena&
     };
     if (c.kind == machine_command::what::open_session) return with(c.sessions_max);
     if (c.kind == machine_command::what::request) return with(c.request.client.value, c.request.number);
+    if (c.kind == machine_command::what::in_term) return with(c.term.value);
     return with();
 }
 inline shared_bytes encode_machine_command(const machine_command& c) {
@@ -32,9 +33,10 @@ inline result<machine_command> decode_machine_command(const shared_bytes& payloa
     byte_reader reader(payload.view());
     machine_command c;
     c.kind = static_cast<machine_command::what>(reader.number<std::uint8_t>());
-    if (c.kind > machine_command::what::open_session) return make_error_code(errc::newer_format);
+    if (c.kind > machine_command::what::in_term) return make_error_code(errc::newer_format);
     c.version = reader.number<std::uint32_t>();
     if (c.kind == machine_command::what::open_session) c.sessions_max = reader.number<std::uint64_t>();
+    if (c.kind == machine_command::what::in_term) c.term = term(reader.number<std::uint64_t>());
     if (c.kind == machine_command::what::request) {
         c.request.client = client_id(reader.number<std::uint64_t>());
         c.request.number = reader.number<std::uint64_t>();

@@ -16,6 +16,8 @@ using command_shapes = std::map<std::uint32_t, command_shape>;  ///< by the vers
 
 inline constexpr std::size_t shape_parts_max = 1024;      ///< further alternatives are not compared
 inline constexpr std::uint32_t shaped_versions_max = 16;  ///< version 1, and the newest ones
+/// A member whose machine has time tells an empty shape under this version, which no command has.
+inline constexpr std::uint32_t timed_shape_version = 0;
 
 /// An alternative that only one of the two has is no conflict.
 inline bool shapes_conflict(const command_shape& a, const command_shape& b) {

@@ -2,11 +2,14 @@
 //
 //   save:  a copy, on the machine's lane ─► serialize() into a spool file, on another lane ─► chunks
 //   load:  chunks ─► serialize() into a new machine, on that other lane
+//
+// For a machine on disk, `checkpoints` takes the place of serialize().
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/thin_shared.hpp>
 #include <lockstep/machine/applied_machine.hpp>
+#include <lockstep/machine/checkpoints.hpp>
 #include <lockstep/machine/snapshot_takers.hpp>
 #include <lockstep/machine/spool_file.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
@@ -27,12 +30,14 @@ struct machine_snapshots_options {
     content::chunking cuts;
     std::size_t piece_bytes = 4 << 20;
     std::function<void(error_code)> failed;  ///< a snapshot could not be written; compaction will try again
+    duration checkpoint_keep_time{};         ///< after the last member has asked for it
 };
 
 /// `Member` is a lockstep::member and `Exchange` a content_exchange. Runs on the event loop.
 template <class Member, runtime Runtime, file_system FileSystem, class Exchange>
 class machine_snapshots {
     using spool_type = spool_file<FileSystem>;
+    using store_type = checkpoints<Member, Runtime, FileSystem>;
     using saved_handler = unique_function<void(std::string failure)>;
     using loaded_handler = unique_function<void(machine_snapshot, const storage_error&)>;
 
@@ -46,27 +51,46 @@ public:
     machine_snapshots(Member& member, state_type& state, Runtime& rt, FileSystem& fs, Exchange& exchange,
                       options_type options)
         : member_(member), state_(state), rt_(rt), fs_(fs), exchange_(exchange), options_(std::move(options)),
-          writer_(rt, exchange, options_.cuts, options_.piece_bytes), spread_(rt.random() % spread_max) {}
+          writer_(rt, exchange, options_.cuts, options_.piece_bytes), store_(state, rt, fs, options_.directory),
+          spread_(rt.random() % spread_max) {}
 
-    /// A save writes the whole state, so it waits until the log is as large. The spread keeps the nodes from saving at
-    /// the same moment.
+    /// A save of a machine in memory writes the whole state, so it waits until the log is as large. The spread keeps the
+    /// nodes from saving at the same moment.
     std::uint64_t log_bytes_due(std::uint64_t log_bytes_max) {
-        const std::uint64_t state = newest_bytes();
+        const bool is_held = is_in_demand();
+        const std::uint64_t state = state_.is_stored() && !is_held ? 0 : newest_bytes();
         const std::uint64_t due =
             std::max(log_bytes_max - log_bytes_max / 1024 * spread_, state + state / 1024 * spread_);
-        return takers_.any(member_, rt_.now()) ? std::max(due, due * held_log_factor) : due;
+        return is_held ? std::max(due, due * held_log_factor) : due;
     }
     /// The size of the newest snapshot.
     std::uint64_t newest_bytes() {
-        const machine_snapshot& newest = state_.newest_snapshot();
-        if (std::exchange(measured_, newest.at.index) != newest.at.index)
-            newest_bytes_ = content::decode_manifest(newest.manifest.view())->bytes;
+        const shared_bytes& newest = state_.newest_snapshot().manifest;
+        if (measured_.view().data() != newest.view().data()) {
+            measured_ = newest;
+            newest_bytes_ = newest.empty() ? 0 : content::decode_manifest(newest.view())->bytes;
+        }
         return newest_bytes_;
     }
     snapshot_takers& takers() noexcept { return takers_; }
+    /// Whether a member may still need the newest snapshot.
+    bool is_in_demand() { return takers_.any(member_, rt_.now()) || has_asked_checkpoint(); }
+
+    // For a machine on disk.
+    store_type& store() noexcept { return store_; }
+    /// The next save makes a checkpoint. Any other one only commits.
+    void want_checkpoint() {
+        wants_checkpoint_ = true;
+        asked();
+    }
+    /// Call when a member asks for a checkpoint or its chunks.
+    void asked() {
+        if (state_.is_stored()) asked_until_ = rt_.now() + options_.checkpoint_keep_time;
+    }
 
     void save(machine_snapshot& into, saved_handler done) {
         spread_ = rt_.random() % spread_max;
+        if (state_.is_stored()) return save_stored(into, std::move(done));
         state_.run([](const machine_state& state) { return state.freeze(); },
                    [this, &into, then = std::move(done)](frozen_state frozen) mutable {
                        if (frozen.failure.code) return stop_node(frozen.failure);
@@ -86,11 +110,33 @@ public:
     /// A machine references no contents.
     void gather(const machine_snapshot&, const unique_function<void(missing_contents)>& done) { done({}); }
     void add_roots(std::vector<content_hash>& chunks) const { writer_.add_roots(chunks); }
-    void stop() noexcept { alive_.end(); }
+    void stop() noexcept {
+        alive_.end();
+        store_.stop();
+    }
 
 private:
-    static constexpr lane serializing_lane = lane::large;
+    static constexpr lane serializing_lane = store_type::copying_lane;
     static constexpr std::uint64_t spread_max = 256;  ///< in 1024ths
+
+    bool has_asked_checkpoint() const { return !state_.newest_snapshot().manifest.empty() && rt_.now() < asked_until_; }
+
+    /// The commit lets the log be cut even if its checkpoint fails.
+    void save_stored(machine_snapshot& into, saved_handler done) {
+        if (state_.is_lost()) return done("the machine is older than the log");
+        auto made = [this, &into, then = std::move(done)](const made_checkpoint& c) mutable {
+            into = {.at = c.at};
+            auto end = [this, saved = std::move(then)](const std::string& failure) {
+                if (!failure.empty())
+                    member_.observe(report::level::error, "this node cannot make a checkpoint (" + failure + ")");
+                saved({});
+            };
+            if (c.files) store(c.files, store_.path(), into, std::move(end));
+            else if (c.failure.code) give_up(c.failure.code, c.failure.detail, std::move(end));
+            else end({});
+        };
+        store_.make(std::exchange(wants_checkpoint_, false) || has_asked_checkpoint(), std::move(made));
+    }
 
     void spool(unique_function<void(byte_sink&)> frozen, machine_snapshot& into, saved_handler done) {
         auto file = thin::make_shared<spool_type>(fs_);
@@ -112,21 +158,23 @@ private:
         offload(rt_, serializing_lane, std::move(job),
                 alive_.guard([this, file, &into, then = std::move(done)](const storage_error& failure) mutable {
                     if (failure.code == errc::machine_failed) return stop_node(failure);
-                    if (failure.code) return give_up(failure.code, then);
-                    store(file, into, std::move(then));
+                    const std::string path = options_.directory + "/" + std::string(spool_file_name);
+                    if (failure.code) return give_up(failure.code, path + ": " + failure.code.message(), then);
+                    store(file, path, into, std::move(then));
                 }));
     }
 
-    void store(const std::shared_ptr<spool_type>& file, machine_snapshot& into, saved_handler done) {
-        writer_.write(file,
-                      alive_.guard([this, file, &into, then = std::move(done)](std::optional<shared_bytes> manifest) {
-                          const error_code error = file->error();
-                          rt_.offload(
-                              serializing_lane, [file] { file->remove(); }, [] {});
-                          if (error || !manifest) return give_up(error ? error : errc::too_large, then);
-                          into.manifest = std::move(*manifest);
-                          then({});
-                      }));
+    void store(const std::shared_ptr<snapshot_source>& from, const std::string& path, machine_snapshot& into,
+               saved_handler done) {
+        auto written = [this, from, path, &into, then = std::move(done)](std::optional<shared_bytes> manifest) {
+            const error_code error = from->error() || manifest ? from->error() : errc::too_large;
+            rt_.offload(
+                serializing_lane, [from] { from->remove(); }, [] {});
+            if (error) return give_up(error, path + ": " + error.message(), then);
+            into.manifest = std::move(*manifest);
+            then({});
+        };
+        writer_.write(from, alive_.guard(std::move(written)));
     }
 
     void read(const std::vector<content::chunk_ref>& chunks, machine_snapshot snapshot, loaded_handler done) {
@@ -138,6 +186,7 @@ private:
         }
         snapshot.loaded = state_.fresh_state();
         auto job = [state = snapshot.loaded, at = snapshot.at, bytes, count = names.size(),
+                    unpack = state_.is_stored() ? store_.unpacking(snapshot.at) : nullptr,
                     stop = state_.stopping()](auto next) mutable {
             byte_source from(bytes, [&] {
                 auto chunk = count-- == 0 ? make_error_code(errc::truncated) : next();
@@ -145,21 +194,18 @@ private:
                 return std::move(*chunk);
             });
             from.stop_at(*stop);
-            return state->load(at, from);
+            return unpack ? unpack(*state, from) : state->load(at, from);
         };
         exchange_.stream_chunks(
             serializing_lane, names, std::move(job),
             alive_.guard([snapshot, then = std::move(done)](const storage_error& error) { then(snapshot, error); }));
     }
 
-    void give_up(const error_code& why, const saved_handler& done) const {
-        done(options_.directory + "/" + std::string(spool_file_name) + ": " + why.message());
+    void give_up(const error_code& why, const std::string& text, const saved_handler& done) const {
+        done(text);
         options_.failed(why);
     }
-    void stop_node(const storage_error& failure) {
-        member_.fail("the machine failed while a snapshot was saved, this node stops (" + failure.detail + ")",
-                     failure.code);
-    }
+    void stop_node(const storage_error& failure) { state_.stop_node("while a snapshot was saved", failure); }
 
     Member& member_;
     state_type& state_;
@@ -167,11 +213,14 @@ private:
     FileSystem& fs_;
     Exchange& exchange_;
     options_type options_;
-    snapshot_writer<Runtime, Exchange, spool_type> writer_;
+    snapshot_writer<Runtime, Exchange, snapshot_source> writer_;
+    store_type store_;
     snapshot_takers takers_;
     std::uint64_t spread_;
-    log_index measured_;  ///< the snapshot whose size is `newest_bytes_`
+    shared_bytes measured_;  ///< the manifest whose size is `newest_bytes_`
     std::uint64_t newest_bytes_ = 0;
+    bool wants_checkpoint_ = false;
+    time_point asked_until_{};
     lifetime alive_;
 };
 

@@ -1,5 +1,6 @@
 // All that the log of a `cluster` decides: the user's machine, the sessions of nodes and clients, and the members'
-// versions and shapes. Does no I/O, and lets no exception of the user's code out. Used by one background job at a time.
+// versions and shapes, and the time. Does no I/O of its own. Used by one background job at a time. A function that
+// returns a failure lets no exception of the user's code out.
 //
 // Until the first mark, snapshots, digests and answers are those that nodes of log format 4 expect.
 #pragma once
@@ -10,10 +11,13 @@
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/machine/any_machine.hpp>
+#include <lockstep/machine/bookmark.hpp>
 #include <lockstep/machine/calls.hpp>
 #include <lockstep/machine/client_table.hpp>
 #include <lockstep/machine/reload_trial.hpp>
 #include <lockstep/machine/shape_table.hpp>
+#include <lockstep/machine/snapshot_source.hpp>
+#include <lockstep/machine/time_entries.hpp>
 #include <lockstep/machine/version_table.hpp>
 #include <lockstep/member/commands/session_table.hpp>
 #include <lockstep/raft/entry.hpp>
@@ -42,10 +46,11 @@ struct ended_window {
     trial_result trial = trial_result::none;
 };
 
-/// What a node needs to know of the state to propose marks.
+/// What a node needs to know of the state to propose marks and time entries.
 struct mark_state {
     std::shared_ptr<const shape_table> shapes{};  ///< null before the first mark
     std::optional<log_index> unchecked_after{};   ///< where the open window began, if it has commands
+    timer_state timers{};
 };
 
 struct applied_batch {
@@ -69,14 +74,11 @@ LOCKSTEP_DECL storage_error run_guarded(const unique_function<void()>& job);
 
 class machine_state {
 public:
-    static constexpr std::uint8_t snapshot_format = 2;
-    static constexpr std::uint8_t unmarked_snapshot_format = 1;
-
     /// Digests are taken every `digest_interval` log entries, and at each mark.
     machine_state(machine_kind kind, std::uint64_t digest_interval)
         : kind_(std::move(kind)), digest_interval_(digest_interval) {}
 
-    /// Makes the user's machine in its initial state. Call this or load() first.
+    /// Makes the user's machine in its initial state. Call this, load() or open() first.
     LOCKSTEP_DECL storage_error create();
     /// Errors: newer_format, machine_failed, and those of `from`.
     LOCKSTEP_LAZY_DECL storage_error load(log_position at, byte_source& from);
@@ -88,11 +90,34 @@ public:
     LOCKSTEP_LAZY_DECL frozen_state freeze() const;
     void begin_trial() { trial_.begin(*machine_, kind_, is_window_empty()); }
 
+    // --- a machine on disk -------------------------------------------------------------------------------------------
+
+    /// Goes on from the machine's bookmark. `lease` is kept as long as the machine. Errors: newer_format, machine_failed.
+    LOCKSTEP_LAZY_DECL storage_error open(const std::string& directory, std::shared_ptr<const void> lease);
+    /// Closes the machine until reopen(). That calls `move_files`, which returns the new directory or throws.
+    LOCKSTEP_DECL void close(unique_function<std::string()> move_files);
+    /// Does nothing unless close() was called.
+    LOCKSTEP_DECL storage_error reopen();
+    /// Call before the first log entry. Later bookmarks name this cluster.
+    void set_cluster(const cluster_id& cluster) noexcept { cluster_ = cluster; }
+    /// After a failure, the state must not be used any more.
+    LOCKSTEP_LAZY_DECL storage_error commit(bool durable);
+    /// Whether a durable commit() would keep more.
+    bool has_unsaved() const noexcept { return kind_.open && machine_ && !has_failed_ && at_.index != saved_; }
+    /// Throws what the user's code throws. The result keeps the machine alive.
+    LOCKSTEP_DECL checkpoint_rest checkpoint(const std::string& directory) const;
+    bookmark stored() const { return {at_, cluster_, configuration_}; }
+    const std::string& directory() const noexcept { return directory_; }
+
+    // -----------------------------------------------------------------------------------------------------------------
+
     log_position position() const noexcept { return at_; }
     const session_table& nodes() const noexcept { return tables_.nodes; }
     std::uint32_t version_reached() const noexcept { return tables_.versions.reached(); }
     const void* machine() const noexcept { return machine_->get(); }
-    mark_state marks() const { return {shapes_, is_window_empty() ? std::nullopt : std::optional(window_begin_)}; }
+    mark_state marks() const {
+        return {shapes_, is_window_empty() ? std::nullopt : std::optional(window_begin_), timers_};
+    }
     void check_invariants() const { tables_.clients.check_invariants(); }
 
 private:
@@ -107,11 +132,19 @@ private:
         }
     };
 
+    /// The version in which the state is written.
+    LOCKSTEP_DECL std::uint32_t saved_version() const;
+    /// Returns a function that writes what a snapshot has before the machine.
+    LOCKSTEP_LAZY_DECL unique_function<void(byte_sink&)> freeze_head() const;
+    /// Returns the version of the machine's bytes.
+    LOCKSTEP_LAZY_DECL std::uint32_t load_head(log_position at, byte_source& from);
+
     LOCKSTEP_DECL result<> apply_entry(const raft::entry& e, node_id self, applied_batch& out);
     LOCKSTEP_DECL result<> apply_configuration(const raft::entry& e);
     LOCKSTEP_DECL void apply_mark(const log_mark& mark);
+    LOCKSTEP_DECL result<> apply_time(const raft::entry& e);
     LOCKSTEP_DECL void set_shapes(shape_table shapes);
-    LOCKSTEP_DECL result<> apply_numbered(own_command& c, bool is_own);
+    LOCKSTEP_DECL result<> apply_numbered(own_command& c, term of_entry, bool is_own);
     LOCKSTEP_DECL void apply_request(const machine_command& command, own_command& c);
     LOCKSTEP_DECL void run_machine(const machine_command& command, machine_answer& answer, bool is_wanted);
     LOCKSTEP_DECL void end_window(applied_batch& out);
@@ -121,7 +154,8 @@ private:
 
     machine_kind kind_;
     std::uint64_t digest_interval_;
-    std::unique_ptr<any_machine> machine_;
+    std::shared_ptr<const void> lease_;
+    std::shared_ptr<any_machine> machine_;
     tables tables_;
     log_position at_;
     /// The hash of the answers since the last digest. Empty if a snapshot covers some of them, and lacks their hash.
@@ -132,6 +166,15 @@ private:
     log_index window_begin_;
     log_index loaded_;  ///< the index of the snapshot that this state comes from
     reload_trial trial_;
+    timer_state timers_;
+    bool has_failed_ = false;
+
+    // Of a machine on disk.
+    std::string directory_;
+    unique_function<std::string()> move_files_;
+    cluster_id cluster_;
+    std::optional<raft::configuration_at> configuration_;
+    log_index saved_;  ///< the bookmark of the last durable commit, or of the opening
 };
 
 }  // namespace lockstep

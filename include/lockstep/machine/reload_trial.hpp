@@ -39,14 +39,22 @@ public:
     }
 
     /// `answer` is that of the machine.
-    void apply(log_index index, const machine_command& command, const byte_buffer& answer) {
+    void apply(const apply_context& at, const machine_command& command, const byte_buffer& answer) {
         LOCKSTEP_ASSERT(is_running());
         has_commands_ = true;
         expect([&] {
             byte_sink of_copy;
             of_copy.set_unifies_nans(true);
-            copy_->apply(index, command.bytes, command.version, of_copy);
+            copy_->apply(at, command.bytes, command.version, of_copy);
             return of_copy.held() == answer;
+        });
+    }
+
+    void on_time(const apply_context& at) {
+        LOCKSTEP_ASSERT(is_running());
+        expect([&] {
+            copy_->on_time(at);
+            return true;
         });
     }
 

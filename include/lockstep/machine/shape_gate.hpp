@@ -19,6 +19,7 @@ inline command_shapes shapes_of(const machine_kind& kind) {
         const std::uint32_t version = i == 0 ? 1 : kind.version - (i - 1);
         run_guarded([&] { shapes.emplace(version, kind.shape(version)); });
     }
+    if (kind.has_time) shapes[timed_shape_version];
     return shapes;
 }
 
@@ -31,10 +32,14 @@ public:
     const command_shapes& own() const noexcept { return own_; }
     void set_agreed(const command_shapes& agreed) {
         agreed_ = agreed;
+        has_marks_ = true;
         is_open_ = std::ranges::all_of(own_, [&](const auto& mine) {
             return agreed.contains(mine.first) && agreed.at(mine.first) == mine.second;
         });
     }
+
+    /// Whether the log has a mark, so that all members read commands of the kind `in_term`.
+    bool has_marks() const noexcept { return has_marks_; }
 
     /// Whether all commands may be sent, without a call of judge().
     bool is_open() const noexcept { return is_open_; }
@@ -76,6 +81,7 @@ private:
     command_shapes own_;
     decltype(machine_kind::keeps_to) keeps_to_;
     command_shapes agreed_;
+    bool has_marks_ = false;
     bool is_open_ = true;  ///< before the first mark, no shapes are known
     std::uint32_t refused_version_ = 0;
 };

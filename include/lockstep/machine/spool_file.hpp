@@ -5,6 +5,7 @@
 #include <lockstep/base/checksum.hpp>
 #include <lockstep/base/thin_deque.hpp>
 #include <lockstep/concepts/file_system.hpp>
+#include <lockstep/machine/snapshot_source.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -20,7 +21,7 @@ inline constexpr std::string_view spool_file_name = "snapshot.spool";
 /// The file need not be durable, but it shares a disk with the Raft log. If the kernel writes or discards a gigabyte at
 /// once, a sync of the log takes over a second, and a leader steps down. So a large file is written and freed in steps.
 template <file_system FileSystem>
-class spool_file {
+class spool_file final : public snapshot_source {
 public:
     explicit spool_file(FileSystem& fs) : fs_(fs) {}
 
@@ -44,15 +45,15 @@ public:
         synced_ = size_;
         return fs_.sync_data(*file_);
     }
-    void remove() {
+    void remove() override {
         for (; synced_ > step_bytes; synced_ -= step_bytes)
             if (!fs_.resize(*file_, synced_ - step_bytes) || !fs_.sync_data(*file_)) break;
         file_.reset();
         if (directory_) (void)fs_.remove_file(*directory_, spool_file_name);
     }
 
-    // For a snapshot_writer. Returns the pieces as they were appended. After an error, the bytes end early.
-    byte_buffer next(std::size_t /*about*/) {
+    /// Returns the pieces as they were appended.
+    byte_buffer next(std::size_t /*about*/) override {
         const piece written = pieces_.front();
         pieces_.pop_front();
         byte_buffer bytes(written.bytes);
@@ -62,8 +63,7 @@ public:
         read_ += bytes.size();
         return bytes;
     }
-    bool done() const noexcept { return read_ == size_ || error_; }
-    error_code error() const noexcept { return error_; }
+    bool done() const noexcept override { return read_ == size_ || error_; }
 
 private:
     static constexpr std::uint64_t step_bytes = 16 << 20;
@@ -82,7 +82,6 @@ private:
     std::uint64_t size_ = 0;
     std::uint64_t synced_ = 0;
     std::uint64_t read_ = 0;
-    error_code error_;
 };
 
 }  // namespace lockstep

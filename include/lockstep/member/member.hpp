@@ -193,6 +193,8 @@ public:
         replica_->read_log(from, to, bytes_max, std::move(done));
     }
     log_index log_base() const { return replica_ ? replica_->core().base().index : recovery_.log().base.index; }
+    /// Whether the log, as it was opened, holds this position or begins at it.
+    bool log_has(log_position at) const { return continues_from(recovery_.log(), at); }
     log_index log_end() const { return replica_ ? replica_->core().last_index() : recovery_.log().last_index; }
     duration_histogram log_sync_durations() const {
         return replica_ ? replica_->sync_durations() : duration_histogram{};

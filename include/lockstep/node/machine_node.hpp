@@ -14,9 +14,11 @@
 #include <lockstep/machine/machine_snapshots.hpp>
 #include <lockstep/machine/mark_proposer.hpp>
 #include <lockstep/machine/read_calls.hpp>
+#include <lockstep/machine/store_keeper.hpp>
 #include <lockstep/member/member.hpp>
 #include <lockstep/node/cluster_status.hpp>
 #include <lockstep/node/parts/leadership_waits.hpp>
+#include <lockstep/node/parts/machine_opening.hpp>
 #include <lockstep/node/parts/machine_options.hpp>
 #include <lockstep/node/report/cluster_event_feed.hpp>
 #include <lockstep/node/report/machine_members.hpp>
@@ -63,9 +65,10 @@ public:
           machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
           keeper_(member_, machine_, rt, fs, keeper_options_of(options_, tuning),
                   {options_.directory, tuning.snapshots.cuts, tuning.snapshots.piece_bytes,
-                   [this](error_code why) { fail_snapshot_calls(why); }},
+                   [this](error_code why) { fail_snapshot_calls(why); }, tuning.checkpoint_keep_time},
                   callbacks_for_keeper()),
-          marks_(member_, kind, tuning.window_time_max, tuning.resend_after),
+          store_(member_, machine_, keeper_, rt, tuning.commit_interval),
+          marks_(member_, kind, tuning.window_time_max, tuning.resend_after), time_(member_, rt, kind),
           digests_(member_, machine_, rt, tuning.withhold_time_max),
           commands_(member_, rt, origin_options_of(options_, tuning), kind.version),
           reads_(member_, machine_, rt, options_.reads_max) {
@@ -95,14 +98,15 @@ public:
         start_.stop();
         commands_.stop();
         reads_.stop();
+        time_.stop();
         notes_.stop();
         machine_.stop();
         keeper_.snapshots().stop();
         member_.stop();
         keeper_.close();
     }
-    /// Ends all pending calls with halted or outcome_unknown, and syncs the note of the applied entry. Blocking.
-    /// Precondition: the node has stopped, and no background job of it runs.
+    /// Ends all pending calls with halted or outcome_unknown, syncs the note of the applied entry, and commits a
+    /// machine on disk. Blocking. Precondition: the node has stopped, and no background job of it runs.
     void abandon_calls() {
         commands_.abandon();
         reads_.abandon();
@@ -110,6 +114,7 @@ public:
         leadership_.abandon();
         fail_snapshot_calls(errc::halted);
         notes_.finish();
+        machine_.finish();
     }
 
     // --- calls -------------------------------------------------------------------------------------------------------
@@ -136,6 +141,7 @@ public:
         else if (snapshot_calls_.size() >= snapshot_calls_max) done(errc::would_block, {});
         else {
             snapshot_calls_.emplace(last_ticket_ + 1, snapshot_call{machine_.applied().index, std::move(done)});
+            keeper_.snapshots().want_checkpoint();
             cut_log();
         }
         return ++last_ticket_;
@@ -181,7 +187,8 @@ public:
     cluster_status status() const {
         cluster_status s = brief_status();
         add_addresses(member_, s.members);
-        s.waiting_for = keeper_.is_catching_up() ? "the snapshot of another node" : member_.waiting_for();
+        const bool needs_snapshot = keeper_.is_catching_up() || machine_.is_lost();
+        s.waiting_for = needs_snapshot ? "the snapshot of another node" : member_.waiting_for();
         return s;
     }
     /// Leaves the texts empty, and is cheap enough for every turn.
@@ -199,7 +206,7 @@ public:
         s.log_base = member_.log_base();
         s.diverged = member_.diverged();
         // The opening of this run's session is a barrier too, since it follows all earlier commits in the log.
-        s.caught_up = member_.members().has_worked() || reads_.was_confirmed();
+        s.caught_up = member_.members().has_worked() || (reads_.was_confirmed() && !machine_.is_lost());
         s.installs = keeper_.count().installs;
         s.members = brief_members_of(member_);
         s.version = commands_.version_reached();
@@ -261,6 +268,10 @@ private:
                 keeper_.snapshots().takers().asked(from, rt_.now());
             thin::visit([&](const auto& message) { this->handle(from, message); }, body);
         };
+        callbacks.intercept = [this](raft::message m) {
+            if (std::holds_alternative<raft::forwarded_proposal>(m.body)) time_.stamp();
+            member_.step(std::move(m));
+        };
         callbacks.peer_up = [this](node_id peer) {
             keeper_.exchange().reachable(peer);
             commands_.expect_versions();
@@ -299,7 +310,13 @@ private:
     }
     void handle(node_id from, const machine_digest& digest) { digests_.handle(from, digest); }
     void handle(node_id from, const snapshot_query& query) {
-        if (digests_.may_offer_snapshot(from)) keeper_.handle(from, query);
+        if (!digests_.may_offer_snapshot(from)) return;
+        if (machine_.is_stored()) store_.handle(from, query);
+        else keeper_.handle(from, query);
+    }
+    void handle(node_id from, const snapshot_answer& answer) {
+        keeper_.handle(from, answer);
+        store_.handle(from, answer);
     }
 
     // --- starting ----------------------------------------------------------------------------------------------------
@@ -326,18 +343,10 @@ private:
         member_start with = opened.start();
         with.committed = opened.applied;
         notes_.open(opened.state, opened.applied);
-        keeper_.open(opened.snapshot, opened.writer(), [this, with] {
-            if (machine_.has_state()) return join(with);
-            machine_.create([this, with](const storage_error& error) {
-                if (!error.code) return join(with);
-                member_.refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
-            });
+        opening_.begin(std::move(with), opened.snapshot, opened.writer(), [this](const member_start& ready) {
+            can_read_ = true;
+            member_.start(ready);
         });
-    }
-
-    void join(const member_start& with) {
-        can_read_ = true;
-        member_.start(with);
     }
 
     /// A cluster has no purge, so dropped entries may stay on its disk.
@@ -350,9 +359,9 @@ private:
         const log_index committed = member_.commit_index();
         const log_position replayed{committed, core()->term_at(committed).value_or(term{})};
         reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed));
-        const installed_state state = machine_.found(member_.members().founders());
-        commands_.set_version_reached(state.version_reached);
-        marks_.follow(state.marks);
+        const installed_state state = machine_.found(member_.members().cluster(), member_.members().founders());
+        store_.begun();
+        follow(state.marks, state.version_reached);
         commands_.open(state.nodes);
         member_.turn_soon();
     }
@@ -386,9 +395,7 @@ private:
         }
         member_.confirm_applied(machine_.applied().index);
         notes_.advance(machine_.applied());
-        commands_.set_version_reached(batch.version_reached);
-        marks_.follow(std::move(batch.marks));
-        reads_.state_changed();
+        follow(std::move(batch.marks), batch.version_reached);
         for (own_command& own : batch.own)
             if (!commands_.applied(std::move(own))) return superseded();
         if (batch.failure.code) return member_.fail(marks_.explained(batch.failure), batch.failure.code);
@@ -396,18 +403,21 @@ private:
         for (const ended_window& window : batch.windows) digests_.share(window);
     }
 
+    void follow(mark_state marks, std::uint32_t version_reached) {
+        commands_.set_version_reached(version_reached);
+        time_.follow(marks, version_reached);
+        marks_.follow(std::move(marks));
+        reads_.state_changed();
+    }
+
     void install() {
-        is_installing_ = true;
         machine_.install_newest([this](const machine_snapshot& snapshot, const std::optional<installed_state>& state) {
-            is_installing_ = false;
             if (!state) return keeper_.overtaken(snapshot.at);
             keeper_.installed(snapshot);
             if (on_installed) on_installed(snapshot.at);
             observer_.observe(
                 {report::level::info, "installed snapshot at index " + std::to_string(snapshot.at.index.value)});
-            commands_.set_version_reached(state->version_reached);
-            marks_.follow(state->marks);
-            reads_.state_changed();
+            follow(state->marks, state->version_reached);
             if (!commands_.installed(state->nodes)) superseded();
         });
     }
@@ -440,21 +450,25 @@ private:
     void turn() {
         if (class_versions_.take()) observer_.observe({report::level::warning, class_version_warning::text});
         keeper_.exchange().turn();
-        if (can_read_ && machine_.is_idle()) {
+        if (can_read_ && machine_.is_idle() && !machine_.is_lost()) {
             if (machine_.applied().index >= notes_.replay_end()) reads_.run_ready();
             meter_.batch_begins(rt_.now());
             if (!puts_off_applying()) machine_.flush();
         }
         if (!member_.core()) return;
-        if (!keeper_.is_catching_up() && !is_installing_) {
+        if (!keeper_.is_catching_up() && !machine_.is_installing() && !machine_.is_lost()) {
             marks_.turn(rt_.now());
-            commands_.turn(marks_.gate());
+            commands_.turn(marks_.gate(), time_);
+            time_.turn();
         }
         reads_.confirm();
         const std::uint64_t needed = keeper_.snapshots().newest_bytes();
-        if (std::exchange(saved_, keeper_.count().compactions) != keeper_.count().compactions) keeper_.released(needed);
+        const std::uint64_t former = std::exchange(needed_, needed);
+        if (std::exchange(saved_, keeper_.count().compactions) != keeper_.count().compactions)
+            keeper_.released(machine_.is_stored() ? former : needed);
         keeper_.turn(needed);
         digests_.turn();
+        if (!member_.stopped()) store_.turn();
     }
 
     cluster_options options_;
@@ -469,7 +483,10 @@ private:
     node_start<P> start_;
     machine_type machine_;
     keeper_type keeper_;
+    machine_opening<member_type, runtime_type, keeper_type> opening_{member_, machine_, keeper_};
+    store_keeper<member_type, runtime_type, keeper_type> store_;
     mark_proposer<member_type> marks_;
+    time_proposer<member_type, runtime_type> time_;
     digest_judge<member_type, runtime_type> digests_;
     command_calls<member_type, runtime_type> commands_;
     read_calls<member_type, machine_type, runtime_type> reads_;
@@ -478,10 +495,10 @@ private:
     applied_notes<runtime_type, file_system_type> notes_{rt_};
     thin::map<std::uint64_t, snapshot_call> snapshot_calls_;  ///< by ticket
     std::uint64_t last_ticket_ = 0;
-    std::uint64_t saved_ = 0;  ///< snapshots whose predecessor was released for garbage collection
+    std::uint64_t saved_ = 0;   ///< snapshots whose predecessor was released for garbage collection
+    std::uint64_t needed_ = 0;  ///< the size of the newest snapshot at the last turn
     bool can_read_ = false;
     bool is_stopping_ = false;
-    bool is_installing_ = false;
     lifetime alive_;
 };
 

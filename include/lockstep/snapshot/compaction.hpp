@@ -125,8 +125,9 @@ private:
         const bool all = std::exchange(hurried_, false);
         const log_index drop_to = all ? saving_.at.index : std::min(before_tail(), saving_.at.index);
         if (all || doubted_) not_before_ = rt_.now() + options_.hurry_pause;
-        // Same index as the newest snapshot: this pass only rewrote damaged chunks, so the log stays as it is.
-        if (saving_.at.index == state_.newest_snapshot().at.index && !releasing_to_) return end();
+        // The same snapshot as the newest: this pass only rewrote damaged chunks, so the log stays as it is.
+        const snapshot_type& newest = state_.newest_snapshot();
+        if (saving_.at == newest.at && saving_.manifest == newest.manifest && !releasing_to_) return end();
         state_.keep_snapshot(saving_, drop_to, [this, at = saving_.at, drop_to](bool kept) {
             end();
             // Saving fails if a newer snapshot was installed meanwhile, or if the disk is full. Retry later.

@@ -28,11 +28,13 @@ public:
     log_position applied() const noexcept { return applied_; }
     const Snapshot& newest_snapshot() const noexcept { return newest_; }
 
-    /// Durably selects `snapshot` as the one to load after a restart. Calls `done(false)` if it is not newer than the
-    /// current snapshot and drops no more of the log, or if the disk is full. A restart will also ignore log entries up
-    /// to `drop_to`, because garbage collection may remove their chunks while the entries are still in the log files.
+    /// Durably selects `snapshot` as the one to load after a restart. Calls `done(false)` if it is older than the current
+    /// snapshot, if it changes nothing, or if the disk is full. A restart will also ignore log entries up to `drop_to`,
+    /// because garbage collection may remove their chunks while the entries are still in the log files.
     void keep_snapshot(Snapshot snapshot, log_index drop_to, unique_function<void(bool)> done) {
-        if (snapshot.at.index < kept_ || (snapshot.at.index == kept_ && drop_to <= member_.log_base()))
+        const bool has_other_bytes = snapshot.at == newest_.at && !(snapshot.manifest == newest_.manifest);
+        const bool is_same = snapshot.at.index == kept_ && drop_to <= member_.log_base() && !has_other_bytes;
+        if (snapshot.at.index < kept_ || is_same)
             return rt_.post(alive_.guard([done = std::move(done)] { done(false); }));
         kept_ = snapshot.at.index;
         const raft::core& core = *member_.core();

@@ -101,6 +101,10 @@ public:
     /// call replaces `done`.
     void cut_log(log_index index, unique_function<void()> done) { compaction_.release(index, std::move(done)); }
 
+    /// Saves a snapshot soon, even if no entry was applied since the newest.
+    void save_again() noexcept { compaction_.doubt_newest(); }
+    bool is_saving() const noexcept { return compaction_.under_way(); }
+
     void fetch(const raft::install_request& wanted) { catch_up_.begin(wanted); }
     /// Call when another member's snapshot has replaced the applied state.
     void installed(const snapshot_type& snapshot) {
@@ -192,7 +196,7 @@ private:
                 {errc::corrupt, "the Raft log in " + directory_ + " begins after index " + std::to_string(base.value) +
                                     ", but the snapshot file there is missing or older than that" + lost_state_advice});
         if (record.manifest.empty()) {
-            state_.begin({}, std::move(write));
+            state_.begin({.at = record.at, .manifest = {}, .configuration = record.configuration}, std::move(write));
             return opened();
         }
         auto loaded = [this, name = "the snapshot at index " + std::to_string(record.at.index.value),

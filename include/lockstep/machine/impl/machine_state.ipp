@@ -31,7 +31,10 @@ LOCKSTEP_DECL storage_error run_guarded(const unique_function<void()>& job) {
 }
 
 LOCKSTEP_DECL storage_error machine_state::create() {
-    return run_guarded([this] { machine_ = kind_.make(); });
+    return run_guarded([this] {
+        machine_ = kind_.make();
+        timers_.due = machine_->next_due();
+    });
 }
 
 LOCKSTEP_DECL void machine_state::found(const std::set<node_id>& founders) {
@@ -41,18 +44,47 @@ LOCKSTEP_DECL void machine_state::found(const std::set<node_id>& founders) {
 
 // --- snapshots -------------------------------------------------------------------------------------------------------
 
+/// During an upgrade, members that still have the old version must be able to install the snapshot.
+LOCKSTEP_DECL std::uint32_t machine_state::saved_version() const {
+    return std::min(kind_.version, tables_.versions.oldest_in_use());
+}
+
+LOCKSTEP_LAZY_DECL unique_function<void(byte_sink&)> machine_state::freeze_head() const {
+    const std::uint32_t version = saved_version();
+    tables copy = tables_;
+    if (kind_.older_answer) copy.clients.lower_answers(version, kind_.older_answer);
+    return [kept = std::move(copy), marks = encode_marks(), version](byte_sink& to) {
+        archives::writer ar(to, version);
+        ar(marks.empty() ? unmarked_snapshot_format : marked_snapshot_format, version, kept);
+        if (!marks.empty()) ar(marks);
+    };
+}
+
+LOCKSTEP_LAZY_DECL std::uint32_t machine_state::load_head(log_position at, byte_source& from) {
+    at_ = at;
+    window_begin_ = at.index;
+    if (at.index.value % digest_interval_ != 0) answers_.reset();
+    archives::reader ar(from, 0);
+    std::uint8_t format = 0;
+    ar(format);
+    if (format == checkpoint_format) throw unfitting_bytes("it is of a machine on disk, not of one in memory");
+    std::uint32_t version = 0;
+    ar(version);
+    if (format > marked_snapshot_format || version > kind_.version) throw broken_pipe{errc::newer_format};
+    ar(tables_);
+    if (format != unmarked_snapshot_format) {
+        shared_bytes marks;
+        ar(marks);
+        load_marks(marks);
+    }
+    return version;
+}
+
 LOCKSTEP_LAZY_DECL frozen_state machine_state::freeze() const {
-    // During an upgrade, members that still have the old version must be able to install the snapshot.
-    const std::uint32_t version = std::min(kind_.version, tables_.versions.oldest_in_use());
     frozen_state frozen{at_, {}};
     frozen.failure = run_guarded([&] {
-        tables copy = tables_;
-        if (kind_.older_answer) copy.clients.lower_answers(version, kind_.older_answer);
-        frozen.write = [kept = std::move(copy), marks = encode_marks(), version,
-                        machine = machine_->freeze()](byte_sink& to) {
-            archives::writer ar(to, version);
-            ar(marks.empty() ? unmarked_snapshot_format : snapshot_format, version, kept);
-            if (!marks.empty()) ar(marks);
+        frozen.write = [head = freeze_head(), version = saved_version(), machine = machine_->freeze()](byte_sink& to) {
+            head(to);
             machine(to, version);
         };
     });
@@ -60,23 +92,12 @@ LOCKSTEP_LAZY_DECL frozen_state machine_state::freeze() const {
 }
 
 LOCKSTEP_LAZY_DECL storage_error machine_state::load(log_position at, byte_source& from) {
-    at_ = at;
-    loaded_ = window_begin_ = at.index;
-    if (at.index.value % digest_interval_ != 0) answers_.reset();
+    loaded_ = at.index;
     return run_guarded([&] {
-        archives::reader ar(from, 0);
-        std::uint8_t format = 0;
-        std::uint32_t version = 0;
-        ar(format, version);
-        if (format > snapshot_format || version > kind_.version) throw broken_pipe{errc::newer_format};
-        ar(tables_);
-        if (format != unmarked_snapshot_format) {
-            shared_bytes marks;
-            ar(marks);
-            load_marks(marks);
-        }
+        const std::uint32_t version = load_head(at, from);
         machine_ = kind_.make();
         machine_->load(from, version);
+        timers_.due = machine_->next_due();
     });
 }
 
@@ -86,6 +107,7 @@ LOCKSTEP_DECL shared_bytes machine_state::encode_marks() const {
     byte_buffer bytes;
     append_le(bytes, answers_ ? kind_.version : std::uint32_t{0});
     append_le(bytes, answers_.value_or(0));
+    timers_.time.append_to(bytes);
     shapes_->append_to(bytes);
     return shared_bytes(std::move(bytes));
 }
@@ -95,8 +117,68 @@ LOCKSTEP_DECL void machine_state::load_marks(const shared_bytes& bytes) {
     const auto hashed_by = from.number<std::uint32_t>();
     answers_ = from.number<std::uint64_t>();
     if (hashed_by == 0 || (hashed_by != kind_.version && !is_window_empty())) answers_.reset();
+    timers_.time = logged_time::read(from);
     set_shapes(shape_table::read(from));
     if (from.failed()) throw broken_pipe{errc::corrupt};
+}
+
+// --- a machine on disk -----------------------------------------------------------------------------------------------
+
+/// `loaded_` stays 0: no serialize() can lose a field, so any majority of other digests outvotes this state.
+LOCKSTEP_LAZY_DECL storage_error machine_state::open(const std::string& directory, std::shared_ptr<const void> lease) {
+    directory_ = directory;
+    lease_ = std::move(lease);
+    storage_error failure = run_guarded([&] {
+        machine_ = kind_.open(directory);
+        timers_.due = machine_->next_due();
+        const shared_bytes bytes = machine_->bookmark();
+        if (bytes.empty()) return;
+        bookmark found;
+        const auto head = decode_bookmark(bytes.view(), found);
+        if (head.error() == errc::newer_format) throw broken_pipe{head.error()};
+        if (!head) throw unfitting_bytes("bookmark() returns other bytes than commit() has got");
+        byte_source from(*head);
+        load_head(found.at, from);
+        cluster_ = found.cluster;
+        configuration_ = std::move(found.configuration);
+    });
+    saved_ = at_.index;
+    return failure;
+}
+
+LOCKSTEP_DECL void machine_state::close(unique_function<std::string()> move_files) {
+    machine_.reset();
+    move_files_ = std::move(move_files);
+}
+
+LOCKSTEP_DECL storage_error machine_state::reopen() {
+    if (!move_files_) return {};
+    return run_guarded([this] {
+        directory_ = std::exchange(move_files_, {})();
+        machine_ = kind_.open(directory_);
+    });
+}
+
+LOCKSTEP_LAZY_DECL storage_error machine_state::commit(bool durable) {
+    storage_error failure = run_guarded([&] {
+        byte_sink head;
+        freeze_head()(head);
+        machine_->commit(encode_bookmark(stored(), head.held()), durable);
+    });
+    has_failed_ = failure.code.failed();
+    if (durable) saved_ = at_.index;
+    return failure;
+}
+
+LOCKSTEP_DECL checkpoint_rest machine_state::checkpoint(const std::string& directory) const {
+    struct copying {  // destroyed from the last field to the first
+        std::shared_ptr<const void> lease;
+        std::shared_ptr<const any_machine> machine;
+        checkpoint_rest rest;
+    };
+    copying c{lease_, machine_, machine_->checkpoint(directory)};
+    if (!c.rest) return {};
+    return [kept = std::move(c)](const stop_flag& stop) { kept.rest(stop); };
 }
 
 // --- log entries -----------------------------------------------------------------------------------------------------
@@ -113,11 +195,13 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
             read = apply_entry(entries[count], self, out);
             if (!read) return;
         }
+        if (kind_.has_time) timers_.due = machine_->next_due();
     });
     if (!read) out.failure = {read.error(), unreadable_entry_text(at_.index + 1, read.error())};
     else if (out.failure.code)
         out.failure.detail = "the machine failed at entry " + std::to_string(at_.index.value + 1) +
                              " of the Raft log, this node stops (" + out.failure.detail + ")";
+    has_failed_ = out.failure.code.failed();
     entries.resize(count);
     out.entries = std::move(entries);
     out.version_reached = version_reached();
@@ -132,13 +216,15 @@ LOCKSTEP_DECL result<> machine_state::apply_entry(const raft::entry& e, node_id 
     const bool has_mark = e.kind == raft::entry_kind::command && is_mark(e.data.view());
     if (has_mark) {
         apply_mark(decode_mark(e.data.view()).value_or(log_mark{}));
+    } else if (e.kind == raft::entry_kind::command && is_time_entry(e.data.view())) {
+        LOCKSTEP_TRY(apply_time(e));
     } else if (e.kind == raft::entry_kind::command) {
         auto command = decode_numbered(e.data, machine_commands_version);
         if (command.error() == errc::newer_format) return command.error();
         if (command) {
             const bool is_own = command->origin == self;
             own_command c{.command = std::move(*command), .session = {}, .answer = {.index = e.index}};
-            LOCKSTEP_TRY(apply_numbered(c, is_own));
+            LOCKSTEP_TRY(apply_numbered(c, e.term, is_own));
             if (is_own) {
                 c.session = tables_.nodes.session_of(self);
                 out.own.push_back(std::move(c));
@@ -158,6 +244,7 @@ LOCKSTEP_DECL result<> machine_state::apply_configuration(const raft::entry& e) 
     for (const auto& [id, record] : members->members) ids.insert(id);
     tables_.versions.set_members(ids);
     if (shapes_) apply_mark({});
+    if (kind_.open) configuration_ = {e.index, *members};
     return {};
 }
 
@@ -169,12 +256,30 @@ LOCKSTEP_DECL void machine_state::apply_mark(const log_mark& mark) {
     set_shapes(std::move(shapes));
 }
 
+/// A machine without time would miss the timers that fire on other nodes, unless a later version has given them up.
+LOCKSTEP_DECL result<> machine_state::apply_time(const raft::entry& e) {
+    const auto told = decode_time_entry(e.data.view());
+    if (!told) return {};
+    if (!kind_.has_time && kind_.version <= told->version) return make_error_code(errc::newer_format);
+    timers_.time.take(e.term, *told);
+    const apply_context at{e.index, timers_.time.now};
+    const auto is_due = [&] { return machine_->next_due().value_or(cluster_time::max()) <= at.now; };
+    timers_.is_overdue = false;
+    if (!is_due()) return {};
+    machine_->on_time(at);
+    timers_.is_overdue = is_due();
+    if (answers_) answers_ = checksum({}, *answers_ + e.index.value);
+    if (trial_.is_running()) trial_.on_time(at);
+    return {};
+}
+
 LOCKSTEP_DECL void machine_state::set_shapes(shape_table shapes) {
     shapes_ = thin::make_shared<const shape_table>(std::move(shapes));
     answer_.set_unifies_nans(true);
 }
 
-LOCKSTEP_DECL result<> machine_state::apply_numbered(own_command& c, bool is_own) {
+LOCKSTEP_DECL result<> machine_state::apply_numbered(own_command& c, term of_entry, bool is_own) {
+    using what = machine_command::what;
     const numbered_command& numbered = c.command;
     const bool is_of_replicated = numbered.version < machine_commands_version;
     if (is_of_replicated && !kind_.takes_bytes) return make_error_code(errc::unsupported);
@@ -189,9 +294,10 @@ LOCKSTEP_DECL result<> machine_state::apply_numbered(own_command& c, bool is_own
     if (command.error() == errc::newer_format || (command && command->version > kind_.version))
         return make_error_code(errc::newer_format);
     if (!command) c.error = command.error();
-    else if (command->kind == machine_command::what::plain) run_machine(*command, c.answer, is_own);
-    else if (command->kind == machine_command::what::request) apply_request(*command, c);
-    else tables_.clients.open(c.answer.index, command->sessions_max);
+    else if (command->kind == what::open_session) tables_.clients.open(c.answer.index, command->sessions_max);
+    else if (command->kind == what::request) apply_request(*command, c);
+    else if (command->kind == what::in_term && command->term != of_entry) c.error = errc::not_leader;
+    else run_machine(*command, c.answer, is_own);
     return {};
 }
 
@@ -213,9 +319,10 @@ LOCKSTEP_DECL void machine_state::apply_request(const machine_command& command, 
 
 LOCKSTEP_DECL void machine_state::run_machine(const machine_command& command, machine_answer& answer, bool is_wanted) {
     answer_.held().clear();
-    machine_->apply(answer.index, command.bytes, command.version, answer_);
+    const apply_context at{answer.index, timers_.time.now};
+    machine_->apply(at, command.bytes, command.version, answer_);
     if (answers_) answers_ = checksum(answer_.held(), *answers_ + answer.index.value);
-    if (trial_.is_running()) trial_.apply(answer.index, command, answer_.held());
+    if (trial_.is_running()) trial_.apply(at, command, answer_.held());
     if (!is_wanted) return;
     const byte_view bytes(answer_.held());
     const bool is_kept = command.kind == machine_command::what::request;

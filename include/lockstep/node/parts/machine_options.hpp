@@ -27,6 +27,9 @@ struct machine_tuning {
     duration window_time_max = std::chrono::seconds(10);    ///< the longest that a command waits for a digest
     duration withhold_time_max = std::chrono::seconds(60);  ///< the longest that a doubtful snapshot is held back
     std::uint8_t log_format = marks_log_format;
+    // For a machine on disk.
+    duration commit_interval = std::chrono::seconds(1);
+    duration checkpoint_keep_time = std::chrono::seconds(60);  ///< after the last member has asked for it
 };
 
 /// Not the group of a `replicated`, so that the two kinds of node never share a log.

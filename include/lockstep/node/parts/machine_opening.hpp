@@ -1,0 +1,144 @@
+// Brings the user's machine to the state from which a starting node applies its log.
+//
+// A machine in memory is loaded from the snapshot, or made anew. A machine on disk is opened, and its bookmark decides:
+//
+//   the bookmark is                      the node
+//   at the snapshot or after it          makes the bookmark durable, and records it as its snapshot
+//   before a received checkpoint         unpacks that again, since a crash has interrupted its install
+//   before the snapshot, in the log      applies the log from the bookmark on
+//   before the log                       fetches a checkpoint from another member
+#pragma once
+
+#include <lockstep/concepts/observer.hpp>
+#include <lockstep/machine/applied_machine.hpp>
+#include <lockstep/member/member_options.hpp>
+#include <lockstep/member/newer_format.hpp>
+
+#include <string>
+#include <utility>
+
+namespace lockstep {
+
+/// `Member` is a lockstep::member, and `Keeper` a snapshot_keeper of machine_snapshots. Runs on the event loop.
+template <class Member, runtime Runtime, class Keeper>
+class machine_opening {
+public:
+    machine_opening(Member& member, applied_machine<Member, Runtime>& machine, Keeper& keeper)
+        : member_(member), machine_(machine), keeper_(keeper) {}
+
+    /// Also opens the chunk store and the log. Refuses the start, or gives `ready` the arguments of member::start().
+    void begin(member_start with, snapshot_record snapshot, snapshot_record_writer write,
+               unique_function<void(const member_start&)> ready) {
+        with_ = std::move(with);
+        snapshot_ = std::move(snapshot);
+        write_ = std::move(write);
+        ready_ = std::move(ready);
+        if (!machine_.is_stored()) return open_in_memory();
+        keeper_.snapshots().store().open([this](const storage_error& error, const bookmark& stored) {
+            if (error.code) return refuse_damaged(error);
+            stored_ = stored;
+            opened();
+        });
+    }
+
+private:
+    void finish() {
+        with_.snapshot = snapshot_.at;
+        with_.configuration = snapshot_.configuration;
+        ready_(std::exchange(with_, {}));
+    }
+
+    void open_in_memory() {
+        if (snapshot_.manifest.empty() && snapshot_.at.index != log_index{})
+            return member_.refuse_start(
+                {errc::unsupported, member_.options().directory + " belongs to a machine on disk, not to one in memory",
+                 start_option::directory});
+        keeper_.open(snapshot_, write_, [this] {
+            if (machine_.has_state()) return finish();
+            machine_.create(
+                [](machine_state& state) { return state.create(); },
+                [this](const storage_error& error) {
+                    if (!error.code) return finish();
+                    member_.refuse_start({error.code, "the machine cannot be constructed: " + error.detail});
+                });
+        });
+    }
+
+    // --- a machine on disk -------------------------------------------------------------------------------------------
+
+    std::string name() const { return "the machine in " + keeper_.snapshots().store().path(); }
+
+    bool is_of_this_cluster() const {
+        return with_.identity.founding && with_.identity.founding->cluster == stored_.cluster;
+    }
+
+    void refuse_damaged(const storage_error& error) {
+        if (error.code == errc::newer_format) return member_.refuse_start({error.code, newer_format_text(name())});
+        member_.refuse_start({error.code, name() + " cannot be opened (" + error.detail +
+                                              "). If it is damaged, move that directory away: the node then gets the "
+                                              "machine from its log or from another member"});
+    }
+
+    void opened() {
+        const log_index at = stored_.at.index, recorded = snapshot_.at.index;
+        if (at < recorded) return keeper_.open(snapshot_, write_, [this] { bring_up(); });
+        if (at == recorded) return open_log();
+        // A bookmark counts as committed, even beyond the log. That of another cluster would spread to all members.
+        if (!is_of_this_cluster())
+            return member_.refuse_start({errc::wrong_cluster, name() + " belongs to another cluster"});
+        record_bookmark();
+    }
+    /// A checkpoint of this position stays for other members, and is not unpacked.
+    void open_log() {
+        keeper_.open({snapshot_.at, snapshot_.log_base, {}, snapshot_.configuration}, write_, [this] {
+            machine_.begin({snapshot_.at, snapshot_.manifest, nullptr, snapshot_.configuration}, write_);
+            finish();
+        });
+    }
+
+    void record_bookmark() {
+        snapshot_ = {stored_.at, snapshot_.log_base, {}, stored_.configuration};
+        auto job = [write = write_, record = snapshot_](machine_state& state) {
+            storage_error failure = state.commit(/*durable=*/true);
+            if (failure.code) return failure;
+            const error_code error = write(record).error();
+            return storage_error{error, error.message()};
+        };
+        machine_.run(std::move(job), [this](const storage_error& error) {
+            if (!error.code) return open_log();
+            member_.refuse_start({error.code, name() + " cannot be committed (" + error.detail + ")"});
+        });
+    }
+
+    /// The bookmark is before the snapshot, and the log is open.
+    void bring_up() {
+        if (!snapshot_.manifest.empty())
+            return machine_.run([](machine_state& state) { return state.reopen(); },
+                                [this](const storage_error& error) { error.code ? refuse_damaged(error) : finish(); });
+        const std::string loss = name() + " has lost the entries after index " + std::to_string(stored_.at.index.value);
+        if ((stored_.at.index == log_index{} || is_of_this_cluster()) && member_.log_has(stored_.at) &&
+            member_.log_has(snapshot_.at)) {
+            member_.observe(report::level::warning, loss + ": this node applies them again");
+            snapshot_ = {stored_.at, {}, {}, stored_.configuration};
+            machine_.begin({.at = snapshot_.at, .configuration = snapshot_.configuration}, write_);
+        } else {
+            member_.observe(report::level::warning, loss + ": this node needs a copy from another member");
+            machine_.lose();
+            with_.may_leave = [loss](const former_cluster&, const unique_function<void(start_result)>& answer) {
+                answer({errc::corrupt, loss, start_option::found_anew});
+            };
+        }
+        finish();
+    }
+
+    Member& member_;
+    applied_machine<Member, Runtime>& machine_;
+    Keeper& keeper_;
+    member_start with_;
+    snapshot_record snapshot_;
+    snapshot_record_writer write_;
+    unique_function<void(const member_start&)> ready_;
+    bookmark stored_;
+};
+
+}  // namespace lockstep

@@ -1,0 +1,280 @@
+// A machine on disk starts from its bookmark, cuts the log without a copy, and reaches other nodes as a checkpoint.
+#include <tests/cluster/nodes.hpp>
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <sstream>
+
+using namespace cluster_test;
+namespace fs = std::filesystem;
+
+namespace {
+
+struct store_counts {
+    std::atomic<int> applies = 0, checkpoints = 0;
+    std::atomic<bool> commit_throws = false, checkpoint_throws = false;
+};
+std::array<store_counts, 5> counts_by_node;
+
+/// A diary whose commit() replaces one file. Its checkpoint has a second file in a directory, written by the rest.
+class filed_diary {
+public:
+    using command = std::string;
+    using answer = std::uint64_t;
+    std::vector<std::string> lines;
+
+    explicit filed_diary(const fs::path& directory)
+        : file_(directory / "diary"),
+          counts_(counts_by_node.at(std::stoul(directory.parent_path().parent_path().filename()))) {
+        std::ifstream in(file_, std::ios::binary);
+        if (!in) return;
+        archives::read_value(shared_bytes::copy_of(std::string(std::istreambuf_iterator<char>(in), {})), saved_, 1);
+        lines = saved_.lines;
+    }
+
+    answer apply(const command& line) {
+        ++counts_.applies;
+        lines.push_back(line);
+        return lines.size();
+    }
+    void commit(const shared_bytes& mark, bool /*durable*/) {
+        if (counts_.commit_throws) throw std::runtime_error("the disk is full");
+        saved_ = {mark, lines};
+        byte_sink to;
+        archives::write_value(to, saved_, 1);
+        const fs::path next = fs::path(file_).replace_extension("next");
+        std::ofstream(next, std::ios::binary) << as_text(to.held());
+        fs::rename(next, file_);
+    }
+    shared_bytes bookmark() const { return saved_.mark; }
+    auto checkpoint(const fs::path& to) const {
+        ++counts_.checkpoints;
+        if (counts_.checkpoint_throws) throw std::runtime_error("no copy");
+        fs::create_hard_link(file_, to / "diary");
+        return [&to] {
+            fs::create_directories(to / "extra/empty");
+            std::ofstream(to / "extra/note") << "late";
+        };
+    }
+
+private:
+    struct contents {
+        shared_bytes mark;
+        std::vector<std::string> lines;
+        void serialize(auto& ar) { ar(mark, lines); }
+    };
+
+    fs::path file_;
+    store_counts& counts_;
+    contents saved_;
+};
+static_assert(stored_machine<filed_diary> && !stored_machine<diary<>>);
+
+class stored_nodes : public nodes {
+public:
+    explicit stored_nodes(std::uint64_t founders, std::uint64_t log_bytes_max = 64 << 20)
+        : nodes(founders), log_bytes_max_(log_bytes_max) {
+        for (store_counts& c : counts_by_node)
+            c.applies = c.checkpoints = c.commit_throws = c.checkpoint_throws = false;
+        for (std::uint64_t id = 1; id <= founders; ++id) run(id);
+        for (std::uint64_t id = 1; id <= founders; ++id) lines(id);
+    }
+
+    void run(std::uint64_t id) {
+        cluster_options o = options(id);
+        o.log_bytes_max = log_bytes_max_;
+        all_[id] = started<filed_diary>(o);
+    }
+    void stop(std::uint64_t id) {
+        get(at(id).async_stop(use_future));
+        all_.erase(id);
+    }
+    cluster<filed_diary>& at(std::uint64_t id) { return *all_.at(id); }
+    void add(std::uint64_t id, int count, std::size_t bytes = 1) {
+        for (int i = 0; i < count; ++i) get(at(id).async_apply(std::string(bytes, 'x'), use_future));
+    }
+    std::vector<std::string> lines(std::uint64_t id) { return lines_of(at(id)); }
+    void await_cut(std::uint64_t id, log_index beyond = {}) {
+        get(at(id).async_wait_status([=](const cluster_status& s) { return s.log_base > beyond; }, use_future));
+    }
+    fs::path store(std::uint64_t id) const { return fs::path(directory(id)) / "store"; }
+    /// Why a start is refused.
+    template <class Machine = filed_diary>
+    std::string refusal(std::uint64_t id) {
+        const auto node = make<Machine>(options(id));
+        CHECK(error_of(node->async_start(use_future)));
+        return node->failure();
+    }
+
+private:
+    std::uint64_t log_bytes_max_;
+    std::map<std::uint64_t, std::unique_ptr<cluster<filed_diary>>> all_;
+};
+
+constexpr std::uint64_t short_log = 16 << 10;
+
+int checkpoints_made() {
+    int sum = 0;
+    for (const store_counts& c : counts_by_node) sum += c.checkpoints;
+    return sum;
+}
+bool soon(const auto& holds) {
+    const auto deadline = std::chrono::steady_clock::now() + 60s;
+    while (!holds() && std::chrono::steady_clock::now() < deadline) std::this_thread::sleep_for(5ms);
+    return holds();
+}
+bool has_text(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+
+}  // namespace
+
+TEST_CASE("a machine on disk applies nothing again after a stop, and keeps its sessions") {
+    stored_nodes n(1);
+    n.add(1, 10);
+    const request_id request{get(n.at(1).async_open_session(use_future)), 1};
+    CHECK(get(n.at(1).async_apply_once(request, "once", use_future)) == 11);
+    n.stop(1);
+    n.run(1);
+    CHECK(get(n.at(1).async_apply_once(request, "once", use_future)) == 11);
+    CHECK(n.lines(1).size() == 11);
+    CHECK(counts_by_node[1].applies == 11);
+}
+
+TEST_CASE("the log is cut without a checkpoint, also by a node that restarts often") {
+    stored_nodes n(1, short_log);
+    for (int run = 0; run < 8; ++run) {
+        n.add(1, 4, 1000);
+        n.stop(1);
+        n.run(1);
+    }
+    n.await_cut(1);
+    CHECK(n.lines(1).size() == 32);
+    CHECK(checkpoints_made() == 0);
+}
+
+TEST_CASE("a node that was away gets a checkpoint, and all old directories go") {
+    stored_nodes n(3, short_log);
+    const log_index left = get(n.at(3).async_status(use_future)).log_end.index;
+    n.stop(3);
+    n.add(1, 40, 100'000);
+    for (const std::uint64_t id : {1U, 2U}) n.await_cut(id, left + 5);
+    CHECK(checkpoints_made() == 0);
+    n.run(3);
+    CHECK(n.lines(3) == n.lines(1));
+    CHECK(checkpoints_made() >= 1);
+    CHECK(soon([&] { return !fs::exists(n.store(3) / "1"); }));
+    const fs::path installed = *fs::directory_iterator(n.store(3));
+    CHECK(fs::file_size(installed / "extra/note") == 4);
+    CHECK(fs::is_directory(installed / "extra/empty"));
+    for (const std::uint64_t id : {1U, 2U})
+        CHECK(soon([&] { return std::distance(fs::directory_iterator(n.store(id)), {}) == 1; }));
+    n.add(3, 1);
+    n.stop(3);
+    n.run(3);
+    CHECK(n.lines(3).size() == 41);
+}
+
+TEST_CASE("a removed machine comes back from the log") {
+    stored_nodes n(1);
+    n.add(1, 5);
+    n.stop(1);
+    n.run(1);
+    n.stop(1);
+    fs::remove_all(n.store(1));
+    n.run(1);
+    CHECK(n.lines(1).size() == 5);
+    CHECK(n.reported("has lost the entries after index 0: this node applies them again"));
+}
+
+TEST_CASE("a machine that is older than the log comes back from another member") {
+    stored_nodes n(3, short_log);
+    n.add(3, 40, 1000);
+    n.await_cut(3);
+    n.stop(3);
+    fs::remove_all(n.store(3));
+    n.run(3);
+    CHECK(get(n.at(3).async_read_local([](const filed_diary& d) { return d.lines.size(); }, use_future)) == 40);
+    CHECK(n.reported("this node needs a copy from another member"));
+    n.stop(1);
+    n.add(3, 1);  // node 3 has kept its vote
+    CHECK(n.lines(2).size() == 41);
+}
+
+TEST_CASE("the only member stops if its machine is older than its log") {
+    stored_nodes n(1, short_log);
+    n.add(1, 40, 1000);
+    n.await_cut(1);
+    n.stop(1);
+    fs::rename(n.store(1), n.directory(1) + "/aside");
+    n.run(1);
+    CHECK(error_of(n.at(1).async_stopped(use_future)) == errc::corrupt);
+    CHECK(has_text(n.at(1).failure(), "no other member has it"));
+    fs::remove_all(n.store(1));
+    fs::rename(n.directory(1) + "/aside", n.store(1));
+    n.run(1);
+    CHECK(n.lines(1).size() == 40);
+}
+
+TEST_CASE("a machine that is ahead of the log is not applied twice") {
+    stored_nodes n(1);
+    n.add(1, 2);
+    n.stop(1);
+    const std::string wal = n.directory(1) + "/wal", old = n.directory(1) + "/old";
+    fs::copy(wal, old);
+    n.run(1);
+    n.add(1, 3);
+    n.stop(1);
+    fs::remove_all(wal);
+    fs::rename(old, wal);
+    n.run(1);
+    n.add(1, 1);
+    CHECK(n.lines(1).size() == 6);
+}
+
+TEST_CASE("a failed commit stops one node, which starts again later") {
+    stored_nodes n(3);
+    counts_by_node[2].commit_throws = true;
+    (void)error_of(n.at(1).async_apply("a", use_future));
+    CHECK(error_of(n.at(2).async_stopped(use_future)) == errc::machine_failed);
+    CHECK(n.at(2).failure() == "the machine failed in commit(), this node stops (the disk is full)");
+    n.add(1, 1);
+    counts_by_node[2].commit_throws = false;
+    n.run(2);
+    CHECK(n.lines(2) == n.lines(1));
+}
+
+TEST_CASE("a failed checkpoint stops nothing") {
+    stored_nodes n(1);
+    n.add(1, 3);
+    counts_by_node[1].checkpoint_throws = true;
+    CHECK(error_of(n.at(1).async_snapshot(use_future)) == errc::machine_failed);
+    n.await_cut(1);
+    CHECK(n.reported("this node cannot make a checkpoint (no copy)"));
+    n.add(1, 1);
+    CHECK(soon([&] { return std::distance(fs::directory_iterator(n.store(1)), {}) == 1; }));
+}
+
+TEST_CASE("a start refuses a damaged machine, a foreign one, and one of the other kind") {
+    stored_nodes n(1), other(1);
+    n.add(1, 2);
+    get(n.at(1).async_snapshot(use_future));
+    n.stop(1);
+    CHECK(has_text(n.refusal<diary<>>(1), "of a machine on disk"));
+
+    other.add(1, 20);
+    other.stop(1);
+    const fs::path file = n.store(1) / "1/diary";
+    fs::rename(file, n.directory(1) + "/aside");
+    fs::copy(other.store(1) / "1/diary", file);
+    CHECK(has_text(n.refusal(1), "belongs to another cluster"));
+    fs::resize_file(file, 30);
+    CHECK(has_text(n.refusal(1), "cannot be opened"));
+
+    fs::remove_all(n.store(1));  // the checkpoint of async_snapshot() is still there
+    n.run(1);
+    CHECK(n.lines(1).size() == 2);
+    n.stop(1);
+    n.run(1);
+    n.stop(1);
+    CHECK(has_text(n.refusal<diary<>>(1), "belongs to a machine on disk"));
+}
