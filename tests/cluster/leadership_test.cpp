@@ -76,3 +76,36 @@ TEST_CASE("the waits for leadership can be cancelled, have a limit, and end with
     pair.destroy(1);
     CHECK(error_of(std::move(leads)) == errc::halted);
 }
+
+TEST_CASE("a deposed leader's command in its term ends with not_leader, and is never applied") {
+    nodes n(3);
+    const term first = start_led_by_first(n);
+    CHECK(get(n[1].async_apply("in time", in_term(first), use_future)) == 1);
+    const term second = make_leader(n[2]);
+    CHECK(error_of(n[1].async_apply("deposed", in_term(first), use_future)) == errc::not_leader);
+    CHECK(error_of(n[2].async_apply("too early", in_term(second + 1), use_future)) == errc::not_leader);
+    const term again = make_leader(n[1]);
+    CHECK(error_of(n[1].async_apply("leads again", within(60s), in_term(first), use_future)) == errc::not_leader);
+    CHECK(get(n[1].async_apply("new term", within(60s), in_term(again), use_future)) == 2);
+
+    n.destroy(3);
+    n.start(led_by_first(n, 3));
+    for (std::uint64_t id = 1; id <= 3; ++id) CHECK(lines_of(n[id]) == std::vector<std::string>{"in time", "new term"});
+}
+
+TEST_CASE("of the commands that race with a change of leader, exactly the answered ones are applied") {
+    nodes n(3);
+    const term first = start_led_by_first(n);
+    std::vector<std::string> answered;
+    std::future<void> transfer;
+    error_code error;
+    while (!error) {
+        if (answered.size() == 3) transfer = n[2].async_transfer_leadership(node_id(2), use_future);
+        const std::string line = std::to_string(answered.size());
+        error = error_of(n[1].async_apply(line, in_term(first), use_future));
+        if (!error) answered.push_back(line);
+    }
+    CHECK(error == errc::not_leader);
+    get(std::move(transfer));
+    CHECK(lines_of(n[3]) == answered);
+}
