@@ -11,7 +11,6 @@ string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${version_line}")
 project(lockstep VERSION ${version} DESCRIPTION "A directory kept identical on every node of a cluster" LANGUAGES CXX)
 
 include(GNUInstallDirs)
-include(CMakePackageConfigHelpers)
 
 # As a subdirectory of another project, Lockstep defines only its libraries by default.
 option(LOCKSTEP_DEVELOPER "Build the programs, tests and benchmarks too" ${PROJECT_IS_TOP_LEVEL})
@@ -32,8 +31,10 @@ endif()
 find_package(Boost 1.81 REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
-find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
-find_path(CEREAL_INCLUDE_DIR cereal/cereal.hpp REQUIRED)
+include(include/dependencies.cmake)
+if(lockstep_missing_headers)
+    message(FATAL_ERROR "${lockstep_missing_headers}")
+endif()
 
 # --- the library ---
 
@@ -88,46 +89,14 @@ endif()
 add_subdirectory(sim)
 include(include/compiled.cmake)
 
-# --- install: find_package(lockstep) gives lockstep::lockstep, lockstep::tls, lockstep::sim and lockstep::compiled ---
-
 if(LOCKSTEP_INSTALL)
-    # The component `development` is the library without the programs.
-    set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/lockstep)
-    install(TARGETS lockstep EXPORT lockstep
-        FILE_SET HEADERS COMPONENT development
-        FILE_SET bodies DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development
-        FILE_SET former DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
-    install(TARGETS lockstep_tls EXPORT lockstep)
-    # The simulator's headers get their own include directory: `sim` is too generic a name for a shared one.
-    set(sim_dir ${CMAKE_INSTALL_INCLUDEDIR}/lockstep-sim)
-    install(TARGETS lockstep_sim EXPORT lockstep
-        FILE_SET HEADERS DESTINATION ${sim_dir} COMPONENT development
-        FILE_SET bodies DESTINATION ${sim_dir} COMPONENT development)
-    install(EXPORT lockstep NAMESPACE lockstep:: DESTINATION ${package_dir} FILE lockstep-targets.cmake
-        COMPONENT development)
-    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/lockstep-config.cmake @ONLY CONTENT [[
-include(CMakeFindDependencyMacro)
-find_dependency(Boost 1.81)
-find_dependency(Threads)
-find_dependency(OpenSSL COMPONENTS Crypto)
-find_path(XXHASH_INCLUDE_DIR xxhash.h)
-find_path(CEREAL_INCLUDE_DIR cereal/cereal.hpp)
-if(NOT XXHASH_INCLUDE_DIR OR NOT CEREAL_INCLUDE_DIR)
-    set(${CMAKE_FIND_PACKAGE_NAME}_FOUND FALSE)
-    set(${CMAKE_FIND_PACKAGE_NAME}_NOT_FOUND_MESSAGE "the headers of xxhash and cereal are needed (XXHASH_INCLUDE_DIR: ${XXHASH_INCLUDE_DIR}, CEREAL_INCLUDE_DIR: ${CEREAL_INCLUDE_DIR})")
-    return()
-endif()
-include(${CMAKE_CURRENT_LIST_DIR}/lockstep-targets.cmake)
-target_include_directories(lockstep::lockstep SYSTEM INTERFACE ${XXHASH_INCLUDE_DIR} ${CEREAL_INCLUDE_DIR})
-include(${CMAKE_CURRENT_LIST_DIR}/compiled.cmake)
-]])
-    write_basic_package_version_file(${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
-        COMPATIBILITY SameMajorVersion ARCH_INDEPENDENT)
-    install(FILES ${PROJECT_BINARY_DIR}/lockstep-config.cmake ${PROJECT_BINARY_DIR}/lockstep-config-version.cmake
-        include/compiled.cmake DESTINATION ${package_dir} COMPONENT development)
+    include(examples/packaging/install.cmake)
 endif()
 
 if(NOT LOCKSTEP_DEVELOPER)
+    if(PROJECT_IS_TOP_LEVEL)
+        include(examples/packaging/debian.cmake)
+    endif()
     return()
 endif()
 
@@ -212,4 +181,7 @@ add_subdirectory(examples)
 add_subdirectory(tests)
 if(LOCKSTEP_BENCHMARKS)
     add_subdirectory(bench EXCLUDE_FROM_ALL)
+endif()
+if(PROJECT_IS_TOP_LEVEL)
+    include(examples/packaging/debian.cmake)
 endif()

@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 mode=(--check --diff)
 [ "${1:-}" != --fix ] || mode=()
-sources=(bench/compare/*.py sim/mutants/*.py)
+sources=(bench/compare/*.py examples/packaging/conan/*.py sim/mutants/*.py)
 black --quiet --line-length 120 "${mode[@]}" "${sources[@]}"
 flake8 --max-line-length 120 --extend-ignore E203 "${sources[@]}"   # black puts spaces around the colon of a slice
 mypy --strict --no-error-summary --cache-dir build/mypy "${sources[@]}"

@@ -34,3 +34,8 @@ ensure_packages() {
     "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
         apt-get install -y -q --no-install-recommends "${missing[@]}"
 }
+
+# ensure_conda DIRECTORY PACKAGE: installs a package from conda-forge in the directory, unless that exists.
+ensure_conda() {
+    [ -d "$1" ] || micromamba create --yes --quiet --prefix "$1" -c conda-forge "$2"
+}

@@ -43,3 +43,10 @@ if(LOCKSTEP_INSTALL)
         -DCMAKE_PREFIX_PATH=${consumer_prefix})
     set_tests_properties(consumer_package consumer_compiled consumer_parts PROPERTIES FIXTURES_REQUIRED installed_lockstep)
 endif()
+
+# The packages of docs/installing.md.
+foreach(package debian pkg-config conan)
+    add_test(NAME consumer_${package} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages.sh ${package})
+    set_tests_properties(consumer_${package} PROPERTIES TIMEOUT 1800 LABELS consumer ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
+    add_to_suites(thorough consumer_${package})
+endforeach()

@@ -4,32 +4,26 @@
 set -euo pipefail
 here=$(dirname "$(readlink -f "$0")")
 source "$here/../skip.sh"
+source "$here/../own_system.sh"
 
 if [ "${1:-}" != --inside ]; then
     for tool in cpack dpkg dpkg-shlibdeps file groff ip setpriv systemd-analyze; do
         command -v "$tool" >/dev/null || skip "$tool is not installed"
     done
-    isolated=(unshare --mount --net --pid --fork --kill-child --mount-proc)
-    "${isolated[@]}" true || skip "name spaces need root"
+    isolated true || skip "name spaces need root"
     work=$(mktemp -d /tmp/lockstep-package-XXXXXX)
     trap 'rm -rf "$work"' EXIT
     chmod 755 "$work"
     cpack -G DEB --config "$1/CPackConfig.cmake" -B "$work"
-    "${isolated[@]}" "$0" --inside "$work"
+    isolated "$0" --inside "$work"
     exit
 fi
 
 work=$2
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin
 trap '[ $? = 0 ] || { echo "failed: $BASH_COMMAND"; tail -n 20 "$work"/*.log; }' EXIT
-ip link set lo up
-mount -t tmpfs none /run   # hides the machine's systemd from the package's scripts
+overlay_system
 mount -t tmpfs none /srv
-for top in etc usr var; do
-    mkdir -p /run/overlay/$top/{upper,work}
-    mount -t overlay overlay -o "lowerdir=/$top,upperdir=/run/overlay/$top/upper,workdir=/run/overlay/$top/work" /$top ||
-        skip "cannot mount an overlay"
-done
 
 echo "the package installs"
 dpkg --path-include='*' --install "$work"/lockstep_*.deb
@@ -102,6 +96,7 @@ ask 2 barrier --all --timeout 90s
 [ "$(stat -c %U /srv/node1/owned) $(cat /srv/node1/owned)" = "daemon edited" ]
 
 echo "a removed node is not restarted for ever"
+timeout 90 sh -c "until grep -q 'nodes 1, 2 and 3 vote' $work/node2.log; do sleep 0.1; done"   # the last voter cannot go
 ask 2 member remove 1 --timeout 2m
 wait "${running[1]}" || true
 status=0 && service node1 || status=$?
