@@ -16,6 +16,7 @@ include(GNUInstallDirs)
 option(LOCKSTEP_DEVELOPER "Build the programs, tests and benchmarks too" ${PROJECT_IS_TOP_LEVEL})
 option(LOCKSTEP_BENCHMARKS "Add the target benchmarks; needs LOCKSTEP_DEVELOPER" ON)
 option(LOCKSTEP_INSTALL "Install the library when the project is installed" ${PROJECT_IS_TOP_LEVEL})
+option(LOCKSTEP_PORTABLE "Use plain POSIX on Linux too, as on other systems. It serves cluster, not shared_folder" OFF)
 
 if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -56,6 +57,9 @@ target_sources(lockstep INTERFACE
     FILE_SET bodies TYPE HEADERS BASE_DIRS include FILES ${lockstep_bodies} ${lockstep_source} ${lockstep_tls_source}
     FILE_SET former TYPE HEADERS BASE_DIRS ${lockstep_former_dir} FILES ${lockstep_former_headers})
 target_link_libraries(lockstep INTERFACE Boost::headers OpenSSL::Crypto Threads::Threads)
+if(LOCKSTEP_PORTABLE)
+    target_compile_definitions(lockstep INTERFACE LOCKSTEP_PORTABLE)
+endif()
 # The installed package finds these headers itself.
 target_include_directories(lockstep SYSTEM INTERFACE
     $<BUILD_INTERFACE:${XXHASH_INCLUDE_DIR}> $<BUILD_INTERFACE:${CEREAL_INCLUDE_DIR}>)
@@ -177,9 +181,11 @@ target_link_libraries(lockstep_standard_cluster PUBLIC lockstep_compiled PRIVATE
 
 enable_testing()
 include(tests/suites.cmake)
-add_subdirectory(examples)
+if(NOT LOCKSTEP_PORTABLE)
+    add_subdirectory(examples)
+endif()
 add_subdirectory(tests)
-if(LOCKSTEP_BENCHMARKS)
+if(LOCKSTEP_BENCHMARKS AND NOT LOCKSTEP_PORTABLE)
     add_subdirectory(bench EXCLUDE_FROM_ALL)
 endif()
 if(PROJECT_IS_TOP_LEVEL)

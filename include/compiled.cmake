@@ -5,25 +5,29 @@ if(TARGET lockstep::compiled OR NOT CMAKE_CXX_COMPILER_LOADED)
     return()
 endif()
 
-# lockstep_write_source(NAME HEADER...). Each source becomes an object, so a program links only those that it uses.
-function(lockstep_write_source name)
-    list(JOIN ARGN ">\n#include <" headers)
-    file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/lockstep_nodes/${name}.cpp CONTENT "#include <${headers}>\n" @ONLY)
+# lockstep_write_lines(NAME LINE...). Each source becomes an object, so a program links only those that it uses.
+function(lockstep_write_lines name)
+    list(JOIN ARGN "\n" lines)
+    file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/lockstep_nodes/${name}.cpp CONTENT "${lines}\n" @ONLY)
 endfunction()
 
-# Divides src.hpp into the bodies that only a folder needs, and the rest.
+function(lockstep_write_source name header)
+    lockstep_write_lines(${name} "#include <${header}>")
+endfunction()
+
+# Divides src.hpp into the bodies that only a folder needs, and the rest. Both keep the condition around Linux's bodies.
 function(lockstep_write_bodies)
     get_target_property(base lockstep::lockstep HEADER_DIRS)
     list(GET base 0 base)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${base}/lockstep/src.hpp)
-    file(STRINGS ${base}/lockstep/src.hpp common REGEX "^#include <")
-    list(TRANSFORM common REPLACE "^#include <(.*)>" "\\1")
-    set(of_folder ${common})
-    list(FILTER of_folder INCLUDE REGEX
-        "/(folder|history|mirror)/|/(command|journal_format|linux_kernel_events|tree_snapshot)\\.ipp")
-    list(REMOVE_ITEM common ${of_folder})
-    lockstep_write_source(common ${common})
-    lockstep_write_source(folder_bodies ${of_folder})
+    set(condition "/platform\\.hpp|LOCKSTEP_PORTABLE")
+    set(of_folder "/(folder|history|mirror)/|/(command|journal_format|linux_kernel_events|tree_snapshot)\\.ipp")
+    file(STRINGS ${base}/lockstep/src.hpp common REGEX "^#include <|${condition}")
+    set(folder_bodies ${common})
+    list(FILTER common EXCLUDE REGEX "${of_folder}")
+    list(FILTER folder_bodies INCLUDE REGEX "${of_folder}|${condition}")
+    lockstep_write_lines(common ${common})
+    lockstep_write_lines(folder_bodies ${folder_bodies})
 endfunction()
 
 # lockstep_add_archive(TARGET [AS PUBLIC_NAME] SOURCES NAME... [DEFINES MACRO...] [LINKS TARGET...])

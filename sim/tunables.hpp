@@ -320,7 +320,7 @@ inline void make_legal(tunables& t) {
     // Every message must fit in a frame. A message can exceed its limit by one command, which may hold a manifest.
     const std::size_t largest = std::max({raft.append_bytes_max, t.node.proposal_bytes_max, t.node.piece_bytes});
     transport.frame_bytes_max =
-        std::max(transport.frame_bytes_max, largest + t.node.inline_max + (std::size_t{1} << 20));
+        std::max<std::size_t>(transport.frame_bytes_max, largest + t.node.inline_max + (std::size_t{1} << 20));
 }
 
 }  // namespace lockstep::sim

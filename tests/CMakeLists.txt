@@ -79,6 +79,9 @@ set(programs_of_manual_tutorial manual_bank)
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *)
 list(REMOVE_ITEM areas consumer failpoints)
+if(LOCKSTEP_PORTABLE)
+    set(areas cluster)
+endif()
 foreach(area IN LISTS areas)
     if(NOT IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${area})
         continue()
@@ -94,6 +97,10 @@ foreach(area IN LISTS areas)
         add_file_test(${area} ${test})
     endforeach()
 endforeach()
+
+if(LOCKSTEP_PORTABLE)
+    return()
+endif()
 
 set(manual_dir ${PROJECT_BINARY_DIR}/generated/manual)   # the code blocks of the manual, as files
 add_subdirectory(consumer)

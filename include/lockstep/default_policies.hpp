@@ -5,11 +5,16 @@
 #include <lockstep/concepts/policies.hpp>
 #include <lockstep/os/asio_runtime.hpp>
 #include <lockstep/os/asio_streams.hpp>
-#include <lockstep/os/linux_kernel_events.hpp>
-#include <lockstep/os/posix_file_system.hpp>
+#include <lockstep/os/platform.hpp>
+#include <lockstep/os/portable_file_system.hpp>
 #include <lockstep/storage/wal.hpp>
 #include <lockstep/transport/stream_transport.hpp>
+
+#ifndef LOCKSTEP_PORTABLE
+#include <lockstep/os/linux_kernel_events.hpp>
+#include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/watch/selected_watcher.hpp>
+#endif
 
 namespace lockstep {
 
@@ -17,12 +22,16 @@ namespace lockstep {
 template <class Observer>
 struct default_policies {
     using runtime = asio_runtime;
-    using file_system = os::posix_file_system;
     using byte_streams = asio_streams;
+#ifdef LOCKSTEP_PORTABLE
+    using file_system = os::portable_file_system;
+#else
+    using file_system = os::posix_file_system;
     using kernel_events = linux_kernel_events;
+    using watcher = selected_watcher<runtime, file_system, kernel_events>;
+#endif
     using transport = stream_transport<runtime, byte_streams>;
     using log_storage = storage::wal<runtime, file_system>;
-    using watcher = selected_watcher<runtime, file_system, kernel_events>;
     using observer = Observer;
 };
 

@@ -3,6 +3,7 @@
 
 #include <lockstep/embed/hosted_folder.hpp>
 #include <lockstep/embed/node_handle.hpp>
+#include <lockstep/os/platform.hpp>
 
 #include <cstdint>
 #include <utility>
@@ -114,8 +115,13 @@ private:
 
 }  // namespace lockstep
 
+// The class stays declared, so that this is the only error.
+#ifdef LOCKSTEP_PORTABLE
+#error "shared_folder needs Linux, and a build without LOCKSTEP_PORTABLE: see docs/installing.md"
+#else
 #define LOCKSTEP_HAS_SHARED_FOLDER  // see standard_policies.hpp
 #if !defined(LOCKSTEP_COMPILED) || defined(LOCKSTEP_HAS_POLICIES)
 #include <lockstep/embed/make_folder.hpp>
 #include <lockstep/standard_policies.hpp>
+#endif
 #endif

@@ -43,15 +43,9 @@
 #include <lockstep/os/impl/asio_runtime.ipp>
 #include <lockstep/os/impl/asio_streams.ipp>
 #include <lockstep/os/impl/connect_to_any.ipp>
-#include <lockstep/os/impl/linux_kernel_events.ipp>
-#include <lockstep/os/impl/mount_points.ipp>
 #include <lockstep/os/impl/name_lookups.ipp>
-#include <lockstep/os/impl/posix_attributes.ipp>
-#include <lockstep/os/impl/posix_file_system.ipp>
-#include <lockstep/os/impl/posix_file_system_files.ipp>
-#include <lockstep/os/impl/posix_open_files.ipp>
-#include <lockstep/os/impl/posix_owners.ipp>
-#include <lockstep/os/impl/trusted_path.ipp>
+#include <lockstep/os/impl/portable_file_system.ipp>
+#include <lockstep/os/impl/portable_file_system_files.ipp>
 #include <lockstep/raft/impl/configuration.ipp>
 #include <lockstep/raft/impl/core.ipp>
 #include <lockstep/raft/impl/election.ipp>
@@ -68,3 +62,15 @@
 #include <lockstep/transport/impl/admission.ipp>
 #include <lockstep/transport/impl/frame.ipp>
 #include <lockstep/transport/impl/handshake.ipp>
+
+#include <lockstep/os/platform.hpp>
+#ifndef LOCKSTEP_PORTABLE
+#include <lockstep/os/impl/linux_kernel_events.ipp>
+#include <lockstep/os/impl/mount_points.ipp>
+#include <lockstep/os/impl/posix_attributes.ipp>
+#include <lockstep/os/impl/posix_file_system.ipp>
+#include <lockstep/os/impl/posix_file_system_files.ipp>
+#include <lockstep/os/impl/posix_open_files.ipp>
+#include <lockstep/os/impl/posix_owners.ipp>
+#include <lockstep/os/impl/trusted_path.ipp>
+#endif  // LOCKSTEP_PORTABLE

@@ -1,5 +1,6 @@
 // The default policies of `cluster` and `shared_folder`: Linux, TCP, inotify, a write-ahead log on disk. Start here.
 // A cluster with keys needs tls_policies.hpp. examples/policies shows how to replace parts.
+// Outside Linux they serve only `cluster`: see os/platform.hpp.
 #pragma once
 
 #include <lockstep/default_policies.hpp>

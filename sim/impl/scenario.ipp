@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <concepts>
 
 namespace lockstep::sim {
 namespace detail {
@@ -23,8 +24,7 @@ inline bool parse_whole(std::string_view text, std::uint64_t& out) {
     return error == std::errc{} && end == text.data() + text.size() && !text.empty();
 }
 
-inline std::string to_text(std::uint64_t v) { return std::to_string(v); }
-inline std::string to_text(std::uint32_t v) { return std::to_string(v); }
+std::string to_text(std::unsigned_integral auto v) { return std::to_string(v); }
 inline std::string to_text(bool v) { return v ? "yes" : "no"; }
 inline std::string to_text(duration v) { return sim::to_text(v); }
 

@@ -25,11 +25,11 @@ inline bool parse_signed(std::string_view text, std::int64_t& out) {
     return error == std::errc{} && end == text.data() + text.size() && !text.empty();
 }
 
-inline bool parse(std::string_view text, std::uint64_t& out) { return parse_whole(text, out); }
-inline bool parse(std::string_view text, std::uint32_t& out) {
+template <std::unsigned_integral Number>
+bool parse(std::string_view text, Number& out) {
     std::uint64_t wide = 0;
-    if (!parse_whole(text, wide) || wide > 0xffffffffu) return false;
-    out = static_cast<std::uint32_t>(wide);
+    if (!parse_whole(text, wide) || !std::in_range<Number>(wide)) return false;
+    out = static_cast<Number>(wide);
     return true;
 }
 inline bool parse(std::string_view text, bool& out) {

@@ -5,6 +5,7 @@
 #include <lockstep/os/posix_file_system.hpp>
 #include <lockstep/testing/faulty_file_system.hpp>
 #include <lockstep/testing/file_system_conformance.hpp>
+#include <tests/os/portable_fixture.hpp>
 #include <tests/os/temporary_directory.hpp>
 
 #include <fcntl.h>
@@ -53,6 +54,23 @@ TEST_CASE("posix_file_system passes the file_system conformance tests") {
 
 TEST_CASE("posix_file_system passes the conformance tests without openat2") {
     for (const auto& failure : check_file_system<posix_fixture>(os::path_resolution::components)) FAIL_CHECK(failure);
+}
+
+TEST_CASE("portable_file_system passes the conformance tests") {
+    for (const auto& failure : check_file_system<portable_fixture>()) FAIL_CHECK(failure);
+}
+
+TEST_CASE("portable_file_system notices that an open file has lost its name") {
+    portable_fixture place;
+    os::portable_file_system& fs = place.fs();
+    const auto root = fs.open_directory(place.root()).value();
+    const auto first = fs.open_file(root, "log", open_mode::create_new, 0600).value();
+    CHECK_FALSE(fs.has_lost_name(root, "log", first));
+    REQUIRE(fs.remove_file(root, "log"));
+    CHECK(fs.has_lost_name(root, "log", first));
+    const auto second = fs.open_file(root, "log", open_mode::create_new, 0600).value();
+    CHECK(fs.has_lost_name(root, "log", first));
+    CHECK_FALSE(fs.has_lost_name(root, "log", second));
 }
 
 TEST_CASE("ignores_case() is false on a case-sensitive file system, unless a hard link has the other case") {

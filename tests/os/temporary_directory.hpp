@@ -2,6 +2,7 @@
 #pragma once
 
 #include <stdlib.h>
+#include <unistd.h>  // macOS declares mkdtemp() here
 
 #include <filesystem>
 #include <stdexcept>

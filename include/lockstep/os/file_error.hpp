@@ -28,6 +28,9 @@ inline error_code file_error(int error) noexcept {
         case EAGAIN:
         case ETXTBSY: return errc::busy;
         case EXDEV: return errc::cross_device;
+#if ENOTSUP != EOPNOTSUPP
+        case ENOTSUP:
+#endif
         case EOPNOTSUPP:
         case ENOSYS:
         case ENXIO:

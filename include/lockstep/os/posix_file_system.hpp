@@ -5,6 +5,7 @@
 #include <lockstep/base/config.hpp>
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/os/descriptor.hpp>
+#include <lockstep/os/portable_file_system.hpp>
 
 #include <atomic>
 
@@ -16,66 +17,25 @@ enum class path_resolution : std::uint8_t {
     components,  ///< opens one component after the other
 };
 
+/// Adds the optional calls to portable_file_system, and replaces those that Linux does better. No member is virtual.
+///
 /// Thread safety: all members can be called in any thread. A handle can be used by one thread at a time.
-class posix_file_system {
+class posix_file_system : public portable_file_system {
 public:
-    class directory {
-    public:
-        /// Valid until this handle is destroyed.
-        int native_handle() const noexcept { return fd_.get(); }
-
-    private:
-        friend class posix_file_system;
-        explicit directory(descriptor fd) noexcept : fd_(std::move(fd)) {}
-        descriptor fd_;
-    };
-
-    class file {
-    public:
-        int native_handle() const noexcept { return fd_.get(); }
-
-    private:
-        friend class posix_file_system;
-        file(descriptor fd, bool writable) noexcept : fd_(std::move(fd)), writable_(writable) {}
-        descriptor fd_;
-        bool writable_;
-    };
-
-    class lock {
-        friend class posix_file_system;
-        explicit lock(descriptor fd) noexcept : fd_(std::move(fd)) {}
-        descriptor fd_;
-    };
-
-    explicit posix_file_system(path_resolution how = path_resolution::kernel) noexcept
-        : use_openat2_(how == path_resolution::kernel) {}
-    posix_file_system(const posix_file_system&) = delete;
-    posix_file_system& operator=(const posix_file_system&) = delete;
+    LOCKSTEP_DECL explicit posix_file_system(path_resolution how = path_resolution::kernel) noexcept;
 
     // --- directories ---
 
-    LOCKSTEP_DECL result<directory> open_directory(const std::string& native_path);
     LOCKSTEP_DECL result<directory> open_directory_at(const directory& dir, std::string_view path);
-    LOCKSTEP_DECL result<std::vector<directory_item>> list(const directory& dir);
     LOCKSTEP_DECL result<file_status> status(const directory& dir);
     LOCKSTEP_DECL result<file_status> status_at(const directory& dir, std::string_view name);
     LOCKSTEP_DECL result<file_status> status_at(const directory& dir, std::string_view name, const file_status& known);
-    LOCKSTEP_DECL result<> make_directory(const directory& dir, std::string_view name, std::uint32_t mode);
-    LOCKSTEP_DECL result<> remove_directory(const directory& dir, std::string_view name);
-    LOCKSTEP_DECL result<> remove_file(const directory& dir, std::string_view name);
-    LOCKSTEP_DECL result<> make_symlink(const directory& dir, std::string_view name, std::string_view target);
-    LOCKSTEP_DECL result<std::string> read_symlink(const directory& dir, std::string_view name);
     /// If the file system cannot exchange names, rename_mode::exchange fails: with `unsupported` for files and with
     /// invalid_argument for directories. (In that case the kernel's error is the same as for moving a directory into
     /// itself.) If it does not support no_replace, files are renamed with a hard link.
     LOCKSTEP_DECL result<> rename(const directory& from, std::string_view name, const directory& to,
                                   std::string_view new_name, rename_mode how);
-    LOCKSTEP_DECL result<> sync_directory(const directory& dir);
-    LOCKSTEP_DECL result<> set_mode(const directory& dir, std::uint32_t mode);
     LOCKSTEP_DECL result<> set_directory_mode_at(const directory& dir, std::string_view name, std::uint32_t mode);
-    LOCKSTEP_DECL result<> set_mtime(const directory& dir, std::int64_t ns);
-    LOCKSTEP_DECL result<> set_symlink_mtime(const directory& dir, std::string_view name, std::int64_t ns);
-    LOCKSTEP_DECL result<std::uint64_t> available_bytes(const directory& dir);
     LOCKSTEP_DECL std::string sharing(const directory& dir) const;
     /// Whether the file system itself owns this name. That applies to fsck's `lost+found` at the top of a mount, and to
     /// the names under which FUSE and NFS keep removed files that are still open.
@@ -94,18 +54,12 @@ public:
                                                               std::string_view new_name);
     /// The kernel's id of the current boot, read from /proc. Empty if /proc is not mounted.
     LOCKSTEP_DECL std::string boot_id() const;
-    LOCKSTEP_DECL std::int64_t clock_ns() const noexcept;
     LOCKSTEP_DECL result<lock> lock_file(const directory& dir, std::string_view name);
     LOCKSTEP_DECL bool is_locked(const directory& dir, std::string_view name);
     LOCKSTEP_DECL bool has_lost_name(const directory& dir, std::string_view name, const file& opened);
-    LOCKSTEP_DECL result<std::string> absolute_path(const std::string& native_path);
 
     // --- other users ---
 
-    /// Takes over a descriptor of a directory. One with O_PATH reaches the entries, but cannot be listed or synced.
-    static directory adopt(descriptor fd) noexcept { return directory(std::move(fd)); }
-    /// Takes over a descriptor of a regular file that is open for writing.
-    static file adopt_file(descriptor fd) noexcept { return file(std::move(fd), true); }
     /// Resolves the path with open_trusted_path().
     LOCKSTEP_DECL result<directory> open_trusted_directory(const std::string& native_path);
     /// Accepts another owner if the file system gives this process's new files to that owner, too.
@@ -115,21 +69,12 @@ public:
 
     // --- files ---
 
-    LOCKSTEP_DECL result<file> open_file(const directory& dir, std::string_view name, open_mode how,
-                                         std::uint32_t mode);
     LOCKSTEP_DECL result<file_status> status(const file& f);
-    LOCKSTEP_DECL result<std::size_t> read_at(const file& f, std::uint64_t at, std::span<std::byte> out);
     LOCKSTEP_DECL result<std::uint64_t> next_data(const file& f, std::uint64_t at);
-    LOCKSTEP_DECL result<> write_at(file& f, std::uint64_t at, byte_view in);
     /// Fails with `unsupported` on file systems without reflinks, such as ext4 and tmpfs.
     LOCKSTEP_DECL result<> clone(const file& from, file& to);
-    LOCKSTEP_DECL result<> resize(file& f, std::uint64_t size);
     LOCKSTEP_DECL result<> allocate(file& f, std::uint64_t size);
     LOCKSTEP_DECL result<> write_direct(file& f, std::uint64_t at, byte_view in);
-    LOCKSTEP_DECL result<> sync_data(file& f);
-    LOCKSTEP_DECL result<> sync_file(file& f);
-    LOCKSTEP_DECL result<> set_mode(file& f, std::uint32_t mode);
-    LOCKSTEP_DECL result<> set_mtime(file& f, std::int64_t ns);
     /// Detects writers by requesting a read lease. The file must be open with open_mode::read, and the process must own
     /// it or have CAP_LEASE. Otherwise fails with `unsupported`.
     LOCKSTEP_DECL result<bool> has_writers(const file& f);
@@ -140,7 +85,6 @@ public:
 
 private:
     LOCKSTEP_DECL result<descriptor> open_beneath(int dir, const std::string& path);
-    LOCKSTEP_DECL result<descriptor> open_components(int dir, std::string_view path);
 
     std::atomic<bool> use_openat2_;
     std::atomic<bool> guards_states_ = false;

@@ -6,6 +6,7 @@
 //     file_system& fs();
 //     std::string root();                   path of the directory, for open_directory
 //     bool make_other(std::string name);    optional: creates a FIFO, device or socket in it; false if impossible
+//     static constexpr bool can_exchange;   optional: if false, rename_mode::exchange must fail with `unsupported`
 //
 // check_file_system<Fixture>(args...) creates fixtures from args, and returns one line per failure.
 #pragma once

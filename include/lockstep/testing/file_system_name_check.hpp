@@ -214,6 +214,11 @@ private:
         make(root(), "a", "a");
         make(root(), "b", "b");
         const auto mode = rename_mode::exchange;
+        if constexpr (requires { requires !Fixture::can_exchange; }) {
+            fails(fs().rename(root(), "a", root(), "b", mode), errc::unsupported, "exchanging two files");
+            expect(content(root(), "a") == "a" && content(root(), "b") == "b", "a refused exchange changed a file");
+            return;
+        }
         const auto was_a = inode(root(), "a");
         works(fs().rename(root(), "a", root(), "b", mode), "exchanging two files");
         expect(content(root(), "a") == "b" && content(root(), "b") == "a", "the files were not exchanged");

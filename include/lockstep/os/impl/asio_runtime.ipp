@@ -12,6 +12,7 @@
 #include <ctime>
 
 #include <pthread.h>
+#include <unistd.h>
 
 namespace lockstep {
 namespace detail {
@@ -50,12 +51,16 @@ LOCKSTEP_DECL void lane_worker::run_first_on_loop() {
 }
 
 LOCKSTEP_DECL std::optional<std::uint64_t> lane_worker::progress() {
+#if _POSIX_THREAD_CPUTIME < 0
+    return std::nullopt;  // macOS has no clock for another thread
+#else
     const std::lock_guard<std::mutex> hold(mutex_);
     clockid_t clock{};
     timespec used{};
     if (!running_ || ::pthread_getcpuclockid(thread_.native_handle(), &clock) != 0) return std::nullopt;
     if (::clock_gettime(clock, &used) != 0) return std::nullopt;
     return begun_ + static_cast<std::uint64_t>(used.tv_sec * 1'000'000'000 + used.tv_nsec);
+#endif
 }
 
 LOCKSTEP_DECL void lane_worker::halt() {

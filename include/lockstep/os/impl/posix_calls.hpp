@@ -1,102 +1,24 @@
-// Shared helpers of posix_file_system: names as C strings, statx, interrupted calls. Not for users of the library.
+// Helpers of posix_file_system that need Linux: statx, and the kinds of file systems. Not for users of the library.
 #pragma once
 
 #include <lockstep/concepts/file_system.hpp>
 #include <lockstep/os/file_error.hpp>
+#include <lockstep/os/impl/portable_calls.hpp>
 #include <lockstep/os/impl/posix_acl.hpp>
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
-#include <time.h>
 
-#include <algorithm>
-#include <array>
 #include <cerrno>
-#include <cstring>
-#include <limits>
 #include <string_view>
 
 namespace lockstep::os::detail {
 
-inline constexpr int directory_flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
-inline constexpr std::size_t name_max = 255;
 /// STATX_ATTR_MOUNT_ROOT, which exists since Linux 5.8 but is missing in older headers.
 inline constexpr std::uint64_t attribute_mount_root = 0x2000;
 
-/// Repeats a system call while signals interrupt it.
-template <class Call>
-auto retry_interrupted(Call call) {
-    auto value = call();
-    while (value < 0 && errno == EINTR) value = call();
-    return value;
-}
-
-inline result<> done(int value) {
-    if (value == 0) return {};
-    return file_error(errno);
-}
-
-inline error_code check_name(std::string_view name) noexcept {
-    if (name.empty() || name == "." || name == "..") return errc::invalid_argument;
-    if (name.find('/') != name.npos || name.find('\0') != name.npos) return errc::invalid_argument;
-    if (name.size() > name_max) return errc::name_too_long;
-    return {};
-}
-
-/// A checked, NUL-terminated path component.
-class c_name {
-public:
-    explicit c_name(std::string_view name) noexcept : error_(check_name(name)) {
-        if (error_) return;
-        std::memcpy(text_.data(), name.data(), name.size());
-        text_[name.size()] = '\0';
-    }
-    explicit operator bool() const noexcept { return !error_; }
-    error_code error() const noexcept { return error_; }
-    const char* get() const noexcept { return text_.data(); }
-
-private:
-    std::array<char, name_max + 1> text_;
-    error_code error_;
-};
-
-/// Whether the path consists of names joined by single slashes, without `.` and `..`. The kernel checks
-/// the length of names.
-inline bool is_relative_path(std::string_view path) noexcept {
-    if (path.find('\0') != path.npos) return false;
-    for (;;) {
-        const std::size_t length = std::min(path.find('/'), path.size());
-        const std::string_view name = path.substr(0, length);
-        if (name.empty() || name == "." || name == "..") return false;
-        if (length == path.size()) return true;
-        path.remove_prefix(length + 1);
-    }
-}
-
-inline file_type type_of_mode(std::uint32_t mode) noexcept {
-    if (S_ISREG(mode)) return file_type::regular;
-    if (S_ISDIR(mode)) return file_type::directory;
-    if (S_ISLNK(mode)) return file_type::symlink;
-    return file_type::other;
-}
-
-inline file_type type_of_item(unsigned char type) noexcept {
-    if (type == DT_REG) return file_type::regular;
-    if (type == DT_DIR) return file_type::directory;
-    if (type == DT_LNK) return file_type::symlink;
-    return file_type::other;
-}
-
-/// Converts a time to nanoseconds, or to the nearest valid value: int64 nanoseconds cover the years 1677 to 2262.
-inline std::int64_t nanoseconds(std::int64_t seconds, std::int64_t rest) noexcept {
-    std::int64_t ns = 0;
-    if (!__builtin_mul_overflow(seconds, std::int64_t{1'000'000'000}, &ns) && !__builtin_add_overflow(ns, rest, &ns))
-        return ns;
-    return seconds < 0 ? std::numeric_limits<std::int64_t>::min() : std::numeric_limits<std::int64_t>::max();
-}
 inline std::int64_t nanoseconds(const statx_timestamp& at) noexcept { return nanoseconds(at.tv_sec, at.tv_nsec); }
 
 inline constexpr std::uint32_t btrfs_type = 0x9123683e;  ///< `f_type` of statfs()
@@ -165,37 +87,6 @@ inline result<file_status> status_of(int dir, const char* name, const file_statu
                            ? mount_point::yes
                            : mount_point::no;
     return status;
-}
-
-/// Times for futimens that change only the modification time.
-inline std::array<timespec, 2> modified_at(std::int64_t ns) noexcept {
-    constexpr std::int64_t second = 1'000'000'000;
-    std::int64_t seconds = ns / second;
-    std::int64_t rest = ns % second;
-    if (rest < 0) {
-        rest += second;
-        --seconds;
-    }
-    std::array<timespec, 2> times{};
-    times[0].tv_nsec = UTIME_OMIT;
-    times[1].tv_sec = static_cast<time_t>(seconds);
-    times[1].tv_nsec = static_cast<long>(rest);
-    return times;
-}
-
-/// Sets the modification time. `set(times)` wraps futimens or utimensat, and `status(stat&)` wraps fstat or fstatat.
-template <class Set, class Status>
-result<> set_modified(std::int64_t ns, Set set, Status status) {
-    auto times = modified_at(ns);
-    if (set(times.data()) != 0) return file_error(errno);
-    // File systems that use libfuse 2 ignore a modification time that comes without an access time.
-    constexpr std::uint64_t coarsest_step = 2'000'000'000;  // FAT stores times in steps of 2 seconds
-    struct stat found {};
-    if (status(found) != 0) return {};
-    const std::int64_t now = nanoseconds(found.st_mtim.tv_sec, found.st_mtim.tv_nsec);
-    if (now <= ns && static_cast<std::uint64_t>(ns) - static_cast<std::uint64_t>(now) < coarsest_step) return {};
-    times[0] = found.st_atim;
-    return done(set(times.data()));
 }
 
 }  // namespace lockstep::os::detail

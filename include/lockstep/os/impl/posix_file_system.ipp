@@ -2,33 +2,21 @@
 #pragma once
 
 #include <lockstep/os/impl/posix_calls.hpp>
-#include <lockstep/os/impl/rename_in_steps.hpp>
 #include <lockstep/os/mount_points.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
-#include <dirent.h>
 #include <linux/openat2.h>
-#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 
 namespace lockstep::os {
 
-LOCKSTEP_DECL result<posix_file_system::directory> posix_file_system::open_directory(const std::string& native_path) {
-    if (native_path.find('\0') != std::string::npos) return make_error_code(errc::invalid_argument);
-    descriptor fd(detail::retry_interrupted([&] { return ::open(native_path.c_str(), detail::directory_flags); }));
-    if (!fd) return file_error(errno);
-    return directory(std::move(fd));
-}
+LOCKSTEP_DECL posix_file_system::posix_file_system(path_resolution how) noexcept
+    : portable_file_system(&detail::set_permissions), use_openat2_(how == path_resolution::kernel) {}
 
 LOCKSTEP_DECL result<posix_file_system::directory> posix_file_system::open_directory_at(const directory& dir,
                                                                                         std::string_view path) {
-    if (path.empty()) {
-        descriptor fd(
-            detail::retry_interrupted([&] { return ::openat(dir.native_handle(), ".", detail::directory_flags); }));
-        if (!fd) return file_error(errno);
-        return directory(std::move(fd));
-    }
+    if (path.empty()) return portable_file_system::open_directory_at(dir, path);
     if (!detail::is_relative_path(path)) return make_error_code(errc::invalid_argument);
     // The kernel accepts paths shorter than PATH_MAX. Open longer ones in several steps.
     constexpr std::size_t part_max = 4000;
@@ -44,11 +32,11 @@ LOCKSTEP_DECL result<posix_file_system::directory> posix_file_system::open_direc
         reached = std::move(*next);
         path.remove_prefix(std::min(path.size(), length + 1));
     }
-    return directory(std::move(reached));
+    return adopt(std::move(reached));
 }
 
 LOCKSTEP_DECL result<descriptor> posix_file_system::open_beneath(int dir, const std::string& path) {
-    if (!use_openat2_.load(std::memory_order_relaxed)) return open_components(dir, path);
+    if (!use_openat2_.load(std::memory_order_relaxed)) return detail::open_components(dir, path);
     struct open_how how {};
     how.flags = static_cast<std::uint64_t>(detail::directory_flags);
     how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS;
@@ -57,60 +45,9 @@ LOCKSTEP_DECL result<descriptor> posix_file_system::open_beneath(int dir, const 
     if (fd) return fd;
     // Sandboxes that do not know openat2 return EPERM. The kernel itself never does.
     if (errno == ENOSYS) use_openat2_.store(false, std::memory_order_relaxed);
-    if (errno == ENOSYS || errno == EPERM) return open_components(dir, path);
+    if (errno == ENOSYS || errno == EPERM) return detail::open_components(dir, path);
     if (errno == EXDEV) return make_error_code(errc::symlink_in_path);
     return file_error(errno);
-}
-
-LOCKSTEP_DECL result<descriptor> posix_file_system::open_components(int dir, std::string_view path) {
-    descriptor reached;
-    while (!path.empty()) {
-        const int from = reached ? reached.get() : dir;
-        const std::size_t length = std::min(path.find('/'), path.size());
-        const std::string name(path.substr(0, length));
-        descriptor next(detail::retry_interrupted(
-            [&] { return ::openat(from, name.c_str(), detail::directory_flags | O_NOFOLLOW); }));
-        if (!next) {
-            const int error = errno;
-            // With O_DIRECTORY, a symlink fails with ENOTDIR.
-            struct stat found {};
-            const bool link = error == ENOTDIR && ::fstatat(from, name.c_str(), &found, AT_SYMLINK_NOFOLLOW) == 0 &&
-                              S_ISLNK(found.st_mode);
-            return file_error(link ? ELOOP : error);
-        }
-        reached = std::move(next);
-        path.remove_prefix(std::min(path.size(), length + 1));
-    }
-    return reached;
-}
-
-LOCKSTEP_DECL result<std::vector<directory_item>> posix_file_system::list(const directory& dir) {
-    // closedir() closes its descriptor, so give it a copy. The copy shares the file position, so rewind it.
-    descriptor copy(detail::retry_interrupted([&] { return ::fcntl(dir.native_handle(), F_DUPFD_CLOEXEC, 0); }));
-    if (!copy) return file_error(errno);
-    std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(copy.get()), &::closedir);
-    if (!stream) return file_error(errno);
-    copy.release();
-    ::rewinddir(stream.get());
-    std::vector<directory_item> items;
-    for (;;) {
-        errno = 0;
-        const dirent* next = ::readdir(stream.get());
-        if (next == nullptr) {
-            if (errno != 0) return file_error(errno);
-            return items;
-        }
-        const std::string_view name = next->d_name;
-        if (name == "." || name == "..") continue;
-        directory_item item{std::string(name), detail::type_of_item(next->d_type), next->d_ino};
-        if (next->d_type == DT_UNKNOWN) {
-            const auto status = detail::status_of(dir.native_handle(), next->d_name);
-            if (!status && status.error() == errc::not_found) continue;
-            if (!status) return status.error();
-            item.type = status->type;
-        }
-        items.push_back(std::move(item));
-    }
 }
 
 LOCKSTEP_DECL result<file_status> posix_file_system::status(const directory& dir) {
@@ -130,52 +67,6 @@ LOCKSTEP_DECL result<file_status> posix_file_system::status_at(const directory& 
     return detail::status_of(dir.native_handle(), n.get(), &known);
 }
 
-LOCKSTEP_DECL result<> posix_file_system::make_directory(const directory& dir, std::string_view name,
-                                                         std::uint32_t mode) {
-    const detail::c_name n(name);
-    if (!n) return n.error();
-    const int at = dir.native_handle();
-    if (::mkdirat(at, n.get(), 0700) != 0) return file_error(errno);
-    const descriptor fd(
-        detail::retry_interrupted([&] { return ::openat(at, n.get(), detail::directory_flags | O_NOFOLLOW); }));
-    const result<> set = fd ? detail::set_permissions(fd.get(), mode) : result<>(file_error(errno));
-    if (set) return {};
-    const error_code error = set.error();
-    ::unlinkat(at, n.get(), AT_REMOVEDIR);
-    return error;
-}
-
-LOCKSTEP_DECL result<> posix_file_system::remove_directory(const directory& dir, std::string_view name) {
-    const detail::c_name n(name);
-    if (!n) return n.error();
-    if (::unlinkat(dir.native_handle(), n.get(), AT_REMOVEDIR) == 0) return {};
-    return file_error(errno == EEXIST ? ENOTEMPTY : errno);
-}
-
-LOCKSTEP_DECL result<> posix_file_system::remove_file(const directory& dir, std::string_view name) {
-    const detail::c_name n(name);
-    if (!n) return n.error();
-    return detail::done(::unlinkat(dir.native_handle(), n.get(), 0));
-}
-
-LOCKSTEP_DECL result<> posix_file_system::make_symlink(const directory& dir, std::string_view name,
-                                                       std::string_view target) {
-    const detail::c_name n(name);
-    if (!n) return n.error();
-    if (target.empty() || target.find('\0') != std::string_view::npos) return make_error_code(errc::invalid_argument);
-    return detail::done(::symlinkat(std::string(target).c_str(), dir.native_handle(), n.get()));
-}
-
-LOCKSTEP_DECL result<std::string> posix_file_system::read_symlink(const directory& dir, std::string_view name) {
-    const detail::c_name n(name);
-    if (!n) return n.error();
-    std::string target(4096, '\0');
-    const ssize_t length = ::readlinkat(dir.native_handle(), n.get(), target.data(), target.size());
-    if (length < 0) return file_error(errno);
-    target.resize(static_cast<std::size_t>(length));
-    return target;
-}
-
 LOCKSTEP_DECL result<> posix_file_system::rename(const directory& from, std::string_view name, const directory& to,
                                                  std::string_view new_name, rename_mode how) {
     const detail::c_name source(name);
@@ -189,23 +80,10 @@ LOCKSTEP_DECL result<> posix_file_system::rename(const directory& from, std::str
     const int error = errno;
     if (how == rename_mode::replace) return file_error(error == EEXIST ? ENOTEMPTY : error);
     if (error != EINVAL && error != ENOSYS) return file_error(error);
-    const auto is_directory = [](const directory& where, const detail::c_name& what) {
-        const auto found = detail::status_of(where.native_handle(), what.get());
-        return found && found->type == file_type::directory;
-    };
-    if (how == rename_mode::no_replace)
-        return detail::rename_in_steps(from.native_handle(), source.get(), to.native_handle(), target.get(),
-                                       is_directory(from, source));
-    const bool subtree = is_directory(from, source) || is_directory(to, target);
+    if (how == rename_mode::no_replace) return portable_file_system::rename(from, name, to, new_name, how);
+    const bool subtree = detail::has_type(from.native_handle(), source.get(), file_type::directory) ||
+                         detail::has_type(to.native_handle(), target.get(), file_type::directory);
     return make_error_code(subtree ? errc::invalid_argument : errc::unsupported);
-}
-
-LOCKSTEP_DECL result<> posix_file_system::sync_directory(const directory& dir) {
-    return detail::done(detail::retry_interrupted([&] { return ::fsync(dir.native_handle()); }));
-}
-
-LOCKSTEP_DECL result<> posix_file_system::set_mode(const directory& dir, std::uint32_t mode) {
-    return detail::set_permissions(dir.native_handle(), mode);
 }
 
 LOCKSTEP_DECL result<> posix_file_system::set_directory_mode_at(const directory& dir, std::string_view name,
@@ -220,31 +98,6 @@ LOCKSTEP_DECL result<> posix_file_system::set_directory_mode_at(const directory&
         return detail::set_permissions(detail::attribute_access(dir.native_handle(), n.get()), mode);
     // The path ends with a slash, so calls that do not follow links reach the directory, too.
     return detail::set_permissions(detail::attribute_access(detail::path_through_proc(at.get(), "")), mode);
-}
-
-LOCKSTEP_DECL result<> posix_file_system::set_mtime(const directory& dir, std::int64_t ns) {
-    const int fd = dir.native_handle();
-    return detail::set_modified(
-        ns, [fd](const timespec* times) { return ::futimens(fd, times); },
-        [fd](struct stat& found) { return ::fstat(fd, &found); });
-}
-
-LOCKSTEP_DECL result<> posix_file_system::set_symlink_mtime(const directory& dir, std::string_view name,
-                                                            std::int64_t ns) {
-    const detail::c_name n(name);
-    if (!n) return n.error();
-    const int fd = dir.native_handle();
-    return detail::set_modified(
-        ns, [&](const timespec* times) { return ::utimensat(fd, n.get(), times, AT_SYMLINK_NOFOLLOW); },
-        [&](struct stat& found) { return ::fstatat(fd, n.get(), &found, AT_SYMLINK_NOFOLLOW); });
-}
-
-LOCKSTEP_DECL result<std::uint64_t> posix_file_system::available_bytes(const directory& dir) {
-    struct statvfs space {};
-    if (detail::retry_interrupted([&] { return ::fstatvfs(dir.native_handle(), &space); }) != 0)
-        return file_error(errno);
-    if (space.f_blocks == 0) return make_error_code(errc::unsupported);  // ramfs and some FUSE servers count no blocks
-    return static_cast<std::uint64_t>(space.f_bavail) * space.f_frsize;
 }
 
 LOCKSTEP_DECL result<std::uint64_t> posix_file_system::allocated_bytes_at(const directory& dir, std::string_view name) {
@@ -334,14 +187,6 @@ LOCKSTEP_DECL std::string posix_file_system::boot_id() const {
     std::string id(text.data(), got > 0 ? static_cast<std::size_t>(got) : 0);
     while (!id.empty() && id.back() == '\n') id.pop_back();
     return id;
-}
-
-LOCKSTEP_DECL std::int64_t posix_file_system::clock_ns() const noexcept {
-    // The clock that the kernel uses for timestamps. It lags behind CLOCK_REALTIME, so it is never later than
-    // the next timestamp.
-    timespec now{};
-    ::clock_gettime(CLOCK_REALTIME_COARSE, &now);
-    return static_cast<std::int64_t>(now.tv_sec) * 1'000'000'000 + now.tv_nsec;
 }
 
 }  // namespace lockstep::os

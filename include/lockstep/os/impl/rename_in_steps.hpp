@@ -1,7 +1,7 @@
 // Renames without replacing, for file systems and kernels without RENAME_NOREPLACE. Not for users of the library.
 #pragma once
 
-#include <lockstep/os/impl/posix_calls.hpp>
+#include <lockstep/os/impl/portable_calls.hpp>
 
 #include <cstdio>
 #include <unistd.h>
@@ -13,7 +13,7 @@ namespace lockstep::os::detail {
 /// replaces an empty directory created after the check.
 inline result<> rename_in_steps(int from, const char* name, int to, const char* new_name, bool is_directory) {
     if (is_directory) {
-        const auto there = status_of(to, new_name);
+        const auto there = plain_status_of(to, new_name);
         if (there) return make_error_code(errc::already_exists);
         if (there.error() != errc::not_found) return there.error();
         return done(::renameat(from, name, to, new_name));

@@ -1,0 +1,26 @@
+// Runs check_machine, and prints the trace hash of each seed. The output must be the same on all systems.
+#include "ledger.hpp"
+
+#include <sim/check_machine.hpp>
+
+#include <iostream>
+
+int main() {
+    namespace sim = lockstep::sim;
+    sim::machine_test<ledger> test{.seeds = 1};
+    test.draw = [](lockstep::random_generator& r) {
+        return ledger::command{std::to_string(r.below(4)), static_cast<std::int64_t>(r.below(21)) - 10};
+    };
+    sim::machine_report report = sim::check_machine(test);
+    std::cout << report.text << '\n';
+
+    constexpr std::uint64_t compared_seeds = 12;
+    for (std::uint64_t seed = 1; seed <= compared_seeds && report.passed; ++seed) {
+        sim::ran_event last;
+        sim::run_hooks hooks;
+        hooks.after_event = [&last](const sim::ran_event& e) { last = e; };
+        report = sim::check_machine(test, sim::draw_machine_scenario(seed), hooks);
+        std::cout << report.text << ", " << last.number << " events, trace " << last.hash << '\n';
+    }
+    return report.passed ? 0 : 1;
+}
