@@ -14,6 +14,7 @@ add_executable(lockstep-kv kv/main.cpp)
 target_link_libraries(lockstep-kv PRIVATE lockstep_standard_cluster lockstep_warnings lockstep_quickest_build)
 
 add_subdirectory(policies)
+add_subdirectory(sqlite)
 
 # These examples show how to simulate your own state machine and your own policy.
 add_executable(lockstep-simulate-yours simulate_yours/main.cpp)

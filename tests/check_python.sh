@@ -4,7 +4,13 @@ set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 mode=(--check --diff)
 [ "${1:-}" != --fix ] || mode=()
-sources=(bench/compare/*.py examples/packaging/conan/*.py sim/mutants/*.py)
-black --quiet --line-length 120 "${mode[@]}" "${sources[@]}"
-flake8 --max-line-length 120 --extend-ignore E203 "${sources[@]}"   # black puts spaces around the colon of a slice
-mypy --strict --no-error-summary --cache-dir build/mypy "${sources[@]}"
+
+check() {
+    black --quiet --line-length 120 "${mode[@]}" "$@"
+    flake8 --max-line-length 120 --extend-ignore E203 "$@"   # black puts spaces around the colon of a slice
+    mypy --strict --no-error-summary --cache-dir build/mypy "$@"
+}
+
+# mypy takes one __main__.py at a time.
+check bench/compare/*.py examples/packaging/conan/*.py sim/mutants/*.py
+check bench/database/*.py tests/sqlite/*.py
