@@ -61,6 +61,7 @@ struct applied_batch {
     storage_error failure;              ///< `detail` is the message with which the node stops
     thin::deque<ended_window> windows;  ///< from the first mark on
     mark_state marks;
+    std::uint64_t commands = 0;  ///< calls of the machine's apply()
 };
 
 struct frozen_state {
@@ -160,6 +161,7 @@ private:
     log_position at_;
     /// The hash of the answers since the last digest. Empty if a snapshot covers some of them, and lacks their hash.
     std::optional<std::uint64_t> answers_ = 0;
+    std::uint64_t commands_ = 0;  ///< of the running batch
     byte_sink answer_;
     byte_arena passing_answers_{256};            ///< small, since a caller may keep an answer of raw bytes
     std::shared_ptr<const shape_table> shapes_;  ///< null before the first mark

@@ -14,7 +14,7 @@ namespace lockstep {
 
 /// Counters begin at 0 with each start. The calls are this node's commands and reads, without its waits.
 struct cluster_metrics {
-    std::uint64_t commands_applied = 0;  ///< of all nodes, including those that a start replays
+    std::uint64_t commands_applied = 0;  ///< calls of apply(), including those that a start replays
     std::uint64_t calls_failed = 0;      ///< ended with an error other than errc::outcome_unknown
     std::uint64_t calls_unknown = 0;     ///< ended with errc::outcome_unknown
     std::uint64_t calls_pending = 0;

@@ -206,6 +206,7 @@ LOCKSTEP_DECL applied_batch machine_state::apply(std::vector<raft::entry> entrie
     out.entries = std::move(entries);
     out.version_reached = version_reached();
     out.marks = marks();
+    out.commands = std::exchange(commands_, 0);
     return out;
 }
 
@@ -321,6 +322,7 @@ LOCKSTEP_DECL void machine_state::run_machine(const machine_command& command, ma
     answer_.held().clear();
     const apply_context at{answer.index, timers_.time.now};
     machine_->apply(at, command.bytes, command.version, answer_);
+    ++commands_;
     if (answers_) answers_ = checksum(answer_.held(), *answers_ + answer.index.value);
     if (trial_.is_running()) trial_.apply(at, command, answer_.held());
     if (!is_wanted) return;

@@ -45,8 +45,7 @@ public:
     void batch_applied(const applied_batch& batch, time_point now) {
         batch_end_ = now;
         counted_.apply_time.add(now - batch_begin_);
-        for (const raft::entry& e : batch.entries)
-            if (has_command(e)) ++counted_.commands_applied;
+        counted_.commands_applied += batch.commands;
     }
     void leader_came() noexcept { ++counted_.leader_changes; }
 
@@ -59,11 +58,6 @@ private:
         time_point called;
     };
 
-    static bool has_command(const raft::entry& e) {
-        if (e.kind != raft::entry_kind::command) return false;
-        const auto c = decode_numbered(e.data, machine_commands_version);
-        return c && c->kind == numbered_command::what::command && !c->payload.empty();
-    }
     void add_slot() {
         slots_.push_back({});
         free_slots_.push_back(&slots_.back());
