@@ -98,7 +98,7 @@ public:
         const time_point whole = w_.now();
         settle("after the faults");
         const duration time = w_.now() - whole;
-        if (what_.idle != duration::zero()) stay_idle();
+        if (what_.idle != duration::zero() && may_idle()) stay_idle();
         before_end();
         w_.check_end();
         expect_of_run();
@@ -144,6 +144,8 @@ protected:
     /// Describes the state of every node, for the report of a run that does not settle.
     virtual std::string standings() = 0;
     virtual void add_to(run_result& r) = 0;
+    /// Whether the settled cluster has no work of its own.
+    virtual bool may_idle() const { return true; }
     /// Called at the end of the run, before the final checks.
     virtual void before_end() {}
     /// Returns a node's state for traces and expectations.
@@ -199,6 +201,8 @@ protected:
         }
         consensus_.seen().applied(id, e, state);
     }
+    /// Records that a starting node has opened its machine on disk.
+    void resumed(node_id id, log_index bookmark) { consensus_.seen().resumed(id, bookmark); }
     /// Records that a node installed another node's snapshot.
     void installed(node_id id, log_position at, std::uint64_t state) { consensus_.seen().installed(id, at, state); }
 

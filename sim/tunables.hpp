@@ -64,8 +64,10 @@ struct tunables {
     std::uint64_t history_bytes_max = 0;  ///< 0: the node's default
     bool erases = false;                  ///< users purge and trim the history
     bool ignores = false;                 ///< users switch an ignore rule on and off, and write files that match it
-    bool feed = false;               ///< a client on each machine follows the feed of changes, if nodes keep a history
+    bool feed = false;               ///< a client on each machine follows the feed of changes, or its node's events
     std::uint64_t machine_flaw = 0;  ///< a sim::machine_flaw, for the built-in machine
+    bool machine_has_time = false;   ///< the built-in machine has timers
+    bool machine_on_disk = false;    ///< the built-in machine is on disk, and takes no flaw
 };
 
 /// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
@@ -246,6 +248,8 @@ void for_each_tunable(T& t, F f) {
     flag("feed", t.feed);
     flag("on-loop", t.runtime.lends_loop);
     number("machine-flaw", t.machine_flaw, 0, static_cast<std::uint64_t>(machine_flaw::last));
+    flag("machine-has-time", t.machine_has_time);
+    flag("machine-on-disk", t.machine_on_disk);
 }
 
 /// Disables random faults.

@@ -24,6 +24,7 @@ public:
                       ", but its log has its base",
                   base);
     }
+    void resumed(node_id node, log_index bookmark) override { applied_[node] = bookmark; }
     void applied(const seen_apply& a) override {
         log_index& last = applied_[a.node];
         if (a.entry.index != last + 1)

@@ -23,6 +23,7 @@ public:
         for (auto& [way, told] : told_)
             if (way.first == node) told = {};
     }
+    void resumed(node_id node, log_index bookmark) override { committed_[node] = bookmark; }
     void applied(const seen_apply& a) override { known_committed(a.node, a.entry.index); }
     void installed(node_id node, log_position at, std::uint64_t) override { known_committed(node, at.index); }
     /// Exempts heartbeats to a wiped node, because a leader may reset that node's progress at any time.

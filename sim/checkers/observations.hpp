@@ -36,6 +36,9 @@ public:
         wiped_.erase(node);
         for (witness* w : witnesses_) w->started(node, snapshot);
     }
+    void resumed(node_id node, log_index bookmark) {
+        for (witness* w : witnesses_) w->resumed(node, bookmark);
+    }
     void ended(node_id node) {
         for (witness* w : witnesses_) w->ended(node);
     }

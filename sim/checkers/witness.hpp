@@ -49,6 +49,8 @@ public:
 
     /// A process starts from the snapshot at this position. Precedes all other events of that process.
     virtual void started(node_id, log_position) {}
+    /// The process goes on from this bookmark of its machine on disk instead. Precedes its messages.
+    virtual void resumed(node_id, log_index) {}
     virtual void ended(node_id) {}
     /// The transport accepted a message for sending.
     virtual void said(const seen_message&) {}

@@ -68,6 +68,7 @@ enum class fault_kind : std::uint8_t {
     hang_disk,       ///< a disk hangs for good; after `lasts` its member is removed, or replaced if `by` is 1
     kill_disk,       ///< the same with a disk whose writes all fail
     readdress,       ///< all nodes of a user's machine end, and start at new addresses within `lasts`
+    lose_store,      ///< after `lasts`, a node restarts without its machine on disk; if `by` is 1, with that of now
 };
 
 /// Whether this kind of fault is aimed at a step of a change of members (change_faults.hpp).
@@ -101,7 +102,7 @@ inline bool is_of_folders(fault_kind kind) noexcept {
 inline bool is_of_machines(fault_kind kind) noexcept {
     return !is_of_folders(kind) || damages(kind) || (kind >= fault_kind::invite && kind <= fault_kind::hand_over) ||
            kind == fault_kind::promote || kind == fault_kind::demote || kind == fault_kind::readdress ||
-           waits_for_change(kind);
+           kind == fault_kind::lose_store || waits_for_change(kind);
 }
 
 /// The syntax of a fault in a scenario: its keyword, and its arguments other than the target nodes.
@@ -166,6 +167,7 @@ inline constexpr fault_grammar fault_grammars[] = {
     {.name = "hang-disk", .by = true, .lasts = true, .low = 0, .high = 1},
     {.name = "kill-disk", .by = true, .lasts = true, .low = 0, .high = 1},
     {.name = "readdress", .lasts = true, .anybody = true},
+    {.name = "lose-store", .by = true, .lasts = true, .low = 0, .high = 1},
 };
 inline constexpr std::size_t fault_kind_count = std::size(fault_grammars);
 

@@ -95,6 +95,8 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "sessions-max",
                                           "on-loop",
                                           "machine-flaw",
+                                          "machine-has-time",
+                                          "machine-on-disk",
                                           "history",
                                           "history-segment",
                                           "erases",
@@ -271,6 +273,17 @@ inline void draw_machine_flaw(const world& w, scenario& s) {
     if (random.one_in(2)) s.tuned.node.digest_interval = 1024;
 }
 
+/// Draws what the built-in machine is. A user's machine ignores that, so all runs may lose a store.
+inline void draw_machine_kind(const world& w, const drawing& how, scenario& s) {
+    random_generator random = w.fork("machine kind");
+    s.tuned.machine_has_time = random.one_in(3);
+    s.tuned.machine_on_disk = random.one_in(2) && s.tuned.machine_flaw == 0;
+    s.tuned.feed = random.one_in(2);
+    if (!how.faults) return;
+    for (const fault& f : draw_lost_stores(w, founders_of(s).size(), s.faulty)) s.faults.push_back(f);
+    order_by_time(s.faults);
+}
+
 /// Draws the final phases. In half of the runs with three or more nodes, a majority must first settle on its own.
 inline void draw_end(const world& w, scenario& s) {
     if (random_generator random = w.fork("left out"); random.one_in(2) && s.nodes > 2) {
@@ -437,6 +450,7 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     detail::keep_to_claimed_drift(s);
     if (how.workload == workload_kind::machine) detail::add_machine_changes(w, how, s);
     if (how.workload == workload_kind::machine && how.faults) detail::draw_machine_flaw(w, s);
+    if (how.workload == workload_kind::machine) detail::draw_machine_kind(w, how, s);
     detail::draw_workload(w, s);
     if (changes) detail::add_changes(w, *changes, s);
     detail::draw_end(w, s);

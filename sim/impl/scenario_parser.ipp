@@ -415,7 +415,8 @@ private:
             if (!there(f.who) || !there(f.from_whom)) return no_such_node;
             if (is_consensus() ? is_of_folders(f.kind) : has_clients() && !is_of_machines(f.kind))
                 return unavailable("this fault is");
-            if (f.kind == fault_kind::readdress && !has_clients()) return unavailable("this fault is");
+            if ((f.kind == fault_kind::readdress || f.kind == fault_kind::lose_store) && !has_clients())
+                return unavailable("this fault is");
             if (needs_connections(f.kind) && out_.what.tuned.messages)
                 return std::string(fault_grammars[static_cast<std::size_t>(f.kind)].name) +
                        " needs the shipped transport, which \"set messages\" replaces";

@@ -35,8 +35,8 @@ public:
     using continuation = std::function<void(error_code)>;
 
     /// Only the limits in `options` count.
-    call_promises(world& w, const machine_history& history, cluster_options options)
-        : witness(w), history_(history), options_(std::move(options)) {}
+    call_promises(world& w, const machine_history& history, cluster_options options, bool is_stored = false)
+        : witness(w), history_(history), options_(std::move(options)), is_stored_(is_stored) {}
 
     /// Returns the command's number. A request is added once, however many calls carry it.
     std::uint64_t add(drawn_command command) {
@@ -86,7 +86,7 @@ public:
         if (std::ranges::none_of(c.calls, is_open))
             return wrong(node, "applies a command after a later one of its node");
         const request_id& request = c.drawn.encoded.request;
-        if (c.drawn.encoded.kind == machine_command::what::plain) settled_[calls_[c.calls[0]].at->id()] = c.calls[0];
+        if (c.drawn.encoded.kind != machine_command::what::request) settled_[calls_[c.calls[0]].at->id()] = c.calls[0];
         else if (std::exchange(sessions_[request.client].applied, request.number) > request.number)
             wrong(node, "applies a request after a later one of its session");
     }
@@ -108,8 +108,8 @@ public:
         if (!sent) return;
         if (!sent->position) return wrong(node, "answers a command that is not applied");
         const history_step& step = history_[*sent->position];
-        if (answer.index != step.index || answer.bytes != step.answer)
-            return wrong(node, "gives a caller another answer than that of its command", step.index);
+        if (answer.index != step.at.index || answer.bytes != step.answer)
+            return wrong(node, "gives a caller another answer than that of its command", step.at.index);
         saw(c, *sent->position + 1, /*is_linearizable=*/true);
     }
 
@@ -118,7 +118,7 @@ public:
         const call& c = end(number, error);
         if (error) return;
         if (commands < c.floor)
-            return wrong(c.at->id(), "serves a stale read: it lacks the command", history_[c.floor - 1].index);
+            return wrong(c.at->id(), "serves a stale read: it lacks the command", history_[c.floor - 1].at.index);
         saw(c, commands, c.kind == call_kind::read);
     }
     /// The snapshot must cover `applied`. `durable` is the index of the one on the node's disk.
@@ -206,13 +206,16 @@ private:
         if (error == errc::would_block) return c.may_block;
         if (error == errc::halted) return processes_[c.at->id()].is_stopping;
         if (error == errc::outcome_unknown) return queue_of(c.kind) == call_kind::command;
-        // A snapshot fails with the error of its disk. A damaged spool file is `corrupt`.
+        // A snapshot fails with the error of its disk. A damaged spool file is `corrupt`. A machine on disk throws that error.
         if (c.kind == call_kind::snapshot)
             return error == errc::no_space || error == errc::io_error || error == errc::corrupt ||
-                   error == errc::too_many_open_files;
+                   error == errc::too_many_open_files || (is_stored_ && error == errc::machine_failed);
         if (c.kind != call_kind::command) return false;
         const machine_command& sent = commands_[c.command].drawn.encoded;
-        if (error == errc::newer_format) return sent.version > 1 || processes_[c.at->id()].has_changed_command;
+        const bool is_in_term = sent.kind == machine_command::what::in_term;
+        if (error == errc::not_leader) return is_in_term;
+        if (error == errc::newer_format)
+            return sent.version > 1 || is_in_term || processes_[c.at->id()].has_changed_command;
         if (error == errc::too_large) return bytes_max_ > options_.command_bytes_max;
         if (sent.kind != machine_command::what::request) return false;
         if (error == errc::stale_request) return sessions_[sent.request.client].sent > sent.request.number;
@@ -221,6 +224,7 @@ private:
 
     const machine_history& history_;
     const cluster_options options_;
+    const bool is_stored_;
     std::deque<call> calls_;
     std::deque<sent_command> commands_;
     std::map<node_id, process> processes_;

@@ -1,6 +1,16 @@
 // The mistakes in a user's machine that a report names as likely causes.
 #pragma once
 
+namespace lockstep::sim {
+
+/// What has happened to the directory that a machine on disk opens.
+struct store_origin {
+    const char* when;
+    const char* cause;  ///< if only a machine with this past differs
+};
+
+}  // namespace lockstep::sim
+
 namespace lockstep::sim::causes {
 
 inline constexpr const char* impure =
@@ -14,6 +24,29 @@ inline constexpr const char* low_version =
     "serialize() leaves out a field of the command, or version_of() names a version that lacks the field.";
 inline constexpr const char* unreadable_snapshot =
     "serialize() does not read the same fields as it, or snapshot(), writes.";
+
+// --- a machine on disk -----------------------------------------------------------------------------------------------
+
+inline constexpr const char* forgetful_store =
+    "the machine keeps a field only in memory: commit() does not write it, checkpoint() does not copy it, or the "
+    "constructor does not read it.";
+inline constexpr store_origin new_directory{"for the first time",
+                                            "the constructor must accept an empty directory, and bookmark() must then "
+                                            "return no bytes."};
+inline constexpr store_origin after_stop{
+    "after a durable commit", "commit() does not keep the commands and the bookmark, byte for byte, in the directory."};
+inline constexpr store_origin after_crash{
+    "after a crash", "commands reach the files apart from their bookmark. Only commit() may keep them, together with "
+                     "it: neither apply() nor the destructor."};
+inline constexpr store_origin after_kill_in_commit{
+    "after a crash within commit()",
+    "commit() is not atomic. It must write the commands and the bookmark in one transaction."};
+inline constexpr store_origin from_checkpoint{"from a checkpoint",
+                                              "checkpoint() does not copy exactly the state of the last commit."};
+inline constexpr store_origin from_late_checkpoint{
+    "from a checkpoint that was finished after later commands",
+    "a checkpoint leaks later commands. It must keep the state of the last commit before checkpoint(), whatever the "
+    "machine does afterwards."};
 
 // --- between two versions --------------------------------------------------------------------------------------------
 

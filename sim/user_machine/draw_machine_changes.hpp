@@ -37,6 +37,21 @@ inline std::vector<fault> draw_machine_restarts(const world& w, std::uint64_t ma
     return faults;
 }
 
+/// Returns losses of one node's machine on disk, before `end`.
+inline std::vector<fault> draw_lost_stores(const world& w, std::uint64_t machines, duration end) {
+    random_generator random = w.fork("lost stores");
+    std::vector<fault> faults(random.below(3));
+    const node_id victim(random.between(1, machines));
+    for (fault& f : faults) {
+        f.at = draw(random, end / 8, end * 5 / 8);
+        f.kind = fault_kind::lose_store;
+        f.who.ids = {victim};
+        f.by = random.one_in(2) ? 1 : 0;
+        f.lasts = draw(random, std::chrono::milliseconds(1), end / 3 + std::chrono::milliseconds(1));
+    }
+    return faults;
+}
+
 /// Returns faults before `end`, sorted by time. Raises `machines` by the spare ones that they need.
 inline std::vector<fault> draw_machine_changes(const world& w, std::uint64_t& machines, duration end) {
     using enum fault_kind;

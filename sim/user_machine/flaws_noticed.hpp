@@ -1,7 +1,7 @@
 // Checks what the nodes make of a planted_flaw:
 // - if all states differ, every node tells so; if none differs, no node does;
 // - a damaged node stops, and no sound node does;
-// - a node with an old library gets no mark.
+// - a node with an old library gets no mark, and no time entry.
 #pragma once
 
 #include <sim/user_machine/planted_flaw.hpp>
@@ -17,9 +17,9 @@ public:
     flaws_noticed(world& w, const machine_site& site, planted_flaw& flaw) : witness(w), site_(site), flaw_(flaw) {}
 
     void applied(const seen_apply& a) override {
-        if (a.entry.kind == raft::entry_kind::command && is_mark(a.entry.data.view()) &&
-            flaw_.process_of(a.node).has_old_library)
-            wrong(a.node, "gets a mark, which its library cannot read,", a.entry.index);
+        const bool is_new = is_mark(a.entry.data.view()) || is_time_entry(a.entry.data.view());
+        if (a.entry.kind == raft::entry_kind::command && is_new && flaw_.process_of(a.node).has_old_library)
+            wrong(a.node, "gets an entry that its library cannot read", a.entry.index);
     }
 
     /// Call when a node stops because its state differs. The user then corrects the program.

@@ -17,8 +17,9 @@ public:
         for (log_index index(1); index.value <= commands && !has_failed_; ++index) {
             const drawn_command command = subject.draw(random);
             has_failed_ = true;
-            run_guarded(
-                [&] { has_failed_ = !history_.append(index, 0, command) || !history_.holds(history_.reference()); });
+            run_guarded([&] {
+                has_failed_ = !history_.append({{index}, 0, command}) || !history_.holds(history_.reference());
+            });
         }
         due_ = std::chrono::steady_clock::now() + pause;
     }

@@ -2,7 +2,7 @@
 // Commands cost little that way, and a field may change only once in thousands of them.
 #pragma once
 
-#include <sim/user_machine/same_machine.hpp>
+#include <sim/user_machine/lone_history.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -13,8 +13,8 @@ namespace lockstep::sim {
 class lone_run {
 public:
     lone_run(world& w, const machine_subject& subject, same_machine& same)
-        : world_(w), subject_(subject), same_(same), commands_(w.fork("commands without a cluster")),
-          loads_(w.fork("loads without a cluster")) {
+        : world_(w), subject_(subject), same_(same), history_(w, subject, same),
+          commands_(w.fork("commands without a cluster")), loads_(w.fork("loads without a cluster")) {
         same.leave_cluster();
     }
 
@@ -41,6 +41,7 @@ public:
     /// Precondition: the history is empty, and the subject has an older version.
     void during_upgrade(std::uint64_t commands) {
         const std::uint32_t version = subject_.older->version;
+        if (!subject_.older->has_time) history_.stop_time();
         machine_copy old = fresh(program::older), changing = fresh(program::newest);
         for (std::uint64_t i = 0; i < commands && can_go_on(); ++i) {
             const drawn_command command = subject_.draw(commands_);
@@ -70,20 +71,18 @@ private:
     bool is_load_due() { return loads_.one_in(2 + state_bytes_ / loaded_bytes_per_command); }
 
     void give(const drawn_command& command, machine_copy& copy) {
-        same_.commit(same_.history().last_index() + 1, 0, command);
+        history_.add(command);
         history_bytes_ += command.encoded.bytes.size();
         catch_up(copy);
     }
     void catch_up(machine_copy& copy) {
-        byte_sink answer;
-        same_.apply(copy, answer);
-        history_bytes_ += answer.size();
+        history_bytes_ += history_.catch_up(copy);
         visited_bytes_ += state_bytes_;
     }
 
     machine_copy fresh(program which) const {
-        if (which == program::older) return {"the old machine", true, subject_.older->make()};
-        return {subject_.older ? "the new machine" : "a copy of the machine", false, subject_.kind.make()};
+        if (which == program::older) return {"the old machine", true, nullptr, subject_.older->make()};
+        return {subject_.older ? "the new machine" : "a copy of the machine", false, nullptr, subject_.kind.make()};
     }
     machine_copy loaded(const any_machine& source, program which, std::uint32_t version) {
         byte_sink saved;
@@ -103,6 +102,7 @@ private:
     world& world_;
     const machine_subject& subject_;
     same_machine& same_;
+    lone_history history_;
     random_generator commands_, loads_;
     std::uint64_t state_bytes_ = 0;  ///< of the last snapshot
     std::uint64_t history_bytes_ = 0, visited_bytes_ = 0;

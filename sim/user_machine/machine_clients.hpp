@@ -1,11 +1,14 @@
 // The clients of a simulated cluster of the user's machine. A planned operation becomes commands, a request of a
-// session, a read or a snapshot. Many calls have a short time limit or are cancelled. No operation waits for another.
+// session, a command for one term, a read or a snapshot. Many calls have a short time limit or are cancelled. No operation waits for another.
 #pragma once
 
 #include <sim/checkers/raft_record.hpp>
 #include <sim/trace/recorder.hpp>
+#include <sim/user_machine/honest_time.hpp>
 #include <sim/user_machine/lasting_reads.hpp>
+#include <sim/user_machine/leader_work.hpp>
 #include <sim/user_machine/machine_program.hpp>
+#include <sim/user_machine/true_reports.hpp>
 #include <sim/user_machine/watched_machine.hpp>
 
 #include <chrono>
@@ -22,9 +25,10 @@ namespace lockstep::sim {
 class machine_clients {
 public:
     machine_clients(world& w, const scenario& what, const machine_site& site, const raft_record& record,
-                    const machine_subject& subject, same_machine& same, call_promises& promises, lasting_reads& reads)
+                    const machine_subject& subject, same_machine& same, call_promises& promises, lasting_reads& reads,
+                    honest_time& time, leader_work& leaders, true_reports& reports)
         : world_(w), what_(what), site_(site), record_(record), subject_(subject), same_(same), promises_(promises),
-          reads_(reads) {}
+          reads_(reads), time_(time), leaders_(leaders), reports_(reports) {}
     machine_clients(const machine_clients&) = delete;
     machine_clients& operator=(const machine_clients&) = delete;
 
@@ -108,6 +112,7 @@ private:
         if (percent < 27) return read(op, id, read_kind::until_true, note);
         if (percent < 31) return snapshot(op, id, note);
         if (percent < 65 && !c.is_busy) return use_session(op, id, c);
+        if (percent >= 80 && percent < 90) return send_in_term(op, id, note);
         const std::uint64_t most = percent < 99 ? burst_max : large_burst_max;
         for (std::uint64_t left = percent < 90 ? 1 : op->random.between(2, most); left > 0; --left)
             send(op, id, promises_.add(subject_.draw(op->random)), note);
@@ -124,11 +129,13 @@ private:
             if (const node_id next = any_node(*op); !error && next != no_node) request(op, next, c);
         };
         call(op, id, call_kind::opening, then, 0, [&](std::uint64_t number, duration timeout, const life& who) {
+            reports_.called(id);
             return site_.serving(id)->node.apply(
                 {.kind = machine_command::what::open_session}, timeout,
                 [this, number, who, opened](error_code error, const machine_answer& a) {
                     if (!who->alive) return;
                     if (!error) *opened = client_id(a.index.value);
+                    reports_.call_ended(who->node, error);
                     promises_.command_ended(number, error, a);
                 });
         });
@@ -161,16 +168,30 @@ private:
 
     // --- single calls ------------------------------------------------------------------------------------------------
 
+    /// The node may have been deposed since that term, or may never have led.
+    void send_in_term(const operation_ptr& op, node_id id, const continuation& then) {
+        drawn_command command = subject_.draw(op->random);
+        command.encoded.kind = machine_command::what::in_term;
+        command.encoded.term = leaders_.term_for(id);
+        send(op, id, promises_.add(std::move(command)), then);
+    }
+
     void send(const operation_ptr& op, node_id id, std::uint64_t command, const continuation& then) {
         if (trace_recorder* const r = world_.recorder())
             r->record(trace_lane::client(op->number % what_.tuned.clients.clients + 1), traced::call,
                       promises_.command(command).text() + ", to node " + std::to_string(id.value),
                       trace_values().add("command", command));
         call(op, id, call_kind::command, then, command, [&](std::uint64_t number, duration timeout, const life& who) {
-            return site_.serving(id)->node.apply(numbered(promises_.command(command).encoded, command), timeout,
-                                                 [this, number, who](error_code error, const machine_answer& a) {
-                                                     if (who->alive) promises_.command_ended(number, error, a);
-                                                 });
+            const machine_command& sent = promises_.command(command).encoded;
+            time_.sent(command);
+            reports_.called(id);
+            auto ended = [this, number, who, wanted = sent.term](error_code error, const machine_answer& a) {
+                if (!who->alive) return;
+                reports_.call_ended(who->node, error);
+                promises_.command_ended(number, error, a);
+                if (error == errc::not_leader) leaders_.skipped(who->node, wanted, a.index);
+            };
+            return site_.serving(id)->node.apply(numbered(sent, command), timeout, std::move(ended));
         });
     }
 
@@ -189,8 +210,11 @@ private:
             promises_.must_see(number, wanted);
             auto& node = site_.serving(id)->node;
             const bool caught_up = what == call_kind::local_read && node.status().caught_up;
-            return node.read(kind, reader, timeout, [this, number, who, seen, what, caught_up](error_code error) {
+            const bool is_wait = kind == read_kind::until_true;
+            if (!is_wait) reports_.called(id);
+            return node.read(kind, reader, timeout, [=, this](error_code error) {
                 if (!who->alive) return;
+                if (!is_wait) reports_.call_ended(who->node, error);
                 promises_.read_ended(number, error, *seen);
                 if (!error && what == call_kind::local_read) reads_.shows(site_.at(who->node), *seen, caught_up);
             });
@@ -234,6 +258,9 @@ private:
     same_machine& same_;
     call_promises& promises_;
     lasting_reads& reads_;
+    honest_time& time_;
+    leader_work& leaders_;
+    true_reports& reports_;
     std::map<std::uint64_t, client> clients_;
     std::map<node_id, last_calls> last_;
     std::uint64_t last_count_ = 0;

@@ -11,6 +11,7 @@
 #include <sim/user_machine/machine_clients.hpp>
 #include <sim/user_machine/machine_operator.hpp>
 #include <sim/user_machine/machine_restarts.hpp>
+#include <sim/user_machine/store/node_stores.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -22,7 +23,7 @@ namespace lockstep::sim {
 
 class machine_cluster final : public cluster<machine_program> {
 public:
-    /// `subject` must outlive the cluster.
+    /// `subject` must outlive the cluster. If it is on disk, with_directories() must have made it.
     machine_cluster(const machine_subject& subject, const scenario& what, const run_hooks& hooks)
         : cluster(what, hooks), subject_(subject) {
         for (const auto& m : machines()) m->set_state(state_path);
@@ -31,6 +32,9 @@ public:
         add_witness(noticed_);
         add_witness(promises_);
         add_witness(operator_);
+        add_witness(leaders_);
+        add_witness(reports_);
+        if (subject.kind.has_time) add_checker(time_);
         add_checker(bounds_);
         add_checker(invariants_);
         plan_upgrades();
@@ -55,6 +59,7 @@ private:
         reads_.starts(m, same_.history().size());
         const auto tell = [this, &m, who = s.who](const report& r) {
             if (who->alive && r.severity == report::level::fatal) stop_soon(m.id(), who);
+            if (who->alive && r.text.find("has lost the entries") != std::string::npos) stores_.misses_commit(m.id());
             reported(m, who, r);
         };
         machine_kind kind = watched_kind(id);
@@ -76,20 +81,38 @@ private:
             if (!what.code) operator_.has_started(m.id());
         });
         w_.schedule({}, trace_kind::user, s.who, id.value, [this, id] {
-            if (site_.serving(id)) clients_.look_at(id);
+            if (!site_.serving(id)) return;
+            clients_.look_at(id);
+            leaders_.begin(id);
+            if (what_.tuned.feed) reports_.begin(id);
         });
         return p;
     }
 
     machine_kind watched_kind(node_id id) {
         const machine_kind& kind = upgrades_.contains(id) ? *subject_.older : subject_.kind;
-        const auto make = [this, id, &kind] {
-            return std::make_unique<watched_machine>(w_, same_, promises_, id, kind);
-        };
-        return {make, kind.version, kind.takes_bytes};
+        machine_kind watched{{}, kind.version, kind.takes_bytes};
+        watched.has_time = kind.has_time;
+        if (kind.open) watched.open = [this, id, &kind](const std::string& path) { return open_store(id, kind, path); };
+        else
+            watched.make = [this, id, &kind] {
+                return std::make_unique<watched_machine>(w_, same_, promises_, id, kind);
+            };
+        return watched;
+    }
+    std::unique_ptr<any_machine> open_store(node_id id, const machine_kind& kind, const std::string& directory) {
+        auto opened = stores_.open(site_.at(id), kind, directory);
+        bookmark found;
+        (void)decode_bookmark(opened->bookmark().view(), found);  // a new machine has none
+        if (!program_of(id)->core()) resumed(id, found.at.index);
+        return opened;
     }
 
     // --- stops and upgrades ------------------------------------------------------------------------------------------
+
+    bool carry_out(const fault& f, node_id id) {
+        return f.kind == fault_kind::lose_store ? stores_.lose(f, site_.at(id), *faults_) : restarts_.carry_out(f, id);
+    }
 
     /// For a node that has stopped by itself, and is still within one of its functions.
     void stop_soon(node_id id, const life& who) {
@@ -109,12 +132,15 @@ private:
             upgrades_.erase(m.id());  // the others could not know of an old node that had never told its version
         } else if (says("differs from that of the majority")) {
             noticed_.outvoted(m.id());
-        } else {
+        } else if (!(says(error_code(errc::no_space).message()) && says("/store/") && was_a_disk_full())) {
             return false;
         }
         begin_anew(m);
         return true;
     }
+
+    /// A node does not begin to unpack a checkpoint that cannot fit, so the attendant sees no refused write.
+    bool was_a_disk_full() const { return count_of(faults_->counts(), fault_kind::full) != 0; }
 
     /// Under faults, only `may_found` can hold an empty founder back. Afterwards the members that dial it must do so.
     void let_empty_founder_listen() {
@@ -158,6 +184,7 @@ private:
             const machine_program* const p = site_.serving(m->id());
             if (!p || !p->core()) return "a node is down";
             if (!clients_.has_served(m->id()) || promises_.has_pending(m->id())) why = "calls do not end";
+            if (time_.is_ticking()) continue;
             if (why.empty() && p->core()->applied_index() != record().committed().index)
                 why = "committed entries are not applied";
             if (why.empty() && p->node.has_marks_to_propose()) why = "marks are not committed";
@@ -165,7 +192,12 @@ private:
         return why;
     }
 
+    bool may_idle() const override { return !time_.is_ticking(); }
+
     void before_end() override {
+        time_.await_timer();
+        leaders_.check_end();
+        reports_.check_end();
         noticed_.check_end([this](node_id id) { clients_.propose_at(id); });
         let_empty_founder_listen();
         const auto present = members().present();
@@ -224,18 +256,22 @@ private:
     const machine_subject& subject_;
     const machine_site site_{machines(), [this](node_id id) { return program_of(id); }};
     same_machine same_{w_, subject_};
-    call_promises promises_{w_, same_.history(), cluster_options_of(what_.tuned)};
+    call_promises promises_{w_, same_.history(), cluster_options_of(what_.tuned), subject_.kind.open != nullptr};
+    node_stores stores_{w_, same_, promises_};
     planted_flaw flaw_{w_, what_, site_, subject_, same_.history()};
     flaws_noticed noticed_{w_, site_, flaw_};
     lasting_reads reads_{w_};
-    machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_, reads_};
+    honest_time time_{w_, machines(), same_.history()};
+    leader_work leaders_{w_, site_, record(), same_.history()};
+    true_reports reports_{w_, site_, same_.history()};
+    machine_clients clients_{w_, what_, site_, record(), subject_, same_, promises_, reads_, time_, leaders_, reports_};
     machine_restarts restarts_{w_, site_, *faults_, clients_, promises_, reads_};
     duration founding_wait_{};  ///< of an empty founder
     machine_operator operator_{w_,
                                site_,
                                members(),
                                *faults_,
-                               [this](const fault& f, node_id id) { return restarts_.carry_out(f, id); },
+                               [this](const fault& f, node_id id) { return carry_out(f, id); },
                                [this] { return are_some_left_out(); }};
     bounds bounds_{[this](std::vector<bounded_size>& sizes) { measure(sizes); }};
     node_invariants invariants_{[this] { return check_nodes(); }};

@@ -17,37 +17,62 @@
 
 namespace lockstep::sim {
 
+/// A command, or a call of on_time().
 struct history_step {
-    log_index index;
+    apply_context at;
     std::uint64_t number = 0;  ///< names the command among all that clients have sent
     drawn_command command;
+    bool is_timer = false;
     shared_bytes answer{};
-    std::uint64_t digest = 0;  ///< of the state after the command
+    // Of the state after the step.
+    std::uint64_t digest = 0;
+    std::optional<cluster_time> due{};
+
+    void give_to(any_machine& m, byte_sink& its_answer) const {
+        if (is_timer) m.on_time(at);
+        else m.apply(at, command.encoded.bytes, command.encoded.version, its_answer);
+    }
+    /// As give_to(), but the command does not pass through serialize(). Returns false if the answer does not survive it.
+    bool give_original_to(any_machine& m, byte_sink& its_answer) const {
+        if (!is_timer) return command.apply_original(m, at, its_answer);
+        m.on_time(at);
+        return true;
+    }
 };
 
 /// Every function may throw what the user's code throws.
 class machine_history {
 public:
     explicit machine_history(const machine_subject& subject)
-        : subject_(subject), reference_(subject.kind.make()), has_equality_(static_cast<bool>(subject.equal)) {}
+        : subject_(subject), reference_(subject.kind.make()), has_equality_(static_cast<bool>(subject.equal)),
+          due_(reference_->next_due()) {}
 
     /// Returns false if the answer does not survive its serialize().
-    bool append(log_index index, std::uint64_t number, drawn_command command) {
-        history_step& step = steps_.emplace_back(history_step{index, number, std::move(command)});
+    bool append(history_step next) {
+        history_step& step = steps_.emplace_back(std::move(next));
         byte_sink answer;
-        const bool survives = step.command.apply_original(*reference_, index, answer);
+        const bool survives = step.give_original_to(*reference_, answer);
         step.answer = shared_bytes(std::move(answer.held()));
         step.digest = reference_->digest();
+        step.due = due_ = reference_->next_due();
         return survives;
     }
     std::size_t size() const noexcept { return steps_.size(); }
     const history_step& operator[](std::size_t position) const { return steps_.at(position); }
     const any_machine& reference() const noexcept { return *reference_; }
-    log_index last_index() const noexcept { return steps_.empty() ? log_index{} : steps_.back().index; }
+    log_index last_index() const noexcept { return steps_.empty() ? log_index{} : steps_.back().at.index; }
+    cluster_time now() const noexcept { return steps_.empty() ? cluster_time{} : steps_.back().at.now; }
+    std::optional<cluster_time> next_due() const noexcept { return due_; }
+    /// Null if the log entry has not reached the machine.
+    const history_step* find(log_index index) const {
+        const auto is_earlier = [index](const history_step& step) { return step.at.index < index; };
+        const auto found = std::partition_point(steps_.begin(), steps_.end(), is_earlier);
+        return found != steps_.end() && found->at.index == index ? &*found : nullptr;
+    }
 
     /// `version` is that of the machine that gave the answer.
     bool is_right(const history_step& step, const shared_bytes& answer, std::uint32_t version) const {
-        if (version == subject_.kind.version) return answer == step.answer;
+        if (version == subject_.kind.version || step.is_timer) return answer == step.answer;
         bool agrees = false;
         run_guarded([&] { agrees = subject_.agrees(answer, version, step.answer); });
         return agrees;
@@ -58,6 +83,8 @@ public:
     /// How a machine that has applied the whole history differs from the reference; empty if it does not.
     std::string difference(const any_machine& m) {
         if (m.digest() != reference_->digest()) return "digest() returns another value";
+        if (subject_.kind.open)  // equal states may have different files
+            return has_equality_ && !subject_.equal(m.get(), reference_->get()) ? "operator== tells the two apart" : "";
         // Loading may bring a state into a normal form.
         if (fingerprint(m) != fingerprint(*reference_) &&
             fingerprint(*reloaded(m)) != fingerprint(*reloaded(*reference_)))
@@ -71,18 +98,20 @@ public:
     /// Whether a new machine behaves as the reference did.
     bool is_repeatable() { return !repeat(way::original); }
 
-    /// Why a machine differs from the reference, as far as repeating the history shows it.
-    std::string likely_cause(bool has_loaded) {
+    /// Why a machine differs from the reference, as far as repeating the history shows it. `origin` may be null.
+    std::string likely_cause(bool has_loaded, const store_origin* origin) {
         using namespace causes;
+        const char* const forgets = subject_.kind.open ? forgetful_store : forgetful;
         if (!is_repeatable()) return impure;
         if (const auto at = repeat(way::encoded)) {
             if (at != repeat(way::encoded)) return impure;
             return subject_.kind.version == 1 ? short_command : low_version;
         }
         if (const auto at = has_loaded ? repeat(way::reloaded) : std::nullopt)
-            return at == repeat(way::reloaded) ? forgetful : impure;
+            return at == repeat(way::reloaded) ? forgets : impure;
         if (subject_.older) return cause_between_versions();
-        return has_loaded ? std::string(forgetful) + " Or " + impure : impure;
+        if (origin) return origin->cause;
+        return has_loaded ? std::string(forgets) + " Or " + impure : impure;
     }
 
 private:
@@ -100,11 +129,9 @@ private:
         const machine_kind& older = *subject_.older;
         const auto m = older.make();
         for (const history_step& step : steps_) {
-            const machine_command& command = step.command.encoded;
-            if (command.version > older.version) break;
+            if (step.command.encoded.version > older.version || (step.is_timer && !older.has_time)) break;
             byte_sink answer;
-            if (run_guarded([&] { m->apply({step.index}, command.bytes, command.version, answer); }).code)
-                return causes::changed_command;
+            if (run_guarded([&] { step.give_to(*m, answer); }).code) return causes::changed_command;
             if (!is_right(step, shared_bytes(std::move(answer.held())), older.version)) return causes::changed_answer;
         }
         return repeat(way::downgraded) ? causes::dropped_field : causes::changed_state;
@@ -120,11 +147,12 @@ private:
             for (; at < size(); ++at) {
                 const history_step& step = steps_[at];
                 byte_sink answer;
-                if (how == way::original) step.command.apply_original(*m, step.index, answer);
-                else m->apply({step.index}, step.command.encoded.bytes, step.command.encoded.version, answer);
+                if (how == way::original) step.give_original_to(*m, answer);
+                else step.give_to(*m, answer);
                 if (step.command.encoded.version > version) version = subject_.kind.version;
                 if (how >= way::reloaded && std::min(at, size() - at) < repeated_loads_max) m = reloaded(*m, version);
-                if (!std::ranges::equal(answer.held(), step.answer.view()) || m->digest() != step.digest || !holds(*m))
+                if (!std::ranges::equal(answer.held(), step.answer.view()) || m->digest() != step.digest ||
+                    m->next_due() != step.due || !holds(*m))
                     return;
             }
             is_equal = difference(*m).empty();
@@ -156,6 +184,7 @@ private:
     std::unique_ptr<any_machine> reference_;
     std::deque<history_step> steps_;
     bool has_equality_;
+    std::optional<cluster_time> due_;  ///< of the reference
 };
 
 }  // namespace lockstep::sim

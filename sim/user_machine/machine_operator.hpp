@@ -22,7 +22,7 @@ namespace lockstep::sim {
 /// Lifetime: outlives the events of the world.
 class machine_operator final : public witness {
 public:
-    /// `restart` carries out hand_over and readdress. While `holds_back` returns true, no request is made.
+    /// `restart` carries out hand_over, readdress and lose_store. While `holds_back` returns true, no request is made.
     machine_operator(world& w, const machine_site& site, census& members, fault_plan& plan,
                      std::function<bool(const fault&, node_id)> restart, std::function<bool()> holds_back)
         : witness(w), site_(site), members_(members), plan_(plan), restart_(std::move(restart)),
@@ -91,6 +91,7 @@ private:
                 return queue({f.kind == fault_kind::promote ? what::promote : what::demote, id});
             case fault_kind::transfer: return ask({what::transfer, id}, [](const change_result&) {});
             case fault_kind::hand_over:
+            case fault_kind::lose_store:
             case fault_kind::readdress: return restart_(f, id);
             default: return false;
         }

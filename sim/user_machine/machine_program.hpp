@@ -29,6 +29,8 @@ inline machine_tuning machine_tuning_of(const node_options& o) {
     machine_tuning t{o.formation_interval, o.resend_after, o.digest_interval};
     t.window_time_max = std::chrono::seconds(1);
     t.withhold_time_max = std::chrono::seconds(6);
+    t.commit_interval = std::chrono::milliseconds(300);
+    t.checkpoint_keep_time = std::chrono::seconds(11);  // a follower repeats its query after up to 8 s
     snapshot_keeper_options& k = t.snapshots;
     k.store.pack_bytes = o.pack_bytes;
     k.store.group_bytes_max = o.store_group_bytes_max;

@@ -21,7 +21,7 @@ struct drawn_command {
     machine_command encoded;
     /// Applies the user's object itself, which has not passed through serialize(). Returns false if the answer does not
     /// equal itself after serialize().
-    std::function<bool(any_machine&, log_index, byte_sink& answer)> apply_original;
+    std::function<bool(any_machine&, const apply_context&, byte_sink& answer)> apply_original;
     std::function<std::string()> text;
 };
 
@@ -55,10 +55,10 @@ T decoded(const shared_bytes& bytes, std::uint32_t version) {
 }
 
 template <replicable M>
-bool apply_original(const typename M::command& command, any_machine& to, log_index index, byte_sink& out) {
+bool apply_original(const typename M::command& command, any_machine& to, const apply_context& at, byte_sink& out) {
     using answer_type = typename M::answer;
     constexpr std::uint32_t version = version_of_machine<M>();
-    const answer_type answer = apply_to(*const_cast<M*>(static_cast<const M*>(to.get())), command, {index});
+    const answer_type answer = apply_to(*const_cast<M*>(static_cast<const M*>(to.get())), command, at);
     archives::write_value(out, answer, version);
     const auto bytes = shared_bytes::copy_of(byte_view(out.held()));
     try {
@@ -88,8 +88,8 @@ drawn_command erased(typename M::command drawn) {
     byte_sink bytes;
     archives::write_value(bytes, *command, version);
     return {{.bytes = shared_bytes(std::move(bytes.held())), .version = version},
-            [command](any_machine& to, log_index index, byte_sink& out) {
-                return apply_original<M>(*command, to, index, out);
+            [command](any_machine& to, const apply_context& at, byte_sink& out) {
+                return apply_original<M>(*command, to, at, out);
             },
             [command, version] { return fields_of(*command, version); }};
 }

@@ -88,6 +88,8 @@ private:
             const std::size_t commands = static_cast<const machine_copy*>(get())->commands;
             return sound_->digest() ^ flaw_.error_in(node_, commands, is_loaded_);
         }
+        std::optional<cluster_time> next_due() const override { return sound_->next_due(); }
+        void on_time(const apply_context& at) override { sound_->on_time(at); }
         frozen_machine freeze() const override { return sound_->freeze(); }
         void load(byte_source& from, std::uint32_t version) override {
             is_loaded_ = true;

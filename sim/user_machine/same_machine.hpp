@@ -3,6 +3,7 @@
 #pragma once
 
 #include <sim/user_machine/machine_history.hpp>
+#include <sim/user_machine/store/real_directory.hpp>
 #include <sim/world.hpp>
 
 #include <algorithm>
@@ -15,12 +16,16 @@
 
 namespace lockstep::sim {
 
+struct store_files;
+
 struct machine_copy {
-    std::string name;       ///< the subject of a sentence, such as "node 2"
-    bool is_older = false;  ///< it is a machine_subject::older
-    std::unique_ptr<any_machine> machine;
+    std::string name;                      ///< the subject of a sentence, such as "node 2"
+    bool is_older = false;                 ///< it is a machine_subject::older
+    std::shared_ptr<store_files> files{};  ///< of a machine on disk
+    std::unique_ptr<any_machine> machine{};
     std::size_t commands = 0;                   ///< its state is that after this many commands of the history
     std::optional<std::size_t> loaded_after{};  ///< the same for the snapshot that it has loaded
+    const store_origin* origin = nullptr;       ///< of `files`
 };
 
 /// After a failure of the run, its functions do nothing.
@@ -37,30 +42,19 @@ public:
     void leave_cluster() noexcept { is_alone_ = true; }
 
     /// Call when a command is applied for the first time in the cluster.
-    void commit(log_index index, std::uint64_t number, const drawn_command& command) {
-        bool survives = true, holds = true;
-        const std::size_t count = history_.size() + 1;
-        if (const auto thrown = attempt([&] { survives = history_.append(index, number, command); }))
-            return fail("apply throws", "apply() throws an exception at " + command_text(count) + ": " + *thrown,
-                        "apply() refuses a command by throwing. That stops every node, at each start. Return the "
-                        "refusal in the answer.");
-        if (!survives)
-            return fail("answer", "the answer to " + command_text(count) + " changes on its way to the caller",
-                        "serialize() leaves out a field of the answer.");
-        const auto thrown = attempt([&] { holds = history_.holds(history_.reference()); });
-        if (thrown || !holds)
-            fail("holds",
-                 (thrown ? "`holds` throws (" + *thrown + ")" : "`holds` is false") + " after " + command_text(count),
-                 "apply() breaks the invariant. It does so on a single machine too, without faults or snapshots.");
+    void commit(const apply_context& at, std::uint64_t number, const drawn_command& command) {
+        append({at, number, command});
+    }
+    /// The same for on_time().
+    void commit_timer(const apply_context& at) {
+        append({at, 0, {{}, {}, [] { return std::string("on_time()"); }}, /*is_timer=*/true});
     }
 
     /// Gives `copy` the next command of the history.
     void apply(machine_copy& copy, byte_sink& answer) {
         if (world_.failed()) return;
         const history_step& step = history_[copy.commands++];
-        const machine_command& command = step.command.encoded;
-        if (const auto thrown =
-                attempt([&] { copy.machine->apply({step.index}, command.bytes, command.version, answer); }))
+        if (const auto thrown = attempt([&] { step.give_to(*copy.machine, answer); }))
             return differs(copy, "throws", "throws an exception at " + command_text(copy.commands) + ": " + *thrown);
         const auto given = shared_bytes::copy_of(byte_view(answer.held()));
         const std::uint32_t version = version_of(copy);
@@ -77,16 +71,17 @@ public:
     /// Precondition: `copy.commands` is that of the snapshot.
     void load(machine_copy& copy, byte_source& from, std::uint32_t version) {
         copy.loaded_after = copy.commands;
+        const char* const unreadable = subject_.kind.open ? causes::from_checkpoint.cause : causes::unreadable_snapshot;
         if (const auto thrown = attempt([&] { copy.machine->load(from, version); }))
-            return fail("load throws", copy.name + " cannot load a snapshot: " + *thrown,
-                        subject_.older && version <= subject_.older->version ? causes::changed_snapshot
-                                                                             : causes::unreadable_snapshot);
+            return accuse("load throws", copy.name + " cannot load a snapshot: " + *thrown,
+                          subject_.older && version <= subject_.older->version ? causes::changed_snapshot : unreadable);
         check_invariants(copy, "after loading a snapshot that ends with ");
     }
     void save(const std::string& who, const unique_function<void()>& step) {
         if (const auto thrown = attempt(step))
-            fail("save throws", who + " cannot save a snapshot: " + *thrown,
-                 "serialize(), snapshot() or the copy constructor throws.");
+            accuse("save throws", who + " cannot save a snapshot: " + *thrown,
+                   subject_.kind.open ? "commit() or checkpoint() throws."
+                                      : "serialize(), snapshot() or the copy constructor throws.");
     }
 
     /// Compares the whole state, if `copy` is as far as the reference.
@@ -94,15 +89,34 @@ public:
         if (copy.commands != history_.size() || copy.is_older) return;
         std::string how;
         if (const auto thrown = attempt([&] { how = history_.difference(*copy.machine); }))
-            return fail("round trip throws", "the machine of " + copy.name + " cannot be saved and loaded: " + *thrown,
-                        "serialize() throws, or does not read the same fields as it, or snapshot(), writes.");
+            return accuse("round trip throws",
+                          "the machine of " + copy.name + " cannot be saved and loaded: " + *thrown,
+                          "serialize() throws, or does not read the same fields as it, or snapshot(), writes.");
         if (!how.empty())
             differs(copy, "state differs",
                     "has another state than the reference machine after " + command_text(copy.commands) + ": " + how);
     }
 
 private:
+    friend class same_store;
     static constexpr std::size_t commands_shown = 8;
+
+    void append(const history_step& step) {
+        bool survives = true, holds = true;
+        const std::size_t count = history_.size() + 1;
+        if (const auto thrown = attempt([&] { survives = history_.append(step); }))
+            return accuse("apply throws", "apply() throws an exception at " + command_text(count) + ": " + *thrown,
+                          "apply() refuses a command by throwing. That stops every node, at each start. Return the "
+                          "refusal in the answer.");
+        if (!survives)
+            return accuse("answer", "the answer to " + command_text(count) + " changes on its way to the caller",
+                          "serialize() leaves out a field of the answer.");
+        const auto thrown = attempt([&] { holds = history_.holds(history_.reference()); });
+        if (thrown || !holds)
+            accuse("holds",
+                   (thrown ? "`holds` throws (" + *thrown + ")" : "`holds` is false") + " after " + command_text(count),
+                   "apply() breaks the invariant. It does so on a single machine too, without faults or snapshots.");
+    }
 
     std::uint32_t version_of(const machine_copy& copy) const {
         return copy.is_older ? subject_.older->version : subject_.kind.version;
@@ -114,36 +128,43 @@ private:
         storage_error error = run_guarded(job);
         if (!error.code) return std::nullopt;
         if (error.code != errc::machine_failed) throw broken_pipe{error.code};
-        return std::move(error.detail);
+        return real_directory::without_paths(std::move(error.detail));
     }
 
     void check_invariants(const machine_copy& copy, const char* when) {
         if (copy.commands == 0 || version_of(copy) != subject_.kind.version) return;
-        bool holds = true, has_digest = true;
+        bool holds = true, has_digest = true, has_due = true;
         const auto thrown = attempt([&] {
             holds = copy.is_older || history_.holds(*copy.machine);
             has_digest = copy.machine->digest() == history_[copy.commands - 1].digest;
+            has_due = copy.machine->next_due() == history_[copy.commands - 1].due;
         });
-        if (!thrown && holds && has_digest) return;
+        if (!thrown && holds && has_digest && has_due) return;
+        const std::string other = has_digest ? "next_due()" : "digest()";
         const std::string what = thrown  ? "throws in `holds` or digest() (" + *thrown + ") "
-                                 : holds ? "has another digest() than the reference machine "
+                                 : holds ? "has another " + other + " than the reference machine "
                                          : "violates `holds`, unlike the reference machine, ";
         differs(copy, holds ? "digest differs" : "holds differs", what + when + command_text(copy.commands));
     }
 
     void differs(const machine_copy& copy, const std::string& kind, const std::string& what) {
-        const std::string past = copy.loaded_after ? "It has loaded a snapshot of the state after command " +
-                                                         std::to_string(*copy.loaded_after)
-                                                   : "It has not loaded a snapshot";
-        fail(kind,
-             copy.name + " " + what + ".\n" + past +
-                 ". The reference machine gets the same commands, and never loads one",
-             history_.likely_cause(copy.loaded_after.has_value()), copy.commands);
+        accuse(kind, copy.name + " " + what + ".\n" + past_of(copy),
+               history_.likely_cause(copy.loaded_after.has_value(), copy.origin), copy.commands);
+    }
+    static std::string past_of(const machine_copy& copy) {
+        const std::string command = "command " + std::to_string(copy.loaded_after.value_or(0));
+        const std::string reference = ". The reference machine gets the same commands, and ";
+        if (copy.origin)
+            return std::string("It has opened its directory ") + copy.origin->when + ", at the bookmark of " + command +
+                   reference + "is never closed";
+        return (copy.loaded_after ? "It has loaded a snapshot of the state after " + command
+                                  : "It has not loaded a snapshot") +
+               reference + "never loads one";
     }
 
     /// Lists the commands up to the `last`-th, or else the newest.
-    void fail(const std::string& kind, const std::string& what, const std::string& cause,
-              std::optional<std::size_t> last = {}) {
+    void accuse(const std::string& kind, const std::string& what, const std::string& cause,
+                std::optional<std::size_t> last = {}) {
         const std::size_t end = last.value_or(history_.size());
         std::string text = what + ".\nLikely cause: " + cause;
         if (end > 1) text += "\nThe last commands:";
@@ -155,8 +176,12 @@ private:
     /// Counts from 1.
     std::string command_text(std::size_t count) const {
         if (count == 0) return "no command";
-        const std::string fields = history_[count - 1].command.text();
-        return "command " + std::to_string(count) + " " + (fields.starts_with('{') ? fields : "{" + fields + "}");
+        const history_step& step = history_[count - 1];
+        const std::string fields = step.command.text();
+        const std::string time =
+            " at " + std::to_string(step.at.now.time_since_epoch() / std::chrono::milliseconds(1)) + " ms";
+        return "command " + std::to_string(count) + " " + (fields.starts_with('{') ? fields : "{" + fields + "}") +
+               (subject_.kind.has_time ? time : "");
     }
     std::string answer_text(const shared_bytes& answer, std::uint32_t version) const {
         std::string text = "bytes that serialize() cannot read";

@@ -1,5 +1,5 @@
 // Stands between a simulated node and the user's machine, and shows the checkers all that the node does to it. Checks
-// that every node applies the same commands, at the same log indexes.
+// that every node applies the same commands, at the same log indexes and times.
 //
 // A command begins with its number, so that equal commands can be told apart. A snapshot begins with the number of
 // commands in it. The user's code sees neither.
@@ -26,29 +26,27 @@ inline machine_command numbered(machine_command command, std::uint64_t number) {
     return command;
 }
 
-class watched_machine final : public any_machine {
+class watched_machine : public any_machine {
 public:
     watched_machine(world& w, same_machine& same, call_promises& promises, node_id node, const machine_kind& kind)
-        : world_(w), same_(same), promises_(promises),
-          node_(node), copy_{"node " + std::to_string(node.value), same.is_older(kind), kind.make()} {}
+        : watched_machine(w, same, promises, node,
+                          {"node " + std::to_string(node.value), same.is_older(kind), nullptr, kind.make()}) {}
 
     void apply(const apply_context& at, const shared_bytes& command, std::uint32_t, byte_sink& answer) override {
-        const log_index index = at.index;
         answer.set_unifies_nans(false);  // as for the reference machine
         const auto number = byte_reader(command.view()).number<std::uint64_t>();
-        const machine_history& history = same_.history();
-        if (copy_.commands == history.size()) {
+        if (is_first()) {
             promises_.applying(node_, number);
-            same_.commit(index, number, promises_.command(number));
+            same_.commit(at, number, promises_.command(number));
         }
-        if (world_.failed()) return;
-        const history_step& step = history[copy_.commands];
-        if (step.index == index && numbered(step.command.encoded, step.number).bytes == command)
-            return same_.apply(copy_, answer);
-        world_.fail(exit_class::correctness, copy_.name + " applies another command than other nodes: that of index " +
-                                                 std::to_string(index.value) + " instead of " +
-                                                 std::to_string(step.index.value));
+        follow(at, command, answer);
     }
+    void on_time(const apply_context& at) override {
+        if (is_first()) same_.commit_timer(at);
+        byte_sink no_answer;
+        follow(at, {}, no_answer);
+    }
+    std::optional<cluster_time> next_due() const override { return copy_.machine->next_due(); }
     std::uint64_t digest() const override { return copy_.machine->digest(); }
 
     frozen_machine freeze() const override {
@@ -75,7 +73,32 @@ public:
     /// A reader gets a machine_copy.
     const void* get() const noexcept override { return &copy_; }
 
+protected:
+    watched_machine(world& w, same_machine& same, call_promises& promises, node_id node, machine_copy copy)
+        : world_(w), same_(same), promises_(promises), node_(node), copy_(std::move(copy)) {}
+
+    machine_copy& copy() noexcept { return copy_; }
+    const machine_copy& copy() const noexcept { return copy_; }
+
 private:
+    /// Whether no other node has got further.
+    bool is_first() const noexcept { return copy_.commands == same_.history().size(); }
+
+    /// `command` is empty for on_time().
+    void follow(const apply_context& at, const shared_bytes& command, byte_sink& answer) {
+        if (world_.failed()) return;
+        const history_step& step = same_.history()[copy_.commands];
+        const shared_bytes wanted = step.is_timer ? shared_bytes() : numbered(step.command.encoded, step.number).bytes;
+        const std::string index = std::to_string(at.index.value);
+        if (step.at.index != at.index || wanted != command)
+            world_.fail(exit_class::correctness, copy_.name +
+                                                     " applies another command than other nodes: that of index " +
+                                                     index + " instead of " + std::to_string(step.at.index.value));
+        else if (step.at.now != at.now)
+            world_.fail(exit_class::correctness, copy_.name + " has another time than other nodes at index " + index);
+        else same_.apply(copy_, answer);
+    }
+
     world& world_;
     same_machine& same_;
     call_promises& promises_;

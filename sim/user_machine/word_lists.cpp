@@ -1,6 +1,7 @@
 #include <sim/user_machine/word_lists.hpp>
 
 #include <sim/user_machine/machine_runs.hpp>
+#include <sim/user_machine/store/filed_machine.hpp>
 
 #include <cereal/types/map.hpp>
 #include <cereal/types/string.hpp>
@@ -39,6 +40,32 @@ struct word_lists {
     void serialize(auto& ar) { ar(lists); }
 };
 
+/// Version 2 with timers: a list is emptied some time after the command.
+struct fading_lists : word_lists<2> {
+    std::map<std::uint64_t, cluster_time> ends;  ///< by list
+
+    answer apply(const command& c, const apply_context& at) {
+        if (!c.empties) return word_lists::apply(c, at.index);
+        const cluster_time end = ends[c.list] = at.now + c.list * c.list * std::chrono::milliseconds(40);
+        return static_cast<answer>(end.time_since_epoch().count());
+    }
+    std::optional<cluster_time> next_due() const {
+        std::optional<cluster_time> first;
+        for (const auto& [list, end] : ends) first = std::min(first.value_or(end), end);
+        return first;
+    }
+    /// Empties only one list, so it sometimes leaves next_due() in the past.
+    void on_time(const apply_context& at) {
+        auto due = ends.begin();
+        while (due != ends.end() && due->second > at.now) ++due;
+        if (due != ends.end()) lists[ends.extract(due).key()].clear();
+    }
+    void serialize(auto& ar) {
+        ar(lists);
+        if (ar.version() >= 2) ar(ends);
+    }
+};
+
 word_lists<2>::command draw_word(random_generator& random) {
     word_lists<2>::command c{random.below(8), {}};
     for (std::uint64_t left = random.one_in(12) ? 0 : random.between(1, 80); left > 0; --left)
@@ -50,9 +77,14 @@ word_lists<2>::command draw_word(random_generator& random) {
 }  // namespace
 
 run_result simulate_word_lists(const scenario& what, const run_hooks& hooks) {
-    machine_subject subject = subject_of<word_lists<2>>(&draw_word, {});
+    machine_subject subject = what.tuned.machine_has_time ? subject_of<fading_lists>(&draw_word, {})
+                                                          : subject_of<word_lists<2>>(&draw_word, {});
     subject.older = kind_of<word_lists<1>>();
-    subject.takes_flaws = true;
+    subject.takes_flaws = !what.tuned.machine_on_disk;
+    if (what.tuned.machine_on_disk) {
+        subject.kind = filed(subject.kind);
+        subject.older = filed(*subject.older);
+    }
     return simulate_machine(subject, what, hooks);
 }
 

@@ -1,4 +1,5 @@
 // The workload `machine` of lockstep-sim: a built-in machine in two versions, which tests the node itself.
+// The scenario may give it timers, and put it on disk.
 #pragma once
 
 #include <sim/run_result.hpp>

@@ -18,6 +18,8 @@ const names pure_areas = {"base", "concepts", "raft", "content", "folder"};
 
 /// Lets real time pass between two runs of a user's machine, outside any simulation.
 constexpr std::string_view real_time_user = "sim/user_machine/later_replay.hpp";
+/// Kills a copy of a user's machine within its commit, outside any simulation.
+constexpr std::string_view real_process_user = "sim/user_machine/store/doomed_process.hpp";
 
 names with(names all, const names& more) {
     all.insert(more.begin(), more.end());
@@ -269,7 +271,8 @@ std::vector<std::string> check_includes(std::string_view path, std::string_view 
             if (!ranges_in_a_program && !starts_with_any(include, rule.foreign))
                 complain(include, "this layer may not use it");
         } else if (is_operating_system(include)) {
-            if (area != "os" && area != "commands") complain(include, "only os/ speaks to the operating system");
+            if (area != "os" && area != "commands" && path != real_process_user)
+                complain(include, "only os/ speaks to the operating system");
         } else if (rule.deterministic && path != real_time_user && refused_headers.contains(include)) {
             complain(include, "runs in the simulator, which has one thread and one order");
         }

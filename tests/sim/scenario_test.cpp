@@ -171,6 +171,8 @@ TEST_CASE("swarm seeds vary every tunable, up to production sizes") {
         const tunables t = draw_scenario(seed, how).tuned;
         if (t.sessions_max != first.sessions_max) varied.emplace("sessions-max");
         if (t.machine_flaw != first.machine_flaw) varied.emplace("machine-flaw");
+        if (t.machine_has_time) varied.emplace("machine-has-time");
+        if (t.machine_on_disk) varied.emplace("machine-on-disk");
         if (t.runtime.lends_loop) varied.emplace("on-loop");
     }
     for (const auto& [name, value] : usual) {

@@ -6,6 +6,7 @@
 #include <sim/shrink.hpp>
 #include <sim/user_machine/later_replay.hpp>
 #include <sim/user_machine/machine_cluster.hpp>
+#include <sim/user_machine/store/lone_store_run.hpp>
 
 #include <lockstep/machine/class_version_warning.hpp>
 #include <lockstep/machine/shape_gate.hpp>
@@ -63,12 +64,15 @@ inline machine_report shrunk(const machine_subject& subject, scenario what, cons
 
 inline run_result simulate_alone(const machine_subject& subject, const scenario& what) {
     world w(what.seed);
-    same_machine upgraded(w, subject), newest(w, subject);
+    machine_subject without_older = subject;
+    without_older.older.reset();
+    same_machine stored(w, without_older), upgraded(w, subject), newest(w, subject);
+    if (subject.kind.open) lone_store_run(w, without_older, stored).run();
     if (subject.older) lone_run(w, subject, upgraded).during_upgrade(what.alone);
     lone_run(w, subject, newest).with_loads(what.alone);
     run_result r;
     r.outcome = w.failed().value_or(failure());
-    r.commands_alone = upgraded.history().size() + newest.history().size();
+    r.commands_alone = stored.history().size() + upgraded.history().size() + newest.history().size();
     return r;
 }
 
@@ -80,10 +84,12 @@ public:
 
     machine_report run() {
         later_replay replay(subject_, world(first_).fork("later replay"));
-        // Two versions that do not fit stop nodes, so the run without a cluster explains them best.
-        if (subject_.older) run_alone();
+        // Two versions that do not fit stop nodes, so the run without a cluster explains them best. It also
+        // tells the mistakes of a machine on disk apart.
+        const bool begins_alone = subject_.older || subject_.kind.open;
+        if (begins_alone) run_alone();
         for (std::uint64_t i = 0; i < count_ && !failed_; ++i) run_cluster(first_ + i);
-        if (!subject_.older && !failed_) run_alone();
+        if (!begins_alone && !failed_) run_alone();
         if (failed_) return *failed_;
         if (replay.differs())
             return {false, first_,
@@ -128,6 +134,8 @@ private:
 inline std::string misfit_of_versions(const machine_subject& subject) {
     if (!subject.older) return {};
     if (subject.older->version > subject.kind.version) return "the new machine has a lower `version` than the old one";
+    if (!subject.older->open != !subject.kind.open)
+        return "no upgrade leads from a machine in memory to one on disk, or back";
     const command_shapes old = shapes_of(*subject.older);
     for (const auto& [version, shape] : shapes_of(subject.kind))
         if (old.contains(version) && shapes_conflict(shape, old.at(version)))
@@ -157,8 +165,8 @@ inline machine_report with_warnings(const machine_subject& subject, machine_repo
 
 LOCKSTEP_DECL run_result simulate_machine(const machine_subject& subject, const scenario& what,
                                           const run_hooks& hooks) {
-    if (what.alone != 0) return detail::simulate_alone(subject, what);
-    return machine_cluster(subject, what, hooks).run();
+    if (what.alone != 0) return detail::simulate_alone(with_directories(subject), what);
+    return machine_cluster(with_directories(subject), what, hooks).run();
 }
 
 LOCKSTEP_DECL scenario draw_machine_scenario(std::uint64_t seed) {
@@ -168,7 +176,7 @@ LOCKSTEP_DECL scenario draw_machine_scenario(std::uint64_t seed) {
 LOCKSTEP_DECL machine_report check_seeds(const machine_subject& subject, std::uint64_t first, std::uint64_t count) {
     if (std::string why = detail::misfit_of_versions(subject); !why.empty())
         return detail::with_warnings(subject, {false, first, std::move(why), draw_machine_scenario(first)});
-    return detail::with_warnings(subject, detail::test_runs(subject, first, count).run());
+    return detail::with_warnings(subject, detail::test_runs(with_directories(subject), first, count).run());
 }
 
 LOCKSTEP_DECL machine_report check_scenario(const machine_subject& subject, const scenario& what,

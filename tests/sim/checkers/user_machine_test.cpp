@@ -19,12 +19,13 @@ struct call_bench : sim::test::three_machines {
     }
     machine_answer apply(watched_machine& on, std::uint64_t index, std::uint64_t number) const {
         byte_sink answer;
-        on.apply(log_index(index), numbered(promises.command(number).encoded, number).bytes, 1, answer);
+        on.apply({log_index(index), now}, numbered(promises.command(number).encoded, number).bytes, 1, answer);
         return {shared_bytes(std::move(answer.held())), 1, log_index(index)};
     }
     failure outcome() const { return w.failed().value_or(failure{}); }
 
     machine_subject subject;
+    cluster_time now{};
     random_generator random = w.fork("commands");
     same_machine same{w, subject};
     call_promises promises{w, same.history(), {}};
@@ -129,6 +130,12 @@ TEST_CASE("a node that leaves the common history of commands is detected") {
         b.apply(b.second, 6, b.command);
         CHECK(b.outcome().text == "node 2 applies another command than other nodes: that of index 6 instead of 5");
     }
+    SECTION("by its time") {
+        b.apply(b.first, 5, b.command);
+        b.now += std::chrono::seconds(1);
+        b.apply(b.second, 5, b.command);
+        CHECK(b.outcome().text == "node 2 has another time than other nodes at index 5");
+    }
     SECTION("by a snapshot") {
         call_bench other;
         other.apply(other.first, 5, other.command);
@@ -150,6 +157,64 @@ TEST_CASE("a machine must give the same answers after it has loaded a snapshot")
     };
     CHECK(outcome_of(correct_order_book()).text.empty());
     CHECK(outcome_of(faulty_order_book()).checker == "same_machine");
+}
+
+TEST_CASE("a time that gains on all clocks, or a timer that nobody has set, is detected") {
+    call_bench b;
+    const std::vector<std::unique_ptr<machine>> no_clocks;
+    honest_time time(b.w, no_clocks, b.same.history());
+    time.sent(b.command);
+    SECTION("the time gains") {
+        b.now += duration(1);
+        b.apply(b.first, 5, b.command);
+        time.after_event(b.w);
+        CHECK(b.outcome().text == "the cluster's time runs faster than any clock at index 5");
+    }
+    SECTION("on_time() is called") {
+        b.first.on_time({log_index(5)});
+        time.after_event(b.w);
+        CHECK(b.outcome().text == "on_time() is called before next_due() at index 5");
+    }
+    CHECK(b.outcome().checker == "honest_time");
+}
+
+TEST_CASE("a command that is applied outside its term is detected") {
+    call_bench b;
+    drawn_command bound = b.subject.draw(b.random);
+    bound.encoded.kind = machine_command::what::in_term;
+    bound.encoded.term = term(2);
+    b.same.commit({log_index(5)}, 0, bound);
+    const std::vector<std::unique_ptr<machine>> machines;
+    const machine_site site{machines, {}};
+    const raft_record record({n1});
+    const raft::entry entry{log_index(5), term(GENERATE(2U, 3U)), raft::entry_kind::command, {}};
+    leader_work(b.w, site, record, b.same.history()).applied({n1, entry, {}, 0});
+    CHECK(b.outcome().checker == (entry.term == term(3) ? "leader_work" : ""));
+}
+
+TEST_CASE("a counter that differs from the checker's own is detected") {
+    const machine_subject subject = correct_order_book();
+    const parsed_scenario read = parse_scenario("scenario 1\nworkload machine\nnodes 1\nfaulty 1s\nquiet\n");
+    world* w = nullptr;
+    run_hooks hooks;
+    hooks.prepare = [&w](world& made) { w = &made; };
+    machine_cluster nodes(subject, read.what, hooks);
+    REQUIRE(nodes.run().outcome.text.empty());
+
+    // A second checker has seen no command.
+    const machine_site site{nodes.machines(), [&nodes](node_id id) { return nodes.program_of(id); }};
+    const machine_history history(subject);
+    true_reports second(*w, site, history);
+    second.started(n1, {});
+    second.check_end();
+    CHECK(w->failed().value_or(failure{}).text == "node 1 tells commands_applied as 1 instead of 0");
+    CHECK(w->failed().value_or(failure{}).checker == "true_reports");
+}
+
+TEST_CASE("a machine on disk that has lost a commit without a fault is detected") {
+    call_bench b;
+    node_stores(b.w, b.same, b.promises).misses_commit(n1);
+    CHECK(b.outcome().checker == "node_stores");
 }
 
 TEST_CASE("a change of members that is reported as done must be committed") {

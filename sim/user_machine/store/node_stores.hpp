@@ -1,0 +1,144 @@
+// Gives the simulated nodes their machines on disk. Each machine works in a real directory, and a durable commit leaves
+// a checkpoint of it that stand_in_files name. An opening gets:
+//
+//   after the end of a process             the real directory, as the machine has left it without a commit
+//   after a power failure, or an install   the checkpoint that the simulated directory names
+//
+// Checks that a node opens only whole files, and misses no commit that it has relied on unless a fault has taken it.
+#pragma once
+
+#include <sim/disk/directory_copy.hpp>
+#include <sim/faults/fault_plan.hpp>
+#include <sim/user_machine/store/same_store.hpp>
+#include <sim/user_machine/store/stand_in_files.hpp>
+#include <sim/user_machine/watched_machine.hpp>
+
+#include <lockstep/machine/store_directory.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+namespace lockstep::sim {
+
+/// Lifetime: outlives the events of the world.
+class node_stores final : public witness {
+public:
+    node_stores(world& w, same_machine& same, call_promises& promises)
+        : witness(w), same_(same), promises_(promises), stores_(same), random_(w.fork("stores")) {}
+
+    /// Throws if the run has failed, or the process has ended.
+    std::unique_ptr<any_machine> open(machine& m, const machine_kind& kind, const std::string& directory) {
+        const inode_ptr inode = m.disk().find(directory);
+        if (!m.running() || !inode) throw std::runtime_error(directory + " is gone");
+        const stand_in_files stand_in(m.system()->file_system, directory);
+        real_store& real = real_stores_[{m.id(), inode->serial}];
+        const bool is_left = real.files && real.power_losses == m.disk().power_losses();
+        if (!is_left) real = {std::make_shared<store_files>(image_in(m, stand_in)), m.disk().power_losses()};
+        machine_copy copy = stores_.open("node " + std::to_string(m.id().value), kind, real.files,
+                                         is_left ? causes::after_crash : causes::from_checkpoint);
+        if (world_.failed()) throw std::runtime_error("the run has failed");
+        return std::make_unique<watched_store>(*this, m, std::move(copy), stand_in);
+    }
+
+    /// Call when a node reports that its machine is older than its snapshot.
+    void misses_commit(node_id id) {
+        if (!robbed_.contains(id)) wrong(id, "has relied on a commit of its machine that was not durable");
+    }
+
+    /// The fault `lose_store`. Returns whether it is under way.
+    bool lose(const fault& f, machine& m, fault_plan& plan) {
+        const inode_ptr store = m.disk().find(path_of(m));
+        if (!store || !plan.disks().may_damage(m)) return false;
+        const copied_thing backup = f.by == 0 ? copied_thing() : copy_of(*store);
+        world_.after(f.lasts, trace_kind::fault, nullptr, m.id().value, [this, &m, &plan, backup, of = store->serial] {
+            if (world_.now() + down_time >= plan.end()) return;
+            m.crash(crash_kind::process);
+            world_.after(down_time, trace_kind::fault, nullptr, m.id().value, [this, &m, backup, of] {
+                replace(m, of, backup);
+                m.start();
+            });
+        });
+        return true;
+    }
+
+private:
+    static constexpr duration down_time = std::chrono::milliseconds(1);
+    /// A commit that need not be durable may become so, even before the log is.
+    static constexpr std::uint64_t written_back_one_in = 3;
+
+    struct real_store {
+        std::shared_ptr<store_files> files;
+        std::uint64_t power_losses = 0;  ///< of the node's disk when the files were made
+    };
+
+    class watched_store final : public watched_machine {
+    public:
+        watched_store(node_stores& all, machine& m, machine_copy copy, stand_in_files stand_in)
+            : watched_machine(all.world_, all.same_, all.promises_, m.id(), std::move(copy)), all_(all),
+              fs_(m.system()->file_system), stand_in_(std::move(stand_in)) {}
+
+        void apply(const apply_context& at, const shared_bytes& command, std::uint32_t version,
+                   byte_sink& answer) override {
+            watched_machine::apply(at, command, version, answer);
+            stand_in_.touch();
+        }
+        shared_bytes bookmark() const override { return copy().files->commits.back().bookmark; }
+        void commit(const shared_bytes& bookmark, bool durable) override {
+            stand_in_.touch();
+            const bool lasts = durable || all_.random_.one_in(written_back_one_in);
+            all_.stores_.commit(copy(), bookmark, lasts);
+            if (!lasts) return;
+            all_.images_.push_back(all_.stores_.checkpoint(copy())());
+            image_ = all_.images_.size() - 1;
+            stand_in_.commit(image_);
+        }
+        checkpoint_rest checkpoint(const std::string& directory) const override {
+            const stand_in_files to(fs_, directory);
+            to.begin_checkpoint(image_);
+            return [to, image = image_](const stop_flag&) { to.finish_checkpoint(image); };
+        }
+
+    private:
+        node_stores& all_;
+        sim_file_system& fs_;
+        stand_in_files stand_in_;
+        std::uint64_t image_ = 0;  ///< of the last durable commit
+    };
+
+    static std::string path_of(machine& m) { return m.options().state + "/" + std::string(store_directory_name); }
+
+    const store_image& image_in(machine& m, const stand_in_files& stand_in) {
+        const auto number = stand_in.read(m.disk());
+        if (!number) wrong(m.id(), "opens its machine in a directory whose files are not whole");
+        return images_.at(number.value_or(0));
+    }
+
+    /// Does nothing if the node has started or was wiped meanwhile, or if the backup might not fit.
+    void replace(machine& m, std::uint64_t serial, const copied_thing& backup) {
+        const inode_ptr store = m.disk().find(path_of(m));
+        const bool has_room = m.disk().capacity() == m.options().disk.capacity_bytes;
+        if (!m.is_down() || !store || store->serial != serial || !has_room) return;
+        const sim_disk::fd directory = m.disk().open_directory(sim_disk::user, path_of(m)).value();
+        empty_directory(m.disk(), directory);
+        put_back(m.disk(), directory, backup);
+        m.disk().close(directory);
+        robbed_.insert(m.id());
+    }
+
+    same_machine& same_;
+    call_promises& promises_;
+    same_store stores_;
+    random_generator random_;
+    std::deque<store_image> images_{1};                                    ///< by number
+    std::map<std::pair<node_id, std::uint64_t>, real_store> real_stores_;  ///< by the inode of the simulated directory
+    std::set<node_id> robbed_;
+};
+
+}  // namespace lockstep::sim
