@@ -19,7 +19,7 @@ namespace lockstep::sim {
 
 class feed_listing {
 public:
-    /// Returns the committed tree of an index that some node has applied.
+    /// Returns the committed tree of an index that some node has applied, or the newest tree for a later index.
     using find_tree = std::function<const folder::tree&(log_index)>;
 
     feed_listing(world& w, node_id client, const edit_history& history, find_tree committed)
@@ -46,6 +46,7 @@ private:
     LOCKSTEP_DECL static listing listing_of(const folder::tree& tree);
     LOCKSTEP_DECL static void list(const disk_inode& directory, const std::string& path, listing& into);
     LOCKSTEP_DECL void move_and_remove(const history::record& record);
+    LOCKSTEP_DECL bool has_moved_on(const std::string& path, const content_hash& hash) const;
     LOCKSTEP_DECL bool lacks(const sim_disk& disk, const content_hash& hash) const;
     LOCKSTEP_DECL void compare(const listing& right);
     LOCKSTEP_DECL void wrong(const std::string& what, std::string kind);

@@ -67,8 +67,10 @@ public:
     }
     void stop() noexcept { goes_on_ = false; }
 
-    /// Precondition: some node has applied `index`.
-    const folder::tree& committed_at(log_index index) const { return trees_.at(index); }
+    /// Precondition: some node has applied `index`, unless it is later than all. It then gives the newest tree.
+    const folder::tree& committed_at(log_index index) const {
+        return index > trees_.rbegin()->first ? trees_.rbegin()->second : trees_.at(index);
+    }
 
     std::uint64_t trees() const noexcept { return trees_checked_; }
     std::uint64_t contents() const noexcept { return contents_checked_; }

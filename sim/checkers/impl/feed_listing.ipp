@@ -26,7 +26,8 @@ LOCKSTEP_DECL void feed_listing::apply(const history::record& record, const sim_
         items_[change.path].mode = fetched.mode;
         if (change.what == kind::attributes) continue;
         items_[change.path] = {change.type, change.size, fetched.hash, fetched.mode};
-        if (source && change.on_disk && change.type == folder::entry_type::file && lacks(*source, fetched.hash))
+        const bool is_promised = source && change.on_disk && change.type == folder::entry_type::file;
+        if (is_promised && lacks(*source, fetched.hash) && !has_moved_on(change.path, fetched.hash))
             wrong("hears of " + change.path + " before the node's disk has it", "an event before its file");
     }
     compare(committed);
@@ -70,6 +71,12 @@ LOCKSTEP_DECL void feed_listing::move_and_remove(const history::record& record) 
             std::ranges::find_if(moves, [&](const auto& m) { return folder::is_within(old.first, m.first); });
         items_[move == moves.end() ? old.first : move->second + old.first.substr(move->first.size())] = old.second;
     }
+}
+
+/// Whether a later entry has taken the file from its path. A node that moves it to another file system builds it anew.
+LOCKSTEP_DECL bool feed_listing::has_moved_on(const std::string& path, const content_hash& hash) const {
+    const listing newest = listing_of(committed_(log_index(~std::uint64_t{0})));
+    return !newest.contains(path) || newest.at(path).hash != hash;
 }
 
 /// Whether the disk lacks a content that no later version can have replaced. A moved file may leave the tree for a while.

@@ -36,8 +36,10 @@ struct feed_bench : one_disk {
     }
 
     folder::tree tree;
+    std::optional<folder::tree> at_2;  ///< if set, `tree` is that of a later index
     edit_history written;
-    feed_listing listing{w, node_id(1), written, [this](log_index) -> const folder::tree& { return tree; }};
+    feed_listing listing{w, node_id(1), written,
+                         [this](log_index at) -> const folder::tree& { return at_2 && at.value == 2 ? *at_2 : tree; }};
 };
 
 }  // namespace
@@ -66,6 +68,17 @@ TEST_CASE("an event comes after its file, or says that the disk lacks it") {
             CHECK(b.tell({.what = feed_bench::kind::changed, .path = "a", .size = 3, .on_disk = on_disk}) ==
                   (on_disk && !is_written ? "feed_listing" : ""));
         }
+    }
+}
+
+TEST_CASE("a file that a later entry has moved may be missing when its event comes") {
+    for (const std::string later_name : {"a", "b"}) {
+        feed_bench b;
+        b.commit("a", "new");
+        b.at_2 = b.tree;
+        b.commit(later_name, "new");
+        CHECK(b.tell({.what = feed_bench::kind::changed, .path = "a", .size = 3}) ==
+              (later_name == "a" ? "feed_listing" : ""));
     }
 }
 
