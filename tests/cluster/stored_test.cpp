@@ -254,6 +254,18 @@ TEST_CASE("a failed checkpoint stops nothing") {
     CHECK(soon([&] { return std::distance(fs::directory_iterator(n.store(1)), {}) == 1; }));
 }
 
+TEST_CASE("a leader that cannot make a checkpoint hands over to one that can") {
+    stored_nodes n(3, short_log);
+    const log_index left = get(n.at(3).async_status(use_future)).log_end.index;
+    n.stop(3);
+    n.add(1, 40, 1000);
+    for (const std::uint64_t id : {1U, 2U}) n.await_cut(id, left + 5);
+    get(n.at(1).async_transfer_leadership(node_id(1), use_future));
+    counts_by_node[1].checkpoint_throws = true;
+    n.run(3);
+    CHECK(n.lines(3).size() == 40);
+}
+
 TEST_CASE("a start refuses a damaged machine, a foreign one, and one of the other kind") {
     stored_nodes n(1), other(1);
     n.add(1, 2);

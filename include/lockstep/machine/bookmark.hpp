@@ -21,6 +21,7 @@ struct bookmark {
     log_position at{};
     cluster_id cluster{};
     std::optional<raft::configuration_at> configuration{};  ///< in force at `at`; empty if that is the founding one
+    log_index loaded{};  ///< of the last checkpoint that this node has installed; 0 if there is none
 };
 
 /// `head` is what a snapshot has before the machine.
@@ -28,7 +29,7 @@ inline shared_bytes encode_bookmark(const bookmark& b, byte_view head) {
     const shared_bytes members = b.configuration ? raft::encode_configuration(b.configuration->value) : shared_bytes();
     const log_index configured = b.configuration ? b.configuration->index : log_index{};
     byte_buffer bytes;
-    append_bytes(bytes, bytes_le(bookmark_format, b.at.index.value, b.at.term.value, configured.value));
+    append_bytes(bytes, bytes_le(bookmark_format, b.at.index.value, b.at.term.value, b.loaded.value, configured.value));
     append_bytes(bytes, std::as_bytes(std::span(b.cluster.bytes)));
     append_text(bytes, as_text(members.view()));
     append_bytes(bytes, head);
@@ -46,6 +47,7 @@ inline result<byte_view> decode_bookmark(byte_view bytes, bookmark& b) {
     byte_reader from(body);
     if (from.number<std::uint8_t>() > bookmark_format) return make_error_code(errc::newer_format);
     b.at = {log_index(from.number<std::uint64_t>()), term(from.number<std::uint64_t>())};
+    b.loaded = log_index(from.number<std::uint64_t>());
     const log_index configured(from.number<std::uint64_t>());
     for (std::uint8_t& byte : b.cluster.bytes) byte = from.number<std::uint8_t>();
     const byte_view members = from.bytes(from.number<std::uint32_t>());

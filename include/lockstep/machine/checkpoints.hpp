@@ -94,7 +94,7 @@ public:
         };
     }
 
-    /// Call once the node runs, so that a refused start removes nothing.
+    /// Removes the directories that nothing uses. Precondition: open() has succeeded.
     void turn() {
         const bool has_unused = thin::erase_if(leases_, [](const auto& known) { return known.expired(); }) != 0;
         if (std::exchange(has_swept_, true) && !has_unused) return;

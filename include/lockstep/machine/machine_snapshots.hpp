@@ -12,10 +12,12 @@
 #include <lockstep/machine/checkpoints.hpp>
 #include <lockstep/machine/snapshot_takers.hpp>
 #include <lockstep/machine/spool_file.hpp>
+#include <lockstep/member/member_change.hpp>
 #include <lockstep/snapshot/missing_contents.hpp>
 #include <lockstep/transfer/snapshot_writer.hpp>
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -127,8 +129,7 @@ private:
         auto made = [this, &into, then = std::move(done)](const made_checkpoint& c) mutable {
             into = {.at = c.at};
             auto end = [this, saved = std::move(then)](const std::string& failure) {
-                if (!failure.empty())
-                    member_.observe(report::level::error, "this node cannot make a checkpoint (" + failure + ")");
+                if (!failure.empty()) checkpoint_failed(failure);
                 saved({});
             };
             if (c.files) store(c.files, store_.path(), into, std::move(end));
@@ -136,6 +137,15 @@ private:
             else end({});
         };
         store_.make(std::exchange(wants_checkpoint_, false) || has_asked_checkpoint(), std::move(made));
+    }
+
+    /// Another leader may have the room that this one lacks.
+    void checkpoint_failed(const std::string& why) {
+        constexpr duration transfer_time_max = std::chrono::seconds(5);
+        member_.observe(report::level::error, "this node cannot make a checkpoint (" + why + ")");
+        if (std::ranges::any_of(member_.peers(), [this](node_id peer) { return member_.gives_snapshot_to(peer); }))
+            member_.changes().change({member_change::what::transfer, no_node}, transfer_time_max,
+                                     [](const change_result&) {});
     }
 
     void spool(unique_function<void(byte_sink&)> frozen, machine_snapshot& into, saved_handler done) {

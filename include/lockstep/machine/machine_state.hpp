@@ -89,13 +89,16 @@ public:
     /// Applies consecutive entries. After a failure, the state must not be used any more.
     LOCKSTEP_DECL applied_batch apply(std::vector<raft::entry> entries, node_id self, const stop_flag& stop);
     LOCKSTEP_LAZY_DECL frozen_state freeze() const;
-    void begin_trial() { trial_.begin(*machine_, kind_, is_window_empty()); }
+    /// A machine on disk gets no trial, since that would copy it.
+    void begin_trial() {
+        if (kind_.make) trial_.begin(*machine_, kind_, is_window_empty());
+    }
 
     // --- a machine on disk -------------------------------------------------------------------------------------------
 
     /// Goes on from the machine's bookmark. `lease` is kept as long as the machine. Errors: newer_format, machine_failed.
     LOCKSTEP_LAZY_DECL storage_error open(const std::string& directory, std::shared_ptr<const void> lease);
-    /// Closes the machine until reopen(). That calls `move_files`, which returns the new directory or throws.
+    /// For a received checkpoint. Closes the machine until reopen(). That calls `move_files`, which returns the new directory or throws.
     LOCKSTEP_DECL void close(unique_function<std::string()> move_files);
     /// Does nothing unless close() was called.
     LOCKSTEP_DECL storage_error reopen();
@@ -107,7 +110,7 @@ public:
     bool has_unsaved() const noexcept { return kind_.open && machine_ && !has_failed_ && at_.index != saved_; }
     /// Throws what the user's code throws. The result keeps the machine alive.
     LOCKSTEP_DECL checkpoint_rest checkpoint(const std::string& directory) const;
-    bookmark stored() const { return {at_, cluster_, configuration_}; }
+    bookmark stored() const { return {at_, cluster_, configuration_, loaded_}; }
     const std::string& directory() const noexcept { return directory_; }
 
     // -----------------------------------------------------------------------------------------------------------------

@@ -12,6 +12,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
+#include <set>
 
 namespace lockstep {
 
@@ -74,7 +76,7 @@ public:
             return member_.fail("the machine in " + keeper_.snapshots().store().path() +
                                     " is older than the Raft log, and no other member has it: this node stops",
                                 errc::corrupt);
-        if (rt_.now() >= ask_at_ && needs_checkpoint()) ask();
+        if (rt_.now() >= ask_at_ && needs_checkpoint() && !member_.peers().empty()) ask();
         if (machine_.is_lost()) return;
         if (machine_.applied().index != committed_ && rt_.now() >= commit_at_) commit();
         if (has_idle_checkpoint()) keeper_.save_again();
@@ -109,12 +111,18 @@ private:
     void ask() {
         ask_at_ = rt_.now() + ask_interval;
         member_.yield_leadership();
-        node_id giver = member_.leader();
-        if (giver == member_.id())  // the only voter
-            for (const node_id peer : member_.peers())
-                if (member_.is_connected(peer)) giver = peer;
+        if (!keeper_.is_catching_up()) ++unanswered_;
+        const node_id giver = member_.is_leader() ? next_learner() : member_.leader();
         const log_index wanted = std::max(member_.core()->snapshot().index, keeper_.fetching().at.index);
-        if (giver != no_node && giver != member_.id()) member_.send(giver, snapshot_query{{wanted, term{}}});
+        if (giver != no_node) member_.send(giver, snapshot_query{{wanted, term{}}});
+    }
+
+    /// For the only voter. A learner may lack the machine too, so each gets its turn.
+    node_id next_learner() const {
+        constexpr std::size_t queries_each = 10;
+        const std::set<node_id> peers = member_.peers();
+        const auto turn = static_cast<std::ptrdiff_t>(unanswered_ / queries_each % peers.size());
+        return *std::next(peers.begin(), turn);
     }
 
     Member& member_;
@@ -125,6 +133,7 @@ private:
     log_index committed_;
     time_point commit_at_{};
     time_point ask_at_{};
+    std::size_t unanswered_ = 0;
 };
 
 }  // namespace lockstep

@@ -4,6 +4,7 @@
 // counts from before it sent the command never ends sooner for the cluster.
 #pragma once
 
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/machine/machine_state.hpp>
 
@@ -41,6 +42,7 @@ public:
     }
 
     void turn() {
+        if (!runs_ && timers_.due) return warn_of_standstill();
         if (!counts() || !timers_.due) return;
         const time_point at = began_ + stamped_ + pause();
         if (at <= rt_.now()) return stamp();
@@ -63,6 +65,15 @@ private:
         return true;
     }
 
+    void warn_of_standstill() {
+        constexpr duration patience = std::chrono::seconds(30);
+        if (warn_at_ == time_point{}) warn_at_ = rt_.now() + patience;
+        if (rt_.now() < warn_at_ || !member_.is_leader()) return;
+        warn_at_ = never;
+        member_.observe(report::level::warning, "a timer is set, but the cluster's time has not begun: it waits until "
+                                                "every member has run this version of the machine, or was removed");
+    }
+
     /// From the last entry to the next. Precondition: a timer is set.
     duration pause() const {
         const duration unapplied = stamped_ - timers_.time.led_in(term_);
@@ -83,6 +94,7 @@ private:
     duration stamped_{};  ///< time_entry::led of the last entry
     timer_id timer_ = 0;
     time_point wake_at_ = never;
+    time_point warn_at_{};
 };
 
 }  // namespace lockstep

@@ -59,8 +59,8 @@ public:
     machine_node(cluster_options options, const machine_kind& kind, runtime_type& rt, file_system_type& fs,
                  typename P::byte_streams& streams, typename P::observer& observer, const machine_tuning& tuning = {})
         : options_(std::move(options)), takes_bytes_(kind.takes_bytes), class_versions_(kind), rt_(rt), fs_(fs),
-          observer_(observer),
-          member_(member_options_of(options_, tuning), rt, fs, streams, observer, callbacks_for_member()),
+          observer_(observer), member_(member_options_of(options_, tuning, kind.has_time), rt, fs, streams, observer,
+                                       callbacks_for_member()),
           founding_(rt, fs, streams), start_(member_, rt, fs, streams),
           machine_(member_, rt, kind, tuning.digest_interval, [this](applied_batch b) { applied(std::move(b)); }),
           keeper_(member_, machine_, rt, fs, keeper_options_of(options_, tuning),

@@ -124,7 +124,6 @@ LOCKSTEP_DECL void machine_state::load_marks(const shared_bytes& bytes) {
 
 // --- a machine on disk -----------------------------------------------------------------------------------------------
 
-/// `loaded_` stays 0: no serialize() can lose a field, so any majority of other digests outvotes this state.
 LOCKSTEP_LAZY_DECL storage_error machine_state::open(const std::string& directory, std::shared_ptr<const void> lease) {
     directory_ = directory;
     lease_ = std::move(lease);
@@ -140,6 +139,7 @@ LOCKSTEP_LAZY_DECL storage_error machine_state::open(const std::string& director
         byte_source from(*head);
         load_head(found.at, from);
         cluster_ = found.cluster;
+        loaded_ = found.loaded;
         configuration_ = std::move(found.configuration);
     });
     saved_ = at_.index;
@@ -148,6 +148,7 @@ LOCKSTEP_LAZY_DECL storage_error machine_state::open(const std::string& director
 
 LOCKSTEP_DECL void machine_state::close(unique_function<std::string()> move_files) {
     machine_.reset();
+    loaded_ = at_.index;
     move_files_ = std::move(move_files);
 }
 

@@ -81,10 +81,14 @@ private:
 
     void opened() {
         const log_index at = stored_.at.index, recorded = snapshot_.at.index;
-        if (at < recorded) return keeper_.open(snapshot_, write_, [this] { bring_up(); });
-        if (at == recorded) return open_log();
+        if (at < recorded) {
+            // The interrupted install may have left a copy, which takes the room for the next one.
+            if (!snapshot_.manifest.empty()) keeper_.snapshots().store().turn();
+            return keeper_.open(snapshot_, write_, [this] { bring_up(); });
+        }
+        if (stored_.at == snapshot_.at) return open_log();
         // A bookmark counts as committed, even beyond the log. That of another cluster would spread to all members.
-        if (!is_of_this_cluster())
+        if (at == recorded || !is_of_this_cluster())
             return member_.refuse_start({errc::wrong_cluster, name() + " belongs to another cluster"});
         record_bookmark();
     }

@@ -35,7 +35,8 @@ struct machine_tuning {
 /// Not the group of a `replicated`, so that the two kinds of node never share a log.
 inline constexpr group_id machine_group{3};
 
-inline member_options member_options_of(const cluster_options& o, const machine_tuning& tuning) {
+inline member_options member_options_of(const cluster_options& o, const machine_tuning& tuning, bool has_time) {
+    constexpr std::size_t time_entries_bytes = 4 << 10;
     member_options m;
     m.id = o.id;
     m.directory = o.directory;
@@ -47,6 +48,9 @@ inline member_options member_options_of(const cluster_options& o, const machine_
     m.group = machine_group;
     m.log_format = tuning.log_format;
     m.raft = o.raft;
+    // A command above this limit needs an empty log, and never finds one behind its time entry.
+    if (has_time)
+        m.raft.uncommitted_bytes_max = std::max(o.raft.uncommitted_bytes_max, o.command_bytes_max + time_entries_bytes);
     m.turn_interval = tuning.turn_interval;
     return m;
 }
