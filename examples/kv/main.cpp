@@ -47,6 +47,7 @@ asio::awaitable<response> change(node_type& node, const request& r, kv::store::c
     std::erase(tag, '"');
     if (r.count(http::field::if_match) > 0) c.if_revision = number("If-Match", tag);
     else if (r[http::field::if_none_match] == "*") c.if_revision = 0;
+    if (r.count("TTL") > 0) c.ttl_seconds = number<std::uint32_t>("TTL", r["TTL"]);
     kv::store::answer a;
     if (r.count("Session") > 0 || r.count("Request") > 0) {
         const lockstep::client_id session(number("Session", r["Session"]));
@@ -65,6 +66,12 @@ asio::awaitable<response> route(node_type& node, const request& r) try {
         const lockstep::cluster_status s = co_await node.async_status(use_awaitable);
         co_return reply(200, "leader " + to_string(s.leader.value) + "\napplied " + to_string(s.applied.value) +
                                  "\nlog_base " + to_string(s.log_base.value) + "\ninstalls " + to_string(s.installs));
+    }
+    if (r.target() == "/metrics" && r.method() == http::verb::get) {
+        const lockstep::cluster_metrics metrics = co_await node.async_metrics(use_awaitable);
+        response text = reply(200, lockstep::metrics_text(metrics));
+        text.set(http::field::content_type, "text/plain; version=0.0.4");
+        co_return text;
     }
     if (!r.target().starts_with("/keys/")) co_return reply(404);
     const kv::store::command c{std::string(r.target().substr(6))};
@@ -128,7 +135,9 @@ int main(int argc, char** argv) try {
 
     asio::io_context io;
     asio::ip::tcp::acceptor listener = listen_on(io, given["--host"], given["--port"]);
-    node_type node(io.get_executor(), options, [](const lockstep::report& r) { std::cout << r.text << std::endl; });
+    node_type node(io.get_executor(), options, [](const lockstep::report& r) {
+        std::cout << r.text << '\n' << std::flush;
+    });
     asio::signal_set signals(io, SIGINT, SIGTERM);
     signals.async_wait([&](lockstep::error_code, int) { node.async_stop(asio::detached); });  // hands leadership over
     node.async_start(asio::detached);

@@ -3,7 +3,6 @@
 
 #include <sim/check_machine.hpp>
 
-#include <algorithm>
 #include <charconv>
 #include <iostream>
 #include <string>
@@ -15,12 +14,18 @@ kv::store::command draw(lockstep::random_generator& random) {
     kv::store::command c{"key " + std::to_string(random.below(12))};
     if (!random.one_in(4)) c.value = "value " + std::to_string(random());
     if (random.one_in(4)) c.if_revision = random.one_in(2) ? 0 : random.below(100);
+    if (random.one_in(3)) c.ttl_seconds = static_cast<std::uint32_t>(random.below(4));
     return c;
 }
 
-/// Revision 0 means that a key is missing.
-bool has_revisions(const kv::store& s) {
-    return std::ranges::all_of(s.entries, [](const auto& entry) { return entry.second.revision != 0; });
+/// Revision 0 means that a key is missing. `expiring` lists exactly the entries that expire.
+bool is_consistent(const kv::store& s) {
+    decltype(s.expiring) expiring;
+    for (const auto& [key, entry] : s.entries) {
+        if (entry.revision == 0) return false;
+        if (entry.expires) expiring.emplace(*entry.expires, key);
+    }
+    return expiring == s.expiring;
 }
 
 bool parse(std::string_view text, std::uint64_t& number) {
@@ -33,7 +38,7 @@ bool parse(std::string_view text, std::uint64_t& number) {
 int main(int argc, char** argv) {
     lockstep::sim::machine_test<kv::store> test;
     test.draw = draw;
-    test.holds = has_revisions;
+    test.holds = is_consistent;
     if (argc > 2 || (argc == 2 && !parse(argv[1], test.seeds))) {
         std::cerr << "usage: lockstep-kv-simulate [SEEDS], with a number above 0\n";
         return 2;

@@ -3,6 +3,7 @@
 #include <tests/program/handover.hpp>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 
 using namespace kv_test;
@@ -30,13 +31,31 @@ TEST_CASE("the key-value server reads, writes, compares and repeats through any 
     CHECK(ask(one, "PUT /keys/b", session + "Request: 1\r\n").status == 409);
     CHECK(ask(one, "PUT /keys/b", "Session: 999999\r\nRequest: 1\r\n").status == 410);
 
-    for (const char* bad : {"If-Match: x\r\n", "If-Match:\r\n", "Request: 1\r\n", "Session: -1\r\nRequest: 1\r\n"})
+    for (const char* bad : {"If-Match: x\r\n", "If-Match:\r\n", "Request: 1\r\n", "Session: -1\r\nRequest: 1\r\n",
+                            "TTL: -1\r\n", "TTL: 4294967296\r\n"})
         CHECK(ask(one, "PUT /keys/b", bad).status == 400);
     CHECK(ask(one, "PATCH /keys/b").status == 405);
     CHECK(ask(one, "GET /").status == 404);
     CHECK(send_text(one, "hello\r\n\r\n").status == 400);
     CHECK(send_text(one, "PUT /keys/b HTTP/1.1\r\nContent-Length: 1048577\r\n\r\n").status == 413);
     CHECK(ask(one, "GET /keys/b") == reply{200, first.etag, "1"});
+}
+
+TEST_CASE("the key-value server lets keys expire, also after the loss of its leader, and counts its commands") {
+    kv_cluster c;
+    const std::size_t old = c.leader();
+    const std::string& survivor = c.http[(old + 1) % 3];
+    CHECK(ask(survivor, "PUT /keys/kept", "TTL: 2\r\n").status == 201);
+    CHECK(ask(survivor, "PUT /keys/kept").status / 100 == 2);
+    CHECK(ask(survivor, "PUT /keys/long", "TTL: 4294967295\r\n").status == 201);
+    const auto sent = std::chrono::steady_clock::now();
+    CHECK(ask(survivor, "PUT /keys/brief", "TTL: 2\r\n").status == 201);
+    c.nodes[old].reset();
+    REQUIRE(within(seconds(60), [&] { return ask(survivor, "GET /keys/brief").status == 404; }));
+    CHECK(std::chrono::steady_clock::now() - sent >= seconds(2));
+    CHECK(ask(survivor, "GET /keys/kept").status == 200);
+    CHECK(ask(survivor, "GET /keys/long").status == 200);
+    CHECK(ask(survivor, "GET /metrics").body.find("\nlockstep_commands_total 4\n") != std::string::npos);
 }
 
 TEST_CASE("the key-value server hands over on SIGTERM, and tells an unknown outcome from a failure") {
@@ -82,9 +101,9 @@ TEST_CASE("the key-value server refuses bad arguments in one line, and creates n
     }
 }
 
-TEST_CASE("the key-value server has under 200 lines") {
+TEST_CASE("the key-value server has under 250 lines") {
     const std::filesystem::path kv = LOCKSTEP_SOURCE_DIR "/examples/kv";
     const auto lines = std::ranges::count(text_of(kv / "main.cpp") + text_of(kv / "store.hpp"), '\n');
     CHECK(lines > 100);
-    CHECK(lines < 200);
+    CHECK(lines < 250);
 }

@@ -18,6 +18,12 @@ add_test(NAME released_cluster_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clust
 set_tests_properties(released_cluster_upgrade PROPERTIES TIMEOUT 900 LABELS released)
 add_to_suites(thorough released_cluster_upgrade NEEDS counting_node)
 
+add_test(NAME released_kv_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kv_upgrade.sh
+    64d68e21 $<TARGET_FILE:lockstep-kv> ${CMAKE_CURRENT_BINARY_DIR}/kv_upgrade
+    ${CMAKE_CXX_COMPILER} -I${Boost_INCLUDE_DIRS} -I${CEREAL_INCLUDE_DIR} -I${XXHASH_INCLUDE_DIR})
+set_tests_properties(released_kv_upgrade PROPERTIES TIMEOUT 900 LABELS released)
+add_to_suites(thorough released_kv_upgrade NEEDS lockstep-kv)
+
 if(NOT LOCKSTEP_INSTALL)
     return()
 endif()
