@@ -53,6 +53,7 @@ TEST_CASE("metrics tell pending, failed and unknown calls apart") {
     CHECK(error_of(node.async_apply("late", within(250ms), use_future)) == errc::outcome_unknown);
     CHECK(error_of(node.async_read([](const diary<>&) {}, within(1ms), use_future)) == errc::timed_out);
     const cluster_metrics during = metrics_of(node);
+    CHECK(is_waiting(node, no_call));
     CHECK(during.calls_pending == 1);
     CHECK(during.calls_failed == 2);
     CHECK(during.calls_unknown == 1);
