@@ -1,10 +1,12 @@
-// Runs the recipes of docs/library.md and the samples of the README, and checks what their text promises.
+// Runs the recipes of the manual and the samples of the README, and checks what their text promises.
+#include <manual/leading.hpp>
 #include <manual/readme.hpp>
 #include <manual/recipes.hpp>
 
 #include <tests/program/process.hpp>
 
 #include <array>
+#include <atomic>
 #include <concepts>
 #include <latch>
 #include <memory>
@@ -161,4 +163,51 @@ TEST_CASE("the recipe for backups founds a cluster that takes commands and membe
     const auto newcomer = s.start(s.options_of(4));
     alone->async_add_member({node_id(4), s.addresses[3]}, use_future).get();
     CHECK(s.run(current_balance(*newcomer, "alice")) == 20);
+}
+
+TEST_CASE("the recipe for leaders drops the payment of a deposed leader, and goes on in its next term") {
+    site s;
+    const auto nodes = s.start_three();
+    bank_node& node = *nodes[0];
+    std::vector<lockstep::term> tokens;
+    const auto fetch = [&](lockstep::term token) -> asio::awaitable<bank::command> {
+        tokens.push_back(token);
+        if (tokens.size() == 2) {
+            co_await node.async_transfer_leadership(node_id(2), use_awaitable);
+            co_await node.async_transfer_leadership(node_id(1), use_awaitable);
+        }
+        if (tokens.size() == 4) throw std::out_of_range("no more payments");
+        co_return deposit;
+    };
+    node.async_transfer_leadership(node_id(1), use_future).get();
+    CHECK_THROWS_AS(s.run(import_payments(node, fetch)), std::out_of_range);
+    CHECK(tokens.at(2) > tokens.at(1));
+    CHECK(s.run(current_balance(node, "alice")) == 20);
+}
+
+TEST_CASE("the recipe for timers frees a lock, but not before its holder counts it as ended") {
+    site s{1};
+    const auto node = s.start<locks>(s.options_of(1));
+    const std::optional<holder_time> until = s.run(try_lock(*node, "door"));
+    REQUIRE(until);
+    const bool is_taken_twice = s.run(try_lock(*node, "door")) && std::chrono::steady_clock::now() < *until;
+    CHECK(!is_taken_twice);
+    node->async_wait([](const locks& l) { return l.held.empty(); }, use_future).get();
+    CHECK(std::chrono::steady_clock::now() >= *until);
+    CHECK(s.run(try_lock(*node, "door")));
+}
+
+TEST_CASE("the recipe for events follows the leader, and its metrics count the commands") {
+    site s;
+    const auto nodes = s.start_three();
+    std::atomic<node_id> routed;
+    auto follows = asio::co_spawn(s.pool, follow_leader(*nodes[0], [&](node_id to) { routed = to; }), use_future);
+    for (const node_id leader : {node_id(2), node_id(3)}) {
+        nodes[0]->async_transfer_leadership(leader, use_future).get();
+        CHECK(program_test::within(60s, [&] { return routed.load() == leader; }));
+    }
+    nodes[0]->async_apply(deposit, use_future).get();
+    CHECK(s.run(metrics_page(*nodes[0])).find("\nlockstep_commands_total 1\n") != std::string::npos);
+    nodes[0]->async_stop(use_future).get();
+    CHECK_THROWS_AS(follows.get(), boost::system::system_error);
 }
