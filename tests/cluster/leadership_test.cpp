@@ -91,6 +91,7 @@ TEST_CASE("a deposed leader's command in its term ends with not_leader, and is n
     n.destroy(3);
     n.start(led_by_first(n, 3));
     for (std::uint64_t id = 1; id <= 3; ++id) CHECK(lines_of(n[id]) == std::vector<std::string>{"in time", "new term"});
+    CHECK(get(n[2].async_metrics(use_future)).commands_applied == 2);
 }
 
 TEST_CASE("of the commands that race with a change of leader, exactly the answered ones are applied") {
