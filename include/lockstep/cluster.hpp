@@ -171,8 +171,9 @@ private:
         if constexpr (replicable<Machine>) {
             return [options](asio_runtime& rt, report_handler reports) {
                 using chosen = embed::unwrapped<Policies>;
-                auto made =
-                    embed::make_cluster<typename chosen::policies>(rt, std::move(reports), options, kind_of<Machine>());
+                constexpr bool takes_stores = stored_machine<Machine> || embed::is_node_compiled;
+                auto made = embed::make_cluster<typename chosen::policies, takes_stores>(rt, std::move(reports),
+                                                                                         options, kind_of<Machine>());
                 made.on_loop = chosen::on_loop;
                 return made;
             };

@@ -27,8 +27,15 @@ public:
     virtual cluster_metrics metrics() = 0;
 };
 
-/// Defined in make_cluster.hpp.
-template <class Policies>
+/// A node that was compiled beforehand serves all machines.
+#if defined(LOCKSTEP_COMPILED) || defined(LOCKSTEP_COMPILED_TLS_CLUSTER)
+constexpr bool is_node_compiled = true;
+#else
+constexpr bool is_node_compiled = false;
+#endif
+
+/// Defined in make_cluster.hpp. `TakesStores` is that of machine_node.
+template <class Policies, bool TakesStores = true>
 made_node make_cluster(asio_runtime& rt, report_handler reports, const cluster_options& options,
                        const machine_kind& kind);
 

@@ -31,7 +31,7 @@ inline std::string check_options(const cluster_options& o, policy_traits traits)
                      check_raft(o.raft)});
 }
 
-template <class P>
+template <class P, bool TakesStores>
 struct cluster_parts {
     cluster_parts(asio_runtime& rt, report_handler reports, const cluster_options& options, const machine_kind& kind)
         : streams(rt), observer{std::move(reports)}, node(options, kind, rt, fs, streams, observer) {}
@@ -39,15 +39,15 @@ struct cluster_parts {
     typename P::file_system fs;
     typename P::byte_streams streams;
     handler_observer observer;
-    machine_node<P> node;
+    machine_node<P, TakesStores> node;
 };
 
-template <class P>
-class real_cluster final : public hosting<hosted_cluster, cluster_parts<P>> {
-    using hosting<hosted_cluster, cluster_parts<P>>::node;
+template <class Parts>
+class real_cluster final : public hosting<hosted_cluster, Parts> {
+    using hosting<hosted_cluster, Parts>::node;
 
 public:
-    using hosting<hosted_cluster, cluster_parts<P>>::hosting;
+    using hosting<hosted_cluster, Parts>::hosting;
 
     void apply(machine_command command, duration timeout, call_ptr<machine_answer> pending) override {
         let_cancel(*pending, node().apply(std::move(command), timeout, [pending](error_code error, machine_answer a) {
@@ -86,13 +86,14 @@ private:
     }
 };
 
-template <class Policies>
+template <class Policies, bool TakesStores>
 made_node make_cluster(asio_runtime& rt, report_handler reports, const cluster_options& options,
                        const machine_kind& kind) {
     if constexpr (check_cluster_policies<Policies>()) {
         if (auto wrong = check_options(options, traits_of<Policies>); !wrong.empty())
             return {nullptr, std::move(wrong)};
-        return {std::make_unique<real_cluster<Policies>>("founders", rt, std::move(reports), options, kind)};
+        using node_type = real_cluster<cluster_parts<Policies, TakesStores>>;
+        return {std::make_unique<node_type>("founders", rt, std::move(reports), options, kind)};
     } else {
         return {};
     }

@@ -35,8 +35,9 @@ struct machine_snapshots_options {
     duration checkpoint_keep_time{};         ///< after the last member has asked for it
 };
 
-/// `Member` is a lockstep::member and `Exchange` a content_exchange. Runs on the event loop.
-template <class Member, runtime Runtime, file_system FileSystem, class Exchange>
+/// `Member` is a lockstep::member and `Exchange` a content_exchange. `TakesStores` is that of machine_node. Runs on
+/// the event loop.
+template <class Member, runtime Runtime, file_system FileSystem, class Exchange, bool TakesStores>
 class machine_snapshots {
     using spool_type = spool_file<FileSystem>;
     using store_type = checkpoints<Member, Runtime, FileSystem>;
@@ -92,7 +93,8 @@ public:
 
     void save(machine_snapshot& into, saved_handler done) {
         spread_ = rt_.random() % spread_max;
-        if (state_.is_stored()) return save_stored(into, std::move(done));
+        if constexpr (TakesStores)
+            if (state_.is_stored()) return save_stored(into, std::move(done));
         state_.run([](const machine_state& state) { return state.freeze(); },
                    [this, &into, then = std::move(done)](frozen_state frozen) mutable {
                        if (frozen.failure.code) return stop_node(frozen.failure);
@@ -195,9 +197,11 @@ private:
             bytes += chunk.bytes;
         }
         snapshot.loaded = state_.fresh_state();
+        unique_function<storage_error(machine_state&, byte_source&)> unpacking;
+        if constexpr (TakesStores)
+            if (state_.is_stored()) unpacking = store_.unpacking(snapshot.at);
         auto job = [state = snapshot.loaded, at = snapshot.at, bytes, count = names.size(),
-                    unpack = state_.is_stored() ? store_.unpacking(snapshot.at) : nullptr,
-                    stop = state_.stopping()](auto next) mutable {
+                    unpack = std::move(unpacking), stop = state_.stopping()](auto next) mutable {
             byte_source from(bytes, [&] {
                 auto chunk = count-- == 0 ? make_error_code(errc::truncated) : next();
                 if (!chunk) throw broken_pipe{errc::corrupt};

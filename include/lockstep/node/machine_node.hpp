@@ -42,14 +42,16 @@ namespace lockstep {
 ///
 /// Calls may be made once start() was called. Each returns a ticket for give_up(), and calls its handler once, perhaps
 /// before it returns. A handler must not call the node.
-template <member_policies P>
+///
+/// Without `TakesStores`, the machine must be one in memory, and the code for those on disk is not compiled.
+template <member_policies P, bool TakesStores = true>
 class machine_node {
     using runtime_type = typename P::runtime;
     using file_system_type = typename P::file_system;
     using member_type = member<P>;
     using machine_type = applied_machine<member_type, runtime_type>;
     using snapshots_type = machine_snapshots<member_type, runtime_type, file_system_type,
-                                             exchange_of<member_type, runtime_type, file_system_type>>;
+                                             exchange_of<member_type, runtime_type, file_system_type>, TakesStores>;
     using keeper_type = snapshot_keeper<member_type, runtime_type, file_system_type, snapshots_type>;
 
 public:
@@ -114,7 +116,7 @@ public:
         leadership_.abandon();
         fail_snapshot_calls(errc::halted);
         notes_.finish();
-        machine_.finish();
+        if constexpr (TakesStores) machine_.finish();
     }
 
     // --- calls -------------------------------------------------------------------------------------------------------
@@ -311,12 +313,13 @@ private:
     void handle(node_id from, const machine_digest& digest) { digests_.handle(from, digest); }
     void handle(node_id from, const snapshot_query& query) {
         if (!digests_.may_offer_snapshot(from)) return;
-        if (machine_.is_stored()) store_.handle(from, query);
-        else keeper_.handle(from, query);
+        if constexpr (TakesStores)
+            if (machine_.is_stored()) return store_.handle(from, query);
+        keeper_.handle(from, query);
     }
     void handle(node_id from, const snapshot_answer& answer) {
         keeper_.handle(from, answer);
-        store_.handle(from, answer);
+        if constexpr (TakesStores) store_.handle(from, answer);
     }
 
     // --- starting ----------------------------------------------------------------------------------------------------
@@ -343,10 +346,11 @@ private:
         member_start with = opened.start();
         with.committed = opened.applied;
         notes_.open(opened.state, opened.applied);
-        opening_.begin(std::move(with), opened.snapshot, opened.writer(), [this](const member_start& ready) {
-            can_read_ = true;
-            member_.start(ready);
-        });
+        opening_.template begin<TakesStores>(std::move(with), opened.snapshot, opened.writer(),
+                                             [this](const member_start& ready) {
+                                                 can_read_ = true;
+                                                 member_.start(ready);
+                                             });
     }
 
     /// A cluster has no purge, so dropped entries may stay on its disk.
@@ -360,7 +364,7 @@ private:
         const log_position replayed{committed, core()->term_at(committed).value_or(term{})};
         reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed));
         const installed_state state = machine_.found(member_.members().cluster(), member_.members().founders());
-        store_.begun();
+        if constexpr (TakesStores) store_.begun();
         follow(state.marks, state.version_reached);
         commands_.open(state.nodes);
         member_.turn_soon();
@@ -468,7 +472,8 @@ private:
             keeper_.released(machine_.is_stored() ? former : needed);
         keeper_.turn(needed);
         digests_.turn();
-        if (!member_.stopped()) store_.turn();
+        if constexpr (TakesStores)
+            if (!member_.stopped()) store_.turn();
     }
 
     cluster_options options_;

@@ -27,18 +27,16 @@ public:
         : member_(member), machine_(machine), keeper_(keeper) {}
 
     /// Also opens the chunk store and the log. Refuses the start, or gives `ready` the arguments of member::start().
+    template <bool TakesStores>
     void begin(member_start with, snapshot_record snapshot, snapshot_record_writer write,
                unique_function<void(const member_start&)> ready) {
         with_ = std::move(with);
         snapshot_ = std::move(snapshot);
         write_ = std::move(write);
         ready_ = std::move(ready);
-        if (!machine_.is_stored()) return open_in_memory();
-        keeper_.snapshots().store().open([this](const storage_error& error, const bookmark& stored) {
-            if (error.code) return refuse_damaged(error);
-            stored_ = stored;
-            opened();
-        });
+        if constexpr (TakesStores)
+            if (machine_.is_stored()) return open_on_disk();
+        open_in_memory();
     }
 
 private:
@@ -77,6 +75,14 @@ private:
         member_.refuse_start({error.code, name() + " cannot be opened (" + error.detail +
                                               "). If it is damaged, move that directory away: the node then gets the "
                                               "machine from its log or from another member"});
+    }
+
+    void open_on_disk() {
+        keeper_.snapshots().store().open([this](const storage_error& error, const bookmark& stored) {
+            if (error.code) return refuse_damaged(error);
+            stored_ = stored;
+            opened();
+        });
     }
 
     void opened() {
