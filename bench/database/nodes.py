@@ -179,5 +179,5 @@ class Cluster:
 
     def add_newcomer(self) -> None:
         self.newcomer.start()
-        self.founders[0].call("/members", {"id": self.newcomer.number, "address": self.newcomer.link})
+        self.follower().call("/members", {"id": self.newcomer.number, "address": self.newcomer.link})
         self.newcomer.wait_until_ready()

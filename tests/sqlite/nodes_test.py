@@ -24,6 +24,12 @@ JSON = {"Content-Type": "application/json"}
 SUM = "SELECT count(*), sum(id * unicode(substr(text, -1))) FROM bulk"
 
 
+def overwrite_pages(node: Node, offset: int) -> None:
+    with open(node.database(), "r+b") as file:
+        file.seek(offset)
+        file.write(b"x" * 16384)
+
+
 class WithCluster(unittest.TestCase):
     program: Path
 
@@ -136,9 +142,7 @@ class Damage(WithCluster):
         fill(self.one, 4 * MIB)
         self.three.wait_until_ready()
         self.three.stop()
-        with open(self.three.database(), "r+b") as file:
-            file.seek(offset)
-            file.write(b"x" * 16384)
+        overwrite_pages(self.three, offset)
         self.three.start()
 
     def assert_stops_and_recovers(self, message: str) -> None:
@@ -163,6 +167,21 @@ class Damage(WithCluster):
         self.three.wait_until_ready()
         self.assertEqual(self.three.post("/query", {"sql": SUM})[0], 503)
         self.assert_stops_and_recovers("database disk image is malformed")
+
+    def test_a_damaged_leader_gives_no_copy(self) -> None:
+        create_tables(self.one)
+        fill(self.one, 4 * MIB)
+        expected = self.one.query(SUM)
+        for node in self.cluster.founders:
+            node.wait_until_ready()
+        for node in self.cluster.founders:
+            node.stop()  # moves all pages from SQLite's WAL into the database
+        self.cluster.start()
+        leader = self.cluster.leader()
+        overwrite_pages(leader, MIB)
+        self.cluster.add_newcomer()
+        self.assert_ends_with_one_line(leader, "database disk image is malformed")
+        self.assertEqual(self.cluster.newcomer.query(SUM), expected)
 
 
 class FullDisk(WithCluster):
