@@ -13,5 +13,9 @@ add_executable(lockstep-sqlite json.cpp main.cpp routes.cpp server.cpp)
 target_link_libraries(lockstep-sqlite
     PRIVATE lockstep_sqlite_store lockstep_standard_cluster CLI11::CLI11 lockstep_warnings lockstep_quickest_build)
 
-set_target_properties(lockstep_sqlite_store lockstep-sqlite
+add_executable(lockstep-sqlite-simulate simulate.cpp)
+target_link_libraries(lockstep-sqlite-simulate
+    PRIVATE lockstep_sqlite_store lockstep_sim_nodes lockstep_warnings lockstep_quickest_build)
+
+set_target_properties(lockstep_sqlite_store lockstep-sqlite lockstep-sqlite-simulate
     PROPERTIES ${lockstep_joined} RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/examples)

@@ -23,6 +23,9 @@ add_test(NAME sqlite_benchmark
 set(node_tests sqlite_interface sqlite_damage sqlite_full_disk sqlite_benchmark)
 add_to_suites(long ${node_tests} NEEDS lockstep-sqlite)
 
+add_test(NAME sqlite_simulate COMMAND lockstep-sqlite-simulate)
+add_to_suites(thorough sqlite_simulate NEEDS lockstep-sqlite-simulate)
+
 set_property(TEST ${node_tests} APPEND PROPERTY LABELS program)
-set_property(TEST sqlite_store ${node_tests} APPEND PROPERTY LABELS sqlite)
-set_tests_properties(sqlite_store ${node_tests} PROPERTIES TIMEOUT 900)
+set_property(TEST sqlite_store sqlite_simulate ${node_tests} APPEND PROPERTY LABELS sqlite)
+set_tests_properties(sqlite_store sqlite_simulate ${node_tests} PROPERTIES TIMEOUT 900)
