@@ -53,7 +53,7 @@ asio::ip::tcp::acceptor listen_on(asio::io_context& io, const std::string& host,
 /// A fatal report is left to main().
 void print(const lockstep::report& r) {
     using level = lockstep::report::level;
-    if (r.severity != level::debug && r.severity != level::fatal) std::cout << r.text << std::endl;
+    if (r.severity != level::debug && r.severity != level::fatal) std::cout << r.text << '\n' << std::flush;
 }
 
 void run(const arguments& a) {
