@@ -55,6 +55,7 @@ public:
         step.answer = shared_bytes(std::move(answer.held()));
         step.digest = reference_->digest();
         step.due = due_ = reference_->next_due();
+        if (size() % steps_per_commit == 0) reference_->commit(shared_bytes::copy_of("a bookmark"), /*durable=*/false);
         return survives;
     }
     std::size_t size() const noexcept { return steps_.size(); }
@@ -115,6 +116,8 @@ public:
     }
 
 private:
+    /// A machine on disk may be slow with a longer transaction than any node leaves open.
+    static constexpr std::size_t steps_per_commit = 100;
     /// A repetition loads only after this many first and last commands of a long history.
     static constexpr std::size_t repeated_loads_max = 512;
 

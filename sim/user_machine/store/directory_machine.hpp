@@ -33,6 +33,7 @@ public:
     const void* get() const noexcept override { return machine_->get(); }
     std::optional<cluster_time> next_due() const override { return machine_->next_due(); }
     void on_time(const apply_context& at) override { machine_->on_time(at); }
+    void commit(const shared_bytes& bookmark, bool durable) override { machine_->commit(bookmark, durable); }
 
     frozen_machine freeze() const override {
         machine_->commit(shared_bytes::copy_of("a bookmark"), /*durable=*/true);

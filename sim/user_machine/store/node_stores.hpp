@@ -86,8 +86,8 @@ private:
 
         void apply(const apply_context& at, const shared_bytes& command, std::uint32_t version,
                    byte_sink& answer) override {
-            watched_machine::apply(at, command, version, answer);
             stand_in_.touch();
+            watched_machine::apply(at, command, version, answer);
         }
         shared_bytes bookmark() const override { return copy().files->commits.back().bookmark; }
         void commit(const shared_bytes& bookmark, bool durable) override {
@@ -102,7 +102,7 @@ private:
         checkpoint_rest checkpoint(const std::string& directory) const override {
             const stand_in_files to(fs_, directory);
             to.begin_checkpoint(image_);
-            return [to, image = image_](const stop_flag&) { to.finish_checkpoint(image); };
+            return [to](const stop_flag&) { to.finish_checkpoint(); };
         }
 
     private:

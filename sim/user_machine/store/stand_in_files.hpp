@@ -24,11 +24,11 @@ public:
     /// Returns the number of the image: 0 in a new directory, and nothing if a file is damaged.
     std::optional<std::uint64_t> read(const sim_disk& disk) const {
         const inode_ptr state = disk.find(directory_ + "/state"), rest = disk.find(directory_ + "/more/rest");
+        if (rest && rest->content != content(0, part::rest)) return std::nullopt;
         if (!state) return rest ? std::nullopt : std::optional(std::uint64_t{0});
         const auto image = byte_reader(state->content).number<std::uint64_t>();
-        if (state->content == content(image, part::commit)) return image;
-        const bool is_whole =
-            state->content == content(image, part::checkpoint) && rest && rest->content == content(image, part::rest);
+        const bool is_whole = state->content == content(image, part::commit) ||
+                              (rest && state->content == content(image, part::checkpoint));
         return is_whole ? std::optional(image) : std::nullopt;
     }
 
@@ -42,7 +42,8 @@ public:
         check(fs_->sync_directory(top).error());
     }
     void begin_checkpoint(std::uint64_t image) const { write("", "state", content(image, part::checkpoint)); }
-    void finish_checkpoint(std::uint64_t image) const { write("/more", "rest", content(image, part::rest)); }
+    /// No later commit writes or syncs this file, as with most pages of a database.
+    void finish_checkpoint() const { write("/more", "rest", content(0, part::rest)); }
 
 private:
     enum class part : std::uint8_t { commit, checkpoint, rest };
