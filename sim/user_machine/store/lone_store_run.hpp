@@ -88,9 +88,9 @@ private:
     }
 
     /// Destroys the machine without a commit, opens `files`, and applies all that follows their bookmark.
-    void go_on_in(std::shared_ptr<store_files> files, const store_origin& origin) {
+    void go_on_in(const std::shared_ptr<store_files>& files, const store_origin& origin) {
         copy_.machine.reset();
-        copy_ = stores_.open("a copy of the machine", subject_.kind, std::move(files), origin);
+        copy_ = stores_.open("a copy of the machine", subject_.kind, files, origin);
         history_.catch_up(copy_);
         same_.compare(copy_);
     }
