@@ -81,8 +81,9 @@ public:
         for (std::uint64_t id = 1; id <= founders; ++id) lines(id);
     }
 
-    void run(std::uint64_t id) {
+    void run(std::uint64_t id, const std::string& found_anew = {}) {
         cluster_options o = options(id);
+        o.found_anew = found_anew;
         o.log_bytes_max = log_bytes_max_;
         all_[id] = started<filed_diary>(o);
     }
@@ -264,6 +265,43 @@ TEST_CASE("a leader that cannot make a checkpoint hands over to one that can") {
     counts_by_node[1].checkpoint_throws = true;
     n.run(3);
     CHECK(n.lines(3).size() == 40);
+}
+
+TEST_CASE("the machine of another cluster is refused at the same index too, and at an earlier one") {
+    stored_nodes n(1), other(1);
+    for (stored_nodes* each : {&n, &other}) {
+        each->add(1, 2);
+        get(each->at(1).async_snapshot(use_future));
+        each->stop(1);
+    }
+    const fs::path file = n.store(1) / "1/diary", own = n.directory(1) + "/own";
+    for (int round = 0; round < 2; ++round) {
+        fs::rename(file, own);
+        fs::copy(other.store(1) / "1/diary", file);
+        CHECK(has_text(n.refusal(1), "belongs to another cluster"));
+        fs::rename(own, file);
+        n.run(1);
+        n.add(1, 2);
+        get(n.at(1).async_snapshot(use_future));
+        n.stop(1);
+    }
+}
+
+TEST_CASE("a machine on disk founds a cluster anew, also if the node fails before its next commit") {
+    stored_nodes n(3);
+    n.add(1, 3);
+    for (const std::uint64_t id : {1U, 2U, 3U}) n.stop(id);
+    n.run(1);  // records the bookmark, so that the next start need not commit
+    n.stop(1);
+    counts_by_node[1].commit_throws = true;
+    n.run(1, "alone");
+    CHECK(error_of(n.at(1).async_stopped(use_future)) == errc::machine_failed);
+    counts_by_node[1].commit_throws = false;
+    n.run(1);
+    n.add(1, 1);
+    n.stop(1);
+    n.run(1);
+    CHECK(n.lines(1).size() == 4);
 }
 
 TEST_CASE("a start refuses a damaged machine, a foreign one, and one of the other kind") {

@@ -70,12 +70,13 @@ public:
         run(std::move(job), std::move(done));
     }
     /// Call once the cluster is known, before the first entry. Returns what the snapshot of the start holds.
-    installed_state found(const cluster_id& cluster, std::set<node_id> founders) {
+    installed_state found(const founding_record& record, std::set<node_id> founders) {
+        origin_ = origin_of(record);
         if (is_lost_) return {session_table()};
         if (this->applied().index == log_index{} || is_stored())
             run(
-                [cluster, ids = std::move(founders)](machine_state& state) {
-                    state.set_cluster(cluster);
+                [origin = origin_, ids = std::move(founders)](machine_state& state) {
+                    state.set_origin(origin);
                     if (state.position().index == log_index{}) state.found(ids);
                     return true;
                 },
@@ -118,15 +119,14 @@ public:
     void install_newest(unique_function<void(const machine_snapshot&, std::optional<installed_state>)> done) {
         flush();
         const machine_snapshot snapshot = this->newest_snapshot();
-        auto job = [loaded = snapshot.loaded, cluster = member_.members().cluster(),
-                    stop = stop_](machine_state& state) -> replacement {
+        auto job = [loaded = snapshot.loaded, origin = origin_, stop = stop_](machine_state& state) -> replacement {
             machine_state other = std::move(*loaded);  // a large machine takes long to destroy, so that happens here
             if (other.position().index <= state.position().index) return {};
             if (storage_error failure = other.reopen(); failure.code) {
                 *stop = true;
                 return {std::nullopt, std::move(failure)};
             }
-            other.set_cluster(cluster);
+            other.set_origin(origin);
             std::swap(state, other);
             return {installed_state{state.nodes(), state.version_reached(), state.marks()}};
         };
@@ -225,6 +225,7 @@ private:
     std::shared_ptr<machine_state> state_;  ///< after begin(), only jobs of the lane may access the state
     std::shared_ptr<stop_flag> stop_ = thin::make_shared<stop_flag>(false);
     installed_state at_start_;
+    cluster_origin origin_;
     std::vector<raft::entry> queued_;  ///< bounded by raft::options::apply_bytes_max
     std::size_t jobs_ = 0;
     std::size_t installs_ = 0;  ///< among the jobs

@@ -103,14 +103,14 @@ public:
     /// Does nothing unless close() was called.
     LOCKSTEP_DECL storage_error reopen();
     /// Call before the first log entry. Later bookmarks name this cluster.
-    void set_cluster(const cluster_id& cluster) noexcept { cluster_ = cluster; }
+    void set_origin(const cluster_origin& origin) noexcept { origin_ = origin; }
     /// After a failure, the state must not be used any more.
     LOCKSTEP_LAZY_DECL storage_error commit(bool durable);
     /// Whether a durable commit() would keep more.
     bool has_unsaved() const noexcept { return kind_.open && machine_ && !has_failed_ && at_.index != saved_; }
     /// Throws what the user's code throws. The result keeps the machine alive.
     LOCKSTEP_DECL checkpoint_rest checkpoint(const std::string& directory) const;
-    bookmark stored() const { return {at_, cluster_, configuration_, loaded_}; }
+    bookmark stored() const { return {at_, origin_, configuration_, loaded_}; }
     const std::string& directory() const noexcept { return directory_; }
 
     // -----------------------------------------------------------------------------------------------------------------
@@ -177,7 +177,7 @@ private:
     // Of a machine on disk.
     std::string directory_;
     unique_function<std::string()> move_files_;
-    cluster_id cluster_;
+    cluster_origin origin_;
     std::optional<raft::configuration_at> configuration_;
     log_index saved_;  ///< the bookmark of the last durable commit, or of the opening
 };

@@ -363,7 +363,7 @@ private:
         const log_index committed = member_.commit_index();
         const log_position replayed{committed, core()->term_at(committed).value_or(term{})};
         reads_.note_shown_with(notes_.begin(member_.members().cluster(), replayed));
-        const installed_state state = machine_.found(member_.members().cluster(), member_.members().founders());
+        const installed_state state = machine_.found(*member_.identity().founding, member_.members().founders());
         if constexpr (TakesStores) store_.begun();
         follow(state.marks, state.version_reached);
         commands_.open(state.nodes);

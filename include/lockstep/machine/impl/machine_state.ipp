@@ -138,7 +138,7 @@ LOCKSTEP_LAZY_DECL storage_error machine_state::open(const std::string& director
         if (!head) throw unfitting_bytes("bookmark() returns other bytes than commit() has got");
         byte_source from(*head);
         load_head(found.at, from);
-        cluster_ = found.cluster;
+        origin_ = found.origin;
         loaded_ = found.loaded;
         configuration_ = std::move(found.configuration);
     });

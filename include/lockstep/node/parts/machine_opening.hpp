@@ -66,8 +66,15 @@ private:
 
     std::string name() const { return "the machine in " + keeper_.snapshots().store().path(); }
 
-    bool is_of_this_cluster() const {
-        return with_.identity.founding && with_.identity.founding->cluster == stored_.cluster;
+    /// A bookmark counts as committed, even beyond the log. That of another cluster would spread to all members.
+    bool is_foreign() const {
+        if (stored_.at.index == log_index{}) return false;
+        if (!with_.identity.founding) return true;
+        const cluster_origin own = origin_of(*with_.identity.founding);
+        if (stored_.origin.cluster == own.cluster) return false;
+        // `found_anew` changes the cluster's id after the start has recorded the bookmark.
+        return stored_.origin.founders != own.founders ||
+               (stored_.at.index >= snapshot_.at.index && stored_.at != snapshot_.at);
     }
 
     void refuse_damaged(const storage_error& error) {
@@ -86,17 +93,19 @@ private:
     }
 
     void opened() {
+        if (is_foreign())
+            return member_.refuse_start(
+                {errc::wrong_cluster,
+                 name() +
+                     " belongs to another cluster, or this node has lost its other files. Move that directory away"});
         const log_index at = stored_.at.index, recorded = snapshot_.at.index;
         if (at < recorded) {
             // The interrupted install may have left a copy, which takes the room for the next one.
             if (!snapshot_.manifest.empty()) keeper_.snapshots().store().turn();
             return keeper_.open(snapshot_, write_, [this] { bring_up(); });
         }
-        if (stored_.at == snapshot_.at) return open_log();
-        // A bookmark counts as committed, even beyond the log. That of another cluster would spread to all members.
-        if (at == recorded || !is_of_this_cluster())
-            return member_.refuse_start({errc::wrong_cluster, name() + " belongs to another cluster"});
-        record_bookmark();
+        if (at == recorded) open_log();
+        else record_bookmark();
     }
     /// A checkpoint of this position stays for other members, and is not unpacked.
     void open_log() {
@@ -126,8 +135,7 @@ private:
             return machine_.run([](machine_state& state) { return state.reopen(); },
                                 [this](const storage_error& error) { error.code ? refuse_damaged(error) : finish(); });
         const std::string loss = name() + " has lost the entries after index " + std::to_string(stored_.at.index.value);
-        if ((stored_.at.index == log_index{} || is_of_this_cluster()) && member_.log_has(stored_.at) &&
-            member_.log_has(snapshot_.at)) {
+        if (member_.log_has(stored_.at) && member_.log_has(snapshot_.at)) {
             member_.observe(report::level::warning, loss + ": this node applies them again");
             snapshot_ = {stored_.at, {}, {}, stored_.configuration};
             machine_.begin({.at = snapshot_.at, .configuration = snapshot_.configuration}, write_);
