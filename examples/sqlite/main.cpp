@@ -21,6 +21,7 @@ struct arguments {
     std::string host = "127.0.0.1";
     std::uint16_t port = 8080;
     std::uint64_t log_bytes = lockstep::cluster_options().log_bytes_max;
+    std::string found_anew;
 };
 
 void declare(CLI::App& app, arguments& a) {
@@ -31,7 +32,9 @@ void declare(CLI::App& app, arguments& a) {
     app.add_option("--listen", a.listen, "HOST:PORT for the other nodes, if this node is not a founder");
     app.add_option("--host", a.host, "The IP address for HTTP");
     app.add_option("--port", a.port, "The port for HTTP");
-    app.add_option("--log-bytes", a.log_bytes, "The size at which the log is cut")->check(CLI::PositiveNumber);
+    app.add_option("--log-bytes", a.log_bytes, "The size at which the log is cut, such as 64M")
+        ->transform(CLI::AsSizeValue(false));
+    app.add_option("--found-anew", a.found_anew, "After a lost majority: go on alone, as a new cluster of this name");
 }
 
 lockstep::cluster_options options_of(const arguments& a) {
@@ -40,6 +43,7 @@ lockstep::cluster_options options_of(const arguments& a) {
         options.founders.push_back({lockstep::node_id(options.founders.size() + 1), address});
     if (options.listen.empty() && a.id <= a.founders.size()) options.listen = a.founders[a.id - 1];
     options.log_bytes_max = a.log_bytes;
+    options.found_anew = a.found_anew;
     options.sessions_max = 1024;  // each commit writes their last answers
     return options;
 }

@@ -61,6 +61,20 @@ bool violates_deferred_keys(const database& db) {
     return violated != 0;
 }
 
+/// An index may use these words already. A column of that name would change its meaning, and damage it on all nodes.
+void refuse_shadowing_columns(const database& db, const std::string& table) {
+    std::string quoted = "\"";
+    for (const char c : table) quoted.append(c == '"' ? 2 : 1, c);
+    const bool was_renamed = sqlite3_table_column_metadata(db.handle(), "main", table.c_str(), nullptr, nullptr,
+                                                           nullptr, nullptr, nullptr, nullptr) != SQLITE_OK;
+    if (was_renamed) return;
+    const cursor all(db, "SELECT * FROM " + quoted + '"', {});
+    for (int column = 0; column < all.columns(); ++column)
+        for (const std::string word : {"rowid", "oid", "_rowid_", "true", "false"})
+            if (sqlite3_stricmp(all.name(column).c_str(), word.c_str()) == 0)
+                throw refusal("an altered table must have no column named " + word);
+}
+
 sandbox& self(void* context) { return *static_cast<sandbox*>(context); }
 
 }  // namespace
@@ -71,11 +85,15 @@ sandbox::sandbox(const database& db) : db_(db) {
     const char* kept_modules[] = {"json_each", "json_tree", nullptr};
     db.check(sqlite3_drop_modules(handle, kept_modules));
     db.check(sqlite3_db_config(handle, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr));
+    // A "string" in an index would become a column that is added later, and the index would count as damaged.
+    db.check(sqlite3_db_config(handle, SQLITE_DBCONFIG_DQS_DDL, 0, nullptr));
+    db.check(sqlite3_db_config(handle, SQLITE_DBCONFIG_DQS_DML, 0, nullptr));
     sqlite3_limit(handle, SQLITE_LIMIT_COLUMN, limits::columns_max);
     sqlite3_limit(handle, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, limits::pattern_bytes_max);
 
-    const auto on_action = [](void* s, int action, const char* object, const char*, const char* schema, const char*) {
-        return self(s).authorize(action, object, schema);
+    const auto on_action = [](void* s, int action, const char* object, const char* table, const char* schema,
+                              const char*) {
+        return self(s).authorize(action, action == SQLITE_ALTER_TABLE ? table : object, schema);
     };
     const auto on_steps = [](void* s) { return self(s).take_steps() ? 0 : 1; };
     const auto on_row = [](void* s, int, const char*, const char*, sqlite3_int64 id) { self(s).note_rowid(id); };
@@ -111,7 +129,8 @@ result sandbox::run_one(const statement& s) {
     refuse_name(s.text, "pragma_");
     if (is_command) refuse_name(s.text, "sqlite_");  // sqlite_schema has page numbers, which differ between the nodes
 
-    call_->counts_steps = call_->alters_table = false;
+    call_->counts_steps = false;
+    call_->altered_table.reset();
     cursor rows(db_, s.text, s.parameters);
     if (is_command && sqlite3_stmt_isexplain(rows.handle()) != 0) throw refusal("EXPLAIN is allowed only in a query");
     if (!is_command && sqlite3_stmt_readonly(rows.handle()) == 0) throw refusal("a query must not write");
@@ -120,6 +139,7 @@ result sandbox::run_one(const statement& s) {
     const std::int64_t changes_before = sqlite3_total_changes64(db_.handle());
     result done = collect(rows);
     if (call_->verdict != nullptr) throw refusal(call_->verdict);
+    if (call_->altered_table) refuse_shadowing_columns(db_, *call_->altered_table);
     done.changes = sqlite3_total_changes64(db_.handle()) - changes_before;
     done.last_insert_id = sqlite3_last_insert_rowid(db_.handle());
     return done;
@@ -155,9 +175,10 @@ void sandbox::forbid(const char* why) {
 
 int sandbox::authorize(int action, const char* object, const char* schema) {
     if (!call_) return SQLITE_OK;
-    if (action == SQLITE_ALTER_TABLE) call_->alters_table = true;
+    if (action == SQLITE_ALTER_TABLE) call_->altered_table = object;
     // ALTER TABLE checks the constraints of a new column with this pragma.
-    if (action == SQLITE_PRAGMA && call_->alters_table && sqlite3_stricmp(object, "quick_check") == 0) return SQLITE_OK;
+    if (action == SQLITE_PRAGMA && call_->altered_table && sqlite3_stricmp(object, "quick_check") == 0)
+        return SQLITE_OK;
     // Each temporary object begins as a row of that schema's catalogue.
     const bool is_temporary = action == SQLITE_INSERT && sqlite3_stricmp(schema, "temp") == 0;
     const char* const why = is_temporary ? "temporary objects are not allowed" : objection_to(action);

@@ -40,9 +40,9 @@ private:
         purpose of;
         std::size_t bytes_left;
         std::int64_t steps_left = limits::steps_max;
-        bool counts_steps = false;      ///< not while compiling: only some nodes have to load the schema then
-        bool alters_table = false;      ///< whether the current statement is ALTER TABLE
-        const char* verdict = nullptr;  ///< why a callback has refused; it replaces SQLite's message
+        bool counts_steps = false;  ///< not while compiling: only some nodes have to load the schema then
+        std::optional<std::string> altered_table{};  ///< set if the current statement is ALTER TABLE
+        const char* verdict = nullptr;               ///< why a callback has refused; it replaces SQLite's message
     };
 
     outcome run(std::span<const statement> statements, purpose of);

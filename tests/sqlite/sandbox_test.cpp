@@ -83,6 +83,16 @@ TEST_CASE("statements that leave the database or its transaction are refused") {
     CHECK(s.value_of("SELECT group_concat(rowid) FROM t") == "1");
 }
 
+TEST_CASE("a new column cannot change the meaning of an index") {
+    scratch_store s;
+    s.run("CREATE TABLE p (name)", "INSERT INTO p VALUES ('a')", "CREATE INDEX i ON p (name) WHERE rowid < 0 OR false");
+    CHECK_THAT(s.error_of("CREATE INDEX j ON p (\"email\")"), says("no such column"));
+    for (const std::string change : {"ADD rowid DEFAULT -1", "ADD \"FALSE\" DEFAULT 1", "RENAME name TO _rowid_"})
+        CHECK_THAT(s.error_of("ALTER TABLE p " + change), says("no column named"));
+    s.run("ALTER TABLE p ADD email DEFAULT true", "ALTER TABLE p RENAME TO \"a\"\"b\"", "ALTER TABLE \"a\"\"b\" ADD x",
+          "DELETE FROM \"a\"\"b\" WHERE name = 'a'");
+}
+
 TEST_CASE("usual statements are allowed") {
     scratch_store s;
     s.run("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE, n INTEGER) STRICT; -- a comment",
