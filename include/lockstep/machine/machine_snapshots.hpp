@@ -8,6 +8,7 @@
 
 #include <lockstep/base/lifetime.hpp>
 #include <lockstep/base/thin_shared.hpp>
+#include <lockstep/concepts/observer.hpp>
 #include <lockstep/machine/applied_machine.hpp>
 #include <lockstep/machine/checkpoints.hpp>
 #include <lockstep/machine/snapshot_takers.hpp>
