@@ -157,6 +157,12 @@ TEST_CASE("a command or a snapshot of a newer machine is not read") {
     CHECK(!logged(kind_of<adder<1>>()).reload(kind_of<adder<2>>()).code);
 }
 
+TEST_CASE("a machine without time stops at a time entry, unless a later version has given time up") {
+    const shared_bytes of_version_1 = encode_time_entry({duration(5), 1});
+    CHECK(logged().append_entry(of_version_1).failure.code == errc::newer_format);
+    CHECK(!logged(kind_of<adder<2>>()).append_entry(of_version_1).failure.code);
+}
+
 TEST_CASE("an upgraded node writes snapshots that the oldest member reads") {
     const std::uint32_t of_other = GENERATE(1U, 2U);
     logged l(kind_of<adder<2>>());
@@ -249,7 +255,10 @@ TEST_CASE("the bytes of commands and snapshots are as documented") {
     const machine_command once = request(log_index(5), 6, 3);
     CHECK(as_text(encode_machine_command(once).view()) == "\1\1\0\0\0\5\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0\3\0\0\0"sv);
     CHECK(decode_machine_command(encode_machine_command(once)).value() == once);
-    CHECK(decode_machine_command(shared_bytes::copy_of("\3")).error() == errc::newer_format);
+    const machine_command bound{.kind = machine_command::what::in_term, .term = term(7)};
+    CHECK(as_text(encode_machine_command(bound).view()) == "\3\1\0\0\0\7\0\0\0\0\0\0\0"sv);
+    CHECK(as_text(encode_time_entry({duration(5), 2}).view()) == "\4\5\0\0\0\0\0\0\0\2\0\0\0"sv);
+    CHECK(decode_machine_command(shared_bytes::copy_of("\4")).error() == errc::newer_format);
     CHECK(decode_machine_command(shared_bytes::copy_of("\1\1")).error() == errc::corrupt);
     const shared_bytes mark = encode_mark({other, {{4, {{5, 6}}}}});
     CHECK(as_text(mark.view()) == "\3\2\0\0\0\0\0\0\0\1\0\0\0\4\0\0\0\1\0\0\0\5\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0"sv);
