@@ -93,9 +93,12 @@ private:
         if (!has_changed() && request.kind == change_request::what::remove) return false;  // no id was ever removed
         if (!is_fulfilled(has_changed() ? core().committed_configuration().value : present(), request)) return false;
         if (request.kind == change_request::what::add_named) return !is_about_to_vote(request.node);
-        if (request.kind != change_request::what::promote) return true;
-        // A voter that has just started with a wiped disk may not have shown it yet.
+        // A new leader may not know yet that a later configuration of its log is committed.
         const node_id node = request.node;
+        if (request.kind == change_request::what::demote) return !present().is_voter(node);
+        if (request.kind != change_request::what::promote) return true;
+        if (!present().voters.contains(node)) return false;
+        // A voter that has just started with a wiped disk may not have shown it yet.
         const bool is_there = member_.is_connected(node) && member_.reachable().contains(node);
         return member_.members().counts(node) && (is_there || request.force);
     }
