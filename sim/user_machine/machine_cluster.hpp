@@ -231,9 +231,11 @@ private:
 
     void measure(std::vector<bounded_size>& sizes) const {
         const std::size_t entry_bytes = promises_.command_bytes_max() + entry_bytes_besides_command;
+        tunables limits = what_.tuned;
+        limits.node.raft = member_options_of(cluster_options_of(limits), {}, subject_.kind.has_time).raft;
         for (const auto& m : machines())
             if (const machine_program* const p = program_of(m->id()); p && p->core())
-                add_sizes_of(*p->core(), p->node.transport(), what_.tuned, entry_bytes, sizes);
+                add_sizes_of(*p->core(), p->node.transport(), limits, entry_bytes, sizes);
     }
 
     /// A node has only a few sessions, and counts as one record.
