@@ -107,7 +107,8 @@ private:
     /// Most flaws need a majority of sound voters throughout.
     static machine_flaw flaw_of(const scenario& what, const machine_subject& subject) {
         const auto wanted = static_cast<machine_flaw>(what.tuned.machine_flaw);
-        const bool fits = wanted == machine_flaw::old_library || (what.nodes >= 3 && what.founders == 0);
+        const bool fits = wanted == machine_flaw::old_library ? !subject.kind.has_time  // that library has none
+                                                              : what.nodes >= 3 && what.founders == 0;
         return subject.takes_flaws && fits && what.faulty > duration::zero() ? wanted : machine_flaw::none;
     }
 
