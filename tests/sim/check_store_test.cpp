@@ -139,7 +139,7 @@ TEST_CASE("a node finds its files as the process has left them, but a power fail
         const parsed_scenario read = parse_scenario("scenario 1\nworkload machine\nnodes 1\nquiet\nfaulty 4s\n"
                                                     "at 3s propose 1 o1\nat 3.02s propose 1 o2\nat 3.05s crash 1 " +
                                                     crash + " down 0.1s\n");
-        REQUIRE(read.wrong == "");
+        REQUIRE(read.wrong.empty());
         return check_machine(test_of(flaw::saves_in_apply), read.what);
     };
     check_says(after("process"), {"node 1 ", "It has opened its directory after a crash"});

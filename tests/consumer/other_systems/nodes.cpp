@@ -14,7 +14,9 @@
 #include <iostream>
 #include <list>
 
+#if defined(LOCKSTEP_PORTABLE) || !defined(__linux__)
 static_assert(std::same_as<lockstep::standard_policies::file_system, lockstep::os::portable_file_system>);
+#endif
 
 namespace {
 
