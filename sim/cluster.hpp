@@ -166,7 +166,7 @@ protected:
     census& members() noexcept { return census_; }
     const census& members() const noexcept { return census_; }
     /// `w` must outlive the run.
-    void add_witness(witness& w) { consensus_.seen().add(w); }
+    void add_onlooker(onlooker& w) { consensus_.seen().add(w); }
     /// Sets the observers of sent and received messages other than Raft messages.
     void watch_messages(observations::other_function said, observations::other_function heard) {
         consensus_.seen().on_other_said = std::move(said);

@@ -3,8 +3,8 @@
 // Source: Ongaro 3.5, 10.2.1; docs/traps.md 3, 16 (rabbitmq/ra #637), 19, 20 (braft #119).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <algorithm>
 #include <map>
@@ -12,9 +12,9 @@
 
 namespace lockstep::sim {
 
-class ack_durability final : public witness {
+class ack_durability final : public onlooker {
 public:
-    ack_durability(world& w, const raft_record& record) : witness(w), record_(record) {}
+    ack_durability(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void said(const seen_message& m) override {
         if (const auto* append = m.get<raft::append_request>()) note(m.what.term, *append);

@@ -4,8 +4,8 @@
 // Source: docs/formats/frames.md.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 #include <sim/network/sim_network.hpp>
 
 #include <lockstep/transport/frame.hpp>
@@ -18,13 +18,13 @@
 
 namespace lockstep::sim {
 
-class admitted_keys final : public witness {
+class admitted_keys final : public onlooker {
 public:
     /// Reads the file `members` from a node's disk.
     using read_members = std::function<std::optional<raft::configuration_at>(node_id)>;
 
     admitted_keys(world& w, const raft_record& record, read_members stored)
-        : witness(w), record_(record), stored_(std::move(stored)) {}
+        : onlooker(w), record_(record), stored_(std::move(stored)) {}
 
     void persisted(const seen_write& w) override {
         for (const auto& [index, c] : w.what.configurations)

@@ -3,14 +3,14 @@
 // Source: Ongaro 3.5; docs/traps.md 22 (openraft #1795).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 namespace lockstep::sim {
 
-class append_shape final : public witness {
+class append_shape final : public onlooker {
 public:
-    append_shape(world& w, const raft_record& record) : witness(w), record_(record) {}
+    append_shape(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void said(const seen_message& m) override {
         const auto* append = m.get<raft::append_request>();

@@ -5,7 +5,7 @@
 // Source: Ongaro's thesis 10.2.1; docs/traps.md 41 (scylla #31402).
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 
 #include <lockstep/raft/byte_ledger.hpp>
 #include <lockstep/raft/options.hpp>
@@ -18,9 +18,9 @@
 
 namespace lockstep::sim {
 
-class append_window final : public witness {
+class append_window final : public onlooker {
 public:
-    append_window(world& w, const raft::options& options) : witness(w), options_(options) {}
+    append_window(world& w, const raft::options& options) : onlooker(w), options_(options) {}
 
     void started(node_id node, log_position) override {
         const auto is_own = [node](const auto& known) { return known.first.first == node; };

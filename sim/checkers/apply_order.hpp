@@ -4,16 +4,16 @@
 // Source: Ongaro 5; docs/traps.md 37 (tikv #12618), 38 (openraft #2116), "Raft: always".
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 
 namespace lockstep::sim {
 
-class apply_order final : public witness {
+class apply_order final : public onlooker {
 public:
-    apply_order(world& w, const raft_record& record) : witness(w), record_(record) {}
+    apply_order(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void started(node_id node, log_position snapshot) override {
         applied_[node] = snapshot.index;

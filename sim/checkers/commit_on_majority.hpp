@@ -4,14 +4,14 @@
 // Source: Ongaro 3.6.2, 10.2.1; docs/traps.md 13, 14, 21 (openraft #1802).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 namespace lockstep::sim {
 
-class commit_on_majority final : public witness {
+class commit_on_majority final : public onlooker {
 public:
-    commit_on_majority(world& w, const raft_record& record) : witness(w), record_(record) {}
+    commit_on_majority(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void said(const seen_message& m) override {
         if (const auto* append = m.get<raft::append_request>()) said(m.what.from, append->commit);

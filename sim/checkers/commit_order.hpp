@@ -3,8 +3,8 @@
 // Source: Ongaro 3.5, 5.1; docs/traps.md, "Raft: always".
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <algorithm>
 #include <map>
@@ -14,9 +14,9 @@
 
 namespace lockstep::sim {
 
-class commit_order final : public witness {
+class commit_order final : public onlooker {
 public:
-    commit_order(world& w, const raft_record& record) : witness(w), record_(record) {}
+    commit_order(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void started(node_id node, log_position snapshot) override {
         committed_[node] = snapshot.index;

@@ -4,14 +4,14 @@
 // Source: Ongaro 3.6.1; docs/traps.md 15 (redpanda #25018).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 namespace lockstep::sim {
 
-class committed_stays final : public witness {
+class committed_stays final : public onlooker {
 public:
-    committed_stays(world& w, const raft_record& record) : witness(w), record_(record) {}
+    committed_stays(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void persisted(const seen_write& w) override {
         log_index at = w.gone.from;

@@ -60,13 +60,13 @@ public:
           commit_on_majority_(w, seen_.record()), follower_commit_(w, seen_.record()), commit_order_(w, seen_.record()),
           apply_order_(w, seen_.record()), state_machine_safety_(w), read_freshness_(w), one_change_(w, seen_.record()),
           snapshot_members_(w, seen_.record()) {
-        witness* const all[] = {&election_safety_,  &vote_durability_, &term_order_,          &pre_vote_,
-                                &election_timer_,   &quorum_contact_,  &leader_completeness_, &log_matching_,
-                                &entry_provenance_, &append_shape_,    &append_window_,       &match_progress_,
-                                &probe_economy_,    &ack_durability_,  &committed_stays_,     &commit_on_majority_,
-                                &follower_commit_,  &commit_order_,    &apply_order_,         &state_machine_safety_,
-                                &read_freshness_,   &one_change_,      &snapshot_members_};
-        for (witness* one : all) seen_.add(*one);
+        onlooker* const all[] = {&election_safety_,  &vote_durability_, &term_order_,          &pre_vote_,
+                                 &election_timer_,   &quorum_contact_,  &leader_completeness_, &log_matching_,
+                                 &entry_provenance_, &append_shape_,    &append_window_,       &match_progress_,
+                                 &probe_economy_,    &ack_durability_,  &committed_stays_,     &commit_on_majority_,
+                                 &follower_commit_,  &commit_order_,    &apply_order_,         &state_machine_safety_,
+                                 &read_freshness_,   &one_change_,      &snapshot_members_};
+        for (onlooker* one : all) seen_.add(*one);
         seen_.set_new_disks([this](node_id id) { return new_disk_of(id); });
     }
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include <sim/checkers/configuration_in_force.hpp>
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 
 #include <algorithm>
 #include <map>
@@ -14,9 +14,9 @@
 
 namespace lockstep::sim {
 
-class counted_peers final : public witness {
+class counted_peers final : public onlooker {
 public:
-    counted_peers(world& w, configuration_in_force::find_core core) : witness(w), core_(std::move(core)) {}
+    counted_peers(world& w, configuration_in_force::find_core core) : onlooker(w), core_(std::move(core)) {}
 
     void ended(node_id node) override { disks_.erase(node); }
     void connected(node_id node, node_id peer, disk_id disk) override { disks_[node][peer] = disk; }

@@ -3,16 +3,16 @@
 // Source: Ongaro and Ousterhout, figure 3; docs/traps.md 12.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 
 namespace lockstep::sim {
 
-class election_safety final : public witness {
+class election_safety final : public onlooker {
 public:
-    election_safety(world& w, const raft_record& record) : witness(w), record_(record) {}
+    election_safety(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void said(const seen_message& m) override {
         const node_id node = m.what.from;

@@ -8,9 +8,9 @@
 // Source: Ongaro 3.4, 4.2.3; docs/traps.md 9 (redpanda #30817).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
 #include <sim/checkers/told_round_trips.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <lockstep/raft/options.hpp>
 
@@ -23,12 +23,12 @@
 
 namespace lockstep::sim {
 
-class election_timer final : public witness {
+class election_timer final : public onlooker {
 public:
     /// `clock` reads a node's monotonic clock. A node tells its core the round trip once a `turn`.
     election_timer(world& w, const raft_record& record, const raft::options& options,
                    std::function<time_point(node_id)> clock, duration turn = {})
-        : witness(w), record_(record), options_(options), clock_(std::move(clock)), turn_(turn) {}
+        : onlooker(w), record_(record), options_(options), clock_(std::move(clock)), turn_(turn) {}
 
     void started(node_id node, log_position) override {
         nodes_[node] = {};

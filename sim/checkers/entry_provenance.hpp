@@ -3,16 +3,16 @@
 // Source: hashicorp/raft #695; docs/traps.md 23.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 
 namespace lockstep::sim {
 
-class entry_provenance final : public witness {
+class entry_provenance final : public onlooker {
 public:
-    entry_provenance(world& w, const raft_record& record) : witness(w), record_(record) {}
+    entry_provenance(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void persisted(const seen_write& w) override {
         log_index at = w.what.first;

@@ -4,7 +4,7 @@
 // Source: Ongaro 6.3; docs/formats/commands.md; docs/traps.md 40.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 
 #include <map>
 #include <string>
@@ -28,9 +28,9 @@ struct session_mark {
     friend bool operator==(const session_mark&, const session_mark&) = default;
 };
 
-class exactly_once final : public witness {
+class exactly_once final : public onlooker {
 public:
-    using witness::witness;
+    using onlooker::onlooker;
 
     /// Call after `node` has applied `e`. `kept` is its resulting session record for the command's author. `before` and
     /// `after` are digests of its state.
@@ -51,7 +51,7 @@ public:
                       ", which should have been ignored,",
                   e.index);
     }
-    using witness::applied;
+    using onlooker::applied;
 
     /// Call when a node applies the opening of its own session. `durable` is the session number on its disk.
     void opened(node_id node, std::uint64_t number, std::uint64_t durable) {

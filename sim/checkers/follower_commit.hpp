@@ -5,8 +5,8 @@
 // Source: Ongaro 3.5; docs/traps.md 18 (etcd-io/raft #139).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <algorithm>
 #include <map>
@@ -14,9 +14,9 @@
 
 namespace lockstep::sim {
 
-class follower_commit final : public witness {
+class follower_commit final : public onlooker {
 public:
-    follower_commit(world& w, const raft_record& record) : witness(w), record_(record) {}
+    follower_commit(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void started(node_id node, log_position snapshot) override {
         nodes_[node] = {std::max(snapshot.index, applied_[node]), false, {}, {}};

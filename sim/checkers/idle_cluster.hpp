@@ -3,8 +3,8 @@
 // Source: docs/traps.md 39, "The watched directory" 13.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <lockstep/raft/options.hpp>
 
@@ -15,13 +15,13 @@
 
 namespace lockstep::sim {
 
-class idle_cluster final : public witness {
+class idle_cluster final : public onlooker {
 public:
     /// `pings` is the ping interval of connections. One in `split_one_in` deliveries carries only part of a stream's
     /// pending bytes; 0 means none.
     idle_cluster(world& w, const raft_record& record, const raft::options& options, duration pings,
                  std::uint64_t split_one_in = 4)
-        : witness(w), nodes_(record.size()), options_(options), pings_(pings),
+        : onlooker(w), nodes_(record.size()), options_(options), pings_(pings),
           pieces_(split_one_in == 0 ? 0 : 60.0 / static_cast<double>(split_one_in)) {}
 
     void begin() {

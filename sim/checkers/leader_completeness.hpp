@@ -3,17 +3,17 @@
 // Source: Ongaro and Ousterhout, figure 3; Ongaro 3.6.1.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 #include <tuple>
 
 namespace lockstep::sim {
 
-class leader_completeness final : public witness {
+class leader_completeness final : public onlooker {
 public:
-    leader_completeness(world& w, const raft_record& record) : witness(w), record_(record) {}
+    leader_completeness(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void said(const seen_message& m) override {
         const auto* request = m.get<raft::vote_request>();

@@ -3,7 +3,7 @@
 // Source: Ongaro and Ousterhout, figure 3.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 
 #include <map>
 #include <optional>
@@ -12,9 +12,9 @@
 
 namespace lockstep::sim {
 
-class log_matching final : public witness {
+class log_matching final : public onlooker {
 public:
-    explicit log_matching(world& w) : witness(w) {}
+    explicit log_matching(world& w) : onlooker(w) {}
 
     void persisted(const seen_write& w) override {
         if (w.what.entries.empty()) return;

@@ -4,8 +4,8 @@
 // Source: Ongaro 3.5; docs/traps.md 17 (etcd #1207).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <algorithm>
 #include <map>
@@ -14,9 +14,9 @@
 
 namespace lockstep::sim {
 
-class match_progress final : public witness {
+class match_progress final : public onlooker {
 public:
-    match_progress(world& w, const raft_record& record) : witness(w), record_(record) {}
+    match_progress(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     /// Exempts a wiped node, voter or not: a leader may resend the whole log to it at any time.
     void wiped(node_id node) override { wiped_.insert(node); }

@@ -1,9 +1,9 @@
-// Receives every observation of a cluster's consensus, updates the raft_record and notifies each witness. The code that
+// Receives every observation of a cluster's consensus, updates the raft_record and notifies each onlooker. The code that
 // runs the cluster calls it, directly or through consensus_checkers.hpp.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <lockstep/codec/envelope.hpp>
 
@@ -22,8 +22,8 @@ public:
     observations(const observations&) = delete;
     observations& operator=(const observations&) = delete;
 
-    /// Witnesses are notified in the order in which they were added. `w` must outlive this object.
-    void add(witness& w) { witnesses_.push_back(&w); }
+    /// Onlookers are notified in the order in which they were added. `w` must outlive this object.
+    void add(onlooker& w) { onlookers_.push_back(&w); }
     const raft_record& record() const noexcept { return record_; }
 
     void set_new_disks(std::function<disk_id(node_id)> disk) { record_.set_new_disks(std::move(disk)); }
@@ -34,34 +34,34 @@ public:
     }
     void started(node_id node, log_position snapshot) {
         wiped_.erase(node);
-        for (witness* w : witnesses_) w->started(node, snapshot);
+        for (onlooker* w : onlookers_) w->started(node, snapshot);
     }
     void resumed(node_id node, log_index bookmark) {
-        for (witness* w : witnesses_) w->resumed(node, bookmark);
+        for (onlooker* w : onlookers_) w->resumed(node, bookmark);
     }
     void ended(node_id node) {
-        for (witness* w : witnesses_) w->ended(node);
+        for (onlooker* w : onlookers_) w->ended(node);
     }
-    void said(const raft::message& m) { tell(m, &witness::said); }
-    void refused(const raft::message& m) { tell(m, &witness::refused); }
-    void heard(const raft::message& m) { tell(m, &witness::heard); }
+    void said(const raft::message& m) { tell(m, &onlooker::said); }
+    void refused(const raft::message& m) { tell(m, &onlooker::refused); }
+    void heard(const raft::message& m) { tell(m, &onlooker::heard); }
     void said(node_id from, node_id to, const shared_bytes& frame) {
         ++frames_;
-        tell(from, to, frame, &witness::said, on_other_said);
+        tell(from, to, frame, &onlooker::said, on_other_said);
     }
-    void refused(node_id from, node_id to, const shared_bytes& frame) { tell(from, to, frame, &witness::refused, {}); }
+    void refused(node_id from, node_id to, const shared_bytes& frame) { tell(from, to, frame, &onlooker::refused, {}); }
     void heard(node_id from, node_id to, const shared_bytes& frame) {
-        tell(from, to, frame, &witness::heard, on_other_heard);
+        tell(from, to, frame, &onlooker::heard, on_other_heard);
     }
     void connected(node_id node, node_id peer, disk_id disk) {
-        for (witness* w : witnesses_) w->connected(node, peer, disk);
+        for (onlooker* w : onlookers_) w->connected(node, peer, disk);
     }
     void told_round_trip(node_id node, node_id peer, duration round_trip) {
-        for (witness* w : witnesses_) w->told_round_trip(node, peer, round_trip);
+        for (onlooker* w : onlookers_) w->told_round_trip(node, peer, round_trip);
     }
     void told_arrival(node_id node, node_id peer, time_point at) {
         if (at == time_point{}) return;
-        for (witness* w : witnesses_) w->told_arrival(node, peer, at);
+        for (onlooker* w : onlookers_) w->told_arrival(node, peer, at);
     }
 
     /// Called for frames that hold something other than a Raft message.
@@ -71,30 +71,30 @@ public:
     /// The number of frames of any kind that nodes have sent.
     std::uint64_t frames() const noexcept { return frames_; }
 
-    /// Witnesses do not see writes between a wipe and the next start: those come from an operator who
+    /// Onlookers do not see writes between a wipe and the next start: those come from an operator who
     /// restores a backup.
     void persisted(node_id node, const durable_write& what) {
         const auto gone = record_.persisted(node, what);
         if (wiped_.contains(node)) return;
         const seen_write seen{node, record_.log(node), what, gone};
-        for (witness* w : witnesses_) w->persisted(seen);
+        for (onlooker* w : onlookers_) w->persisted(seen);
     }
     void wiped(node_id node) {
         record_.wiped(node);
         wiped_.insert(node);
-        for (witness* w : witnesses_) w->wiped(node);
+        for (onlooker* w : onlookers_) w->wiped(node);
     }
     void snapshot_kept(node_id node, log_position at) { record_.snapshot_kept(node, at); }
     void applied(node_id node, const raft::entry& e, std::uint64_t state) {
         const seen_apply seen{node, e, mark_of(e), state};
-        for (witness* w : witnesses_) w->applied(seen);
+        for (onlooker* w : onlookers_) w->applied(seen);
     }
     void installed(node_id node, log_position at, std::uint64_t state) {
-        for (witness* w : witnesses_) w->installed(node, at, state);
+        for (onlooker* w : onlookers_) w->installed(node, at, state);
     }
 
 private:
-    using tell_message = void (witness::*)(const seen_message&);
+    using tell_message = void (onlooker::*)(const seen_message&);
 
     void tell(node_id from, node_id to, const shared_bytes& frame, tell_message how, const other_function& other) {
         const auto envelope = decode_envelope(frame);
@@ -107,12 +107,12 @@ private:
         if (const auto* append = std::get_if<raft::append_request>(&m.body))
             for (const raft::entry& e : append->entries) marks_.push_back(mark_of(e));
         const seen_message seen{m, marks_};
-        for (witness* w : witnesses_) (w->*how)(seen);
+        for (onlooker* w : onlookers_) (w->*how)(seen);
     }
 
     world& world_;
     raft_record record_;
-    std::vector<witness*> witnesses_;
+    std::vector<onlooker*> onlookers_;
     std::vector<entry_mark> marks_;  ///< scratch
     std::set<node_id> wiped_;        ///< nodes that were wiped and not started since
     std::uint64_t frames_ = 0;

@@ -4,8 +4,8 @@
 // Source: Ongaro 4.1, 4.3; docs/traps.md 25 (camunda #60086), 31.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <algorithm>
 #include <set>
@@ -14,9 +14,9 @@
 
 namespace lockstep::sim {
 
-class one_change final : public witness {
+class one_change final : public onlooker {
 public:
-    one_change(world& w, const raft_record& record) : witness(w), record_(record) {}
+    one_change(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void persisted(const seen_write& w) override {
         for (const auto& [index, next] : w.what.configurations) {

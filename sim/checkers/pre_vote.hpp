@@ -5,8 +5,8 @@
 // Source: Ongaro 9.6; docs/traps.md 5, 6, 7.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 #include <set>
@@ -14,9 +14,9 @@
 
 namespace lockstep::sim {
 
-class pre_vote final : public witness {
+class pre_vote final : public onlooker {
 public:
-    pre_vote(world& w, const raft_record& record) : witness(w), record_(record) {}
+    pre_vote(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void heard(const seen_message& m) override {
         node_terms& known = nodes_[m.what.to];

@@ -3,17 +3,17 @@
 // Source: Ongaro and Ousterhout 5.3; docs/traps.md 24.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 #include <set>
 
 namespace lockstep::sim {
 
-class probe_economy final : public witness {
+class probe_economy final : public onlooker {
 public:
-    probe_economy(world& w, const raft_record& record) : witness(w), record_(record) {}
+    probe_economy(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void started(node_id node, log_position) override { searches_.erase(node); }
 

@@ -5,9 +5,9 @@
 // Source: Ongaro 6.2 (check-quorum); docs/traps.md 11 (openraft #2080).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
 #include <sim/checkers/told_round_trips.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <lockstep/raft/options.hpp>
 
@@ -20,12 +20,12 @@
 
 namespace lockstep::sim {
 
-class quorum_contact final : public witness {
+class quorum_contact final : public onlooker {
 public:
     /// `clock` reads a node's monotonic clock. A node tells its core the state of its links once a `turn`.
     quorum_contact(world& w, const raft_record& record, const raft::options& options,
                    std::function<time_point(node_id)> clock, duration turn = {})
-        : witness(w), record_(record), options_(options), grace_(2 * options.heartbeat_interval), turn_(turn),
+        : onlooker(w), record_(record), options_(options), grace_(2 * options.heartbeat_interval), turn_(turn),
           clock_(std::move(clock)) {}
 
     void started(node_id node, log_position) override {

@@ -4,7 +4,7 @@
 // Source: Ongaro 6.4; docs/traps.md 32 (etcd #7331), 33 (etcd #20418).
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 
 #include <algorithm>
 #include <map>
@@ -12,9 +12,9 @@
 
 namespace lockstep::sim {
 
-class read_freshness final : public witness {
+class read_freshness final : public onlooker {
 public:
-    explicit read_freshness(world& w) : witness(w) {}
+    explicit read_freshness(world& w) : onlooker(w) {}
 
     void applied(const seen_apply& a) override { applied_ = std::max(applied_, a.entry.index); }
 

@@ -2,16 +2,16 @@
 // Source: Ongaro 5.1; docs/traps.md 30 (canonical/raft #250).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <string>
 
 namespace lockstep::sim {
 
-class snapshot_members final : public witness {
+class snapshot_members final : public onlooker {
 public:
-    snapshot_members(world& w, const raft_record& record) : witness(w), record_(record) {}
+    snapshot_members(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void said(const seen_message& m) override {
         const auto* offer = m.get<raft::snapshot_offer>();

@@ -2,8 +2,8 @@
 // back. So its new voters must have a majority without the disks that were lost when the entry with the goal was written.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <functional>
 #include <map>
@@ -12,11 +12,11 @@
 
 namespace lockstep::sim {
 
-class sound_majority final : public witness {
+class sound_majority final : public onlooker {
 public:
     /// `is_lost` says whether a member will never store an entry again, even if its node still answers.
     sound_majority(world& w, const raft_record& record, std::function<bool(node_id)> is_lost)
-        : witness(w), record_(record), is_lost_(std::move(is_lost)) {}
+        : onlooker(w), record_(record), is_lost_(std::move(is_lost)) {}
 
     void persisted(const seen_write& w) override {
         for (const auto& [index, next] : w.what.configurations) {

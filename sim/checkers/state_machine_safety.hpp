@@ -3,15 +3,15 @@
 // Source: Ongaro and Ousterhout, figure 3.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 
 #include <vector>
 
 namespace lockstep::sim {
 
-class state_machine_safety final : public witness {
+class state_machine_safety final : public onlooker {
 public:
-    explicit state_machine_safety(world& w) : witness(w) {}
+    explicit state_machine_safety(world& w) : onlooker(w) {}
 
     void applied(const seen_apply& a) override {
         decided& d = at(a.entry.index);

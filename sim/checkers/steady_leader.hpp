@@ -3,8 +3,8 @@
 // Source: Ongaro 3.9 (broadcast time far below the election time-out).
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <algorithm>
 #include <cstddef>
@@ -13,10 +13,10 @@
 
 namespace lockstep::sim {
 
-class steady_leader final : public witness {
+class steady_leader final : public onlooker {
 public:
     steady_leader(world& w, const raft_record& record, std::size_t members)
-        : witness(w), record_(record), members_(members) {}
+        : onlooker(w), record_(record), members_(members) {}
 
     void ended(node_id node) override {
         followers_.clear();

@@ -3,16 +3,16 @@
 // Source: Ongaro 3.3; docs/traps.md 4, 10, "Raft: always".
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 
 namespace lockstep::sim {
 
-class term_order final : public witness {
+class term_order final : public onlooker {
 public:
-    term_order(world& w, const raft_record& record) : witness(w), record_(record) {}
+    term_order(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void persisted(const seen_write& w) override {
         lockstep::term& before = durable_[w.node];

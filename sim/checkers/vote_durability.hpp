@@ -5,17 +5,17 @@
 // Source: Ongaro 3.4, 3.8; docs/traps.md 1, 2, 3, 31.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 
 #include <map>
 #include <set>
 
 namespace lockstep::sim {
 
-class vote_durability final : public witness {
+class vote_durability final : public onlooker {
 public:
-    vote_durability(world& w, const raft_record& record) : witness(w), record_(record) {}
+    vote_durability(world& w, const raft_record& record) : onlooker(w), record_(record) {}
 
     void persisted(const seen_write& w) override {
         raft::hard_state& before = durable_[w.node];

@@ -2,7 +2,7 @@
 // configuration is in some logs and not in others.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 #include <sim/faults/fault.hpp>
 
 #include <functional>
@@ -12,10 +12,10 @@
 
 namespace lockstep::sim {
 
-class change_faults final : public witness {
+class change_faults final : public onlooker {
 public:
     /// `strike` injects a fault whose moment has come. It runs in an event of its own.
-    change_faults(world& w, std::function<void(const fault&)> strike) : witness(w), strike_(std::move(strike)) {}
+    change_faults(world& w, std::function<void(const fault&)> strike) : onlooker(w), strike_(std::move(strike)) {}
 
     /// Holds `f` back until the `f.by`-th new configuration from now on. Precondition: waits_for_change(f.kind).
     void arm(fault f) { (f.kind == fault_kind::cut_changing ? cuts_ : crashes_).faults.push_back(std::move(f)); }

@@ -98,7 +98,7 @@ public:
     const fault_atlas& atlas() const noexcept { return disks_.atlas(); }
     bool was_rolled_back(node_id id) const { return restores_ && restores_->was_rolled_back(id); }
     /// Must see the cluster's messages and writes.
-    witness& at_changes() noexcept { return changes_; }
+    onlooker& at_changes() noexcept { return changes_; }
     time_point end() const noexcept { return end_; }
 
 private:

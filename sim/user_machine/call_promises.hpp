@@ -8,7 +8,7 @@
 // A command enters the history after its call and before its answer. So the history's order fits real time.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 #include <sim/machine/machine.hpp>
 #include <sim/user_machine/machine_history.hpp>
 
@@ -29,14 +29,14 @@ namespace lockstep::sim {
 
 enum class call_kind : std::uint8_t { command, opening, read, local_read, snapshot };
 
-class call_promises final : public witness {
+class call_promises final : public onlooker {
 public:
     /// Gets the error of a call, in a later event. If the process ends first, the error is outcome_unknown.
     using continuation = std::function<void(error_code)>;
 
     /// Only the limits in `options` count.
     call_promises(world& w, const machine_history& history, cluster_options options, bool is_stored = false)
-        : witness(w), history_(history), options_(std::move(options)), is_stored_(is_stored) {}
+        : onlooker(w), history_(history), options_(std::move(options)), is_stored_(is_stored) {}
 
     /// Returns the command's number. A request is added once, however many calls carry it.
     std::uint64_t add(drawn_command command) {

@@ -12,9 +12,9 @@
 
 namespace lockstep::sim {
 
-class flaws_noticed final : public witness {
+class flaws_noticed final : public onlooker {
 public:
-    flaws_noticed(world& w, const machine_site& site, planted_flaw& flaw) : witness(w), site_(site), flaw_(flaw) {}
+    flaws_noticed(world& w, const machine_site& site, planted_flaw& flaw) : onlooker(w), site_(site), flaw_(flaw) {}
 
     void applied(const seen_apply& a) override {
         const bool is_new = is_mark(a.entry.data.view()) || is_time_entry(a.entry.data.view());

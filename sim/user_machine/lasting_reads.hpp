@@ -5,7 +5,7 @@
 // Source: openraft #881, #1511.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 #include <sim/machine/machine.hpp>
 
 #include <cstddef>
@@ -15,9 +15,9 @@
 namespace lockstep::sim {
 
 /// A state is described by the number of its commands.
-class lasting_reads final : public witness {
+class lasting_reads final : public onlooker {
 public:
-    using witness::witness;
+    using onlooker::onlooker;
 
     /// `history` is the state of the node that is furthest ahead.
     void starts(machine& m, std::size_t history) {

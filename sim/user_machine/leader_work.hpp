@@ -5,8 +5,8 @@
 // Source: etcd #12528; hashicorp/raft #384.
 #pragma once
 
+#include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
-#include <sim/checkers/witness.hpp>
 #include <sim/user_machine/machine_history.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
@@ -15,10 +15,10 @@
 namespace lockstep::sim {
 
 /// Lifetime: outlives the events of the world.
-class leader_work final : public witness {
+class leader_work final : public onlooker {
 public:
     leader_work(world& w, const machine_site& site, const raft_record& record, const machine_history& history)
-        : witness(w), site_(site), record_(record), history_(history) {}
+        : onlooker(w), site_(site), record_(record), history_(history) {}
 
     /// Call for each new process, once it takes calls.
     void begin(node_id id) { wait(id); }

@@ -28,12 +28,12 @@ public:
         : cluster(what, hooks), subject_(subject) {
         for (const auto& m : machines()) m->set_state(state_path);
         watch_logs(state_path);
-        add_witness(flaw_);
-        add_witness(noticed_);
-        add_witness(promises_);
-        add_witness(operator_);
-        add_witness(leaders_);
-        add_witness(reports_);
+        add_onlooker(flaw_);
+        add_onlooker(noticed_);
+        add_onlooker(promises_);
+        add_onlooker(operator_);
+        add_onlooker(leaders_);
+        add_onlooker(reports_);
         if (subject.kind.has_time) add_checker(time_);
         add_checker(bounds_);
         add_checker(invariants_);

@@ -3,7 +3,7 @@
 // Also fails it if the only founder starts again after it has lost its state.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 #include <sim/faults/fault_plan.hpp>
 #include <sim/members/stranded.hpp>
 #include <sim/members/unfinished_change.hpp>
@@ -20,12 +20,12 @@
 namespace lockstep::sim {
 
 /// Lifetime: outlives the events of the world.
-class machine_operator final : public witness {
+class machine_operator final : public onlooker {
 public:
     /// `restart` carries out hand_over, readdress and lose_store. While `holds_back` returns true, no request is made.
     machine_operator(world& w, const machine_site& site, census& members, fault_plan& plan,
                      std::function<bool(const fault&, node_id)> restart, std::function<bool()> holds_back)
-        : witness(w), site_(site), members_(members), plan_(plan), restart_(std::move(restart)),
+        : onlooker(w), site_(site), members_(members), plan_(plan), restart_(std::move(restart)),
           holds_back_(std::move(holds_back)), random_(w.fork("operator")), last_(members.present().size()) {
         for (const auto& m : site.machines) m->set_in_service(members.has_joined(m->id()));
         plan.set_members([this](const fault& f, node_id id) { return carry_out(f, id); });

@@ -1,7 +1,7 @@
 // Plants the machine_flaw of a run. A wrong state shows only in digest(), so that all other checkers stay in force.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 #include <sim/user_machine/machine_flaw.hpp>
 #include <sim/user_machine/machine_program.hpp>
 #include <sim/user_machine/same_machine.hpp>
@@ -17,7 +17,7 @@
 namespace lockstep::sim {
 
 /// Lifetime: outlives the events of the world.
-class planted_flaw final : public witness {
+class planted_flaw final : public onlooker {
 public:
     struct process {
         bool has_old_library = false;
@@ -27,7 +27,7 @@ public:
 
     planted_flaw(world& w, const scenario& what, const machine_site& site, const machine_subject& subject,
                  const machine_history& history)
-        : witness(w), site_(site), subject_(subject), history_(history), kind_(flaw_of(what, subject)),
+        : onlooker(w), site_(site), subject_(subject), history_(history), kind_(flaw_of(what, subject)),
           founders_(founders_of(what).size()), end_(w.now() + what.faulty - duration(1)) {
         random_generator random = w.fork("planted flaw");
         victim_ = node_id(random.between(1, founders_));

@@ -5,7 +5,7 @@
 // Source: hashicorp/raft #426; ipfs-cluster #211.
 #pragma once
 
-#include <sim/checkers/witness.hpp>
+#include <sim/checkers/onlooker.hpp>
 #include <sim/user_machine/machine_history.hpp>
 #include <sim/user_machine/machine_program.hpp>
 
@@ -57,10 +57,10 @@ struct folded_status {
 };
 
 /// Lifetime: outlives the events of the world.
-class true_reports final : public witness {
+class true_reports final : public onlooker {
 public:
     true_reports(world& w, const machine_site& site, const machine_history& history)
-        : witness(w), site_(site), history_(history), random_(w.fork("readers of events")) {}
+        : onlooker(w), site_(site), history_(history), random_(w.fork("readers of events")) {}
 
     /// Call for each new process that is to have a reader, once it takes calls.
     void begin(node_id id) { ask(id); }

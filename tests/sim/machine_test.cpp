@@ -29,11 +29,11 @@ struct bench {
 };
 
 /// Counts its destruction.
-struct witness {
-    explicit witness(int& count) : destroyed(count) {}
-    ~witness() { ++destroyed; }
-    witness(const witness&) = delete;
-    witness& operator=(const witness&) = delete;
+struct onlooker {
+    explicit onlooker(int& count) : destroyed(count) {}
+    ~onlooker() { ++destroyed; }
+    onlooker(const onlooker&) = delete;
+    onlooker& operator=(const onlooker&) = delete;
     int& destroyed;
 };
 
@@ -90,7 +90,7 @@ TEST_CASE("after a crash at a call, later calls return halted and the next event
                 CHECK(destroyed == 0);
             },
             [&] { completed = true; });
-        return std::make_shared<witness>(destroyed);
+        return std::make_shared<onlooker>(destroyed);
     });
     b.box.crash_at_call(3, crash_kind::process);
     b.run_for(5s);

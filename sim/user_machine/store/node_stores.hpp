@@ -28,10 +28,10 @@
 namespace lockstep::sim {
 
 /// Lifetime: outlives the events of the world.
-class node_stores final : public witness {
+class node_stores final : public onlooker {
 public:
     node_stores(world& w, same_machine& same, call_promises& promises)
-        : witness(w), same_(same), promises_(promises), stores_(same), random_(w.fork("stores")) {}
+        : onlooker(w), same_(same), promises_(promises), stores_(same), random_(w.fork("stores")) {}
 
     /// Throws if the run has failed, or the process has ended.
     std::unique_ptr<any_machine> open(machine& m, const machine_kind& kind, const std::string& directory) {

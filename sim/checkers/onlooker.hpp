@@ -40,12 +40,12 @@ struct seen_apply {
 };
 
 /// Checks one property and reports violations through wrong(). Only the first failure of a run is kept.
-class witness {
+class onlooker {
 public:
-    explicit witness(world& w) : world_(w) {}
-    virtual ~witness() = default;
-    witness(const witness&) = delete;
-    witness& operator=(const witness&) = delete;
+    explicit onlooker(world& w) : world_(w) {}
+    virtual ~onlooker() = default;
+    onlooker(const onlooker&) = delete;
+    onlooker& operator=(const onlooker&) = delete;
 
     /// A process starts from the snapshot at this position. Precedes all other events of that process.
     virtual void started(node_id, log_position) {}
