@@ -41,6 +41,8 @@ void add_run(CLI::App& app, command_line& line) {
              "HOST:PORT at which the other nodes reach this one, behind NAT or with 0.0.0.0 (default: --listen)");
     add_text(command, "--join", given.join,
              "join a cluster with an invitation from `lockstep invite`; @FILE reads it from a file");
+    command.add_flag("--reader", given.reader,
+                     "run only as a reader, which receives the files and changes none; it needs no --listen");
     add_text(command, "--state", given.state,
              "directory for the node's key, Raft log and other state (default: below ~/.local/state/lockstep; with "
              "--id: DIR/.lockstep)");
@@ -126,6 +128,7 @@ void add_file_commands(CLI::App& app, command_line& line) {
     add_operand(barrier, "DIR", directory_help);
     add_text(barrier, "--timeout", line.timeout, "give up after this time, such as 500ms or 1m30s (default: 30s)");
     barrier.add_flag("--all", line.all, "wait for every member, also for those that are down or cut off");
+    barrier.add_flag("--readers", line.readers, "also wait for the reachable readers; with --all, for every reader");
     barrier.footer("Nodes that were not waited for are named on standard error.\n"
                    "Exit status: 0 all edits are on every reachable node; 1 time-out, or the node does not answer;\n"
                    "2 wrong usage; 3 the paths in the message could not be replicated, but all other edits were.");
@@ -232,6 +235,13 @@ void add_member_commands(CLI::App& app, command_line& line) {
     CLI::App& inviting = add_request(app, "invite", "print the command with which one more machine joins", line);
     add_operand(inviting, "DIR", directory_help);
     add_text(inviting, "--replace", line.replace, "the id of a member whose place the new machine takes");
+    const auto add_role = [&](lockstep::newcomer_role role, const char* help) {
+        inviting.add_flag_callback(
+            std::string("--") + to_string(role), [&line, role] { line.roles.push_back(role); }, help);
+    };
+    add_role(lockstep::newcomer_role::learner, "the new machine has all files and takes edits, but gets no vote");
+    add_role(lockstep::newcomer_role::reader, "the new machine receives the files, and its own edits are set back");
+    add_role(lockstep::newcomer_role::witness, "the new machine gives two servers a third vote, and stores no files");
 
     CLI::App& members = add_port_request(app, "members", "show each member's role, address and lag", line);
     add_operand(members, "DIR", directory_help);

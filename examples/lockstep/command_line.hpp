@@ -25,7 +25,8 @@ struct command_line {
     std::vector<std::string> operands;     ///< all but a DIR
     std::vector<std::string> directories;  ///< each DIR, -C and --dir
     std::optional<std::string> admin, timeout, replace, config;
-    bool json = false, verbose = false, all = false, force = false;
+    bool json = false, verbose = false, all = false, force = false, readers = false;
+    std::vector<lockstep::newcomer_role> roles;  ///< of `invite`
     history_arguments history;
     run_arguments run;  ///< without its `directory` and `admin`
     options_file file;  ///< of --config; its settings are in the members above

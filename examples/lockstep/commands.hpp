@@ -69,7 +69,7 @@ constexpr int needs_person = 3;
 int decide_removals(const node_target& node, const std::string& path, lockstep::removal_choice choice);
 int print_page_address(const node_target& node);
 int print_members(const node_target& node, bool json);
-int invite(const node_target& node, lockstep::node_id replaces);
+int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcomer_role role);
 int change_members(const node_target& node, lockstep::member_change change, std::chrono::milliseconds timeout);
 
 /// Prints one line to standard error, and returns `code`.

@@ -38,8 +38,7 @@ int run_command(const command_line& line, const std::optional<std::string>& dire
 int barrier_command(const command_line& line, const node_target& node) {
     std::chrono::milliseconds timeout{};
     if (!parse_duration(line.timeout.value_or("30s"), timeout)) return misused_timeout(line);
-    using scope = lockstep::barrier_scope;
-    return wait_for_barrier(node, timeout, line.all ? scope::all_members : scope::reachable_nodes);
+    return wait_for_barrier(node, timeout, lockstep::scope_with(line.all, line.readers));
 }
 
 /// Removes "./" before a path and "/" behind it. Empty if the path is absolute or names no entry of the directory.
@@ -65,7 +64,9 @@ int removals_command(const command_line& line, const node_target& node, lockstep
 int invite_command(const command_line& line, const node_target& node) {
     lockstep::node_id replaces;
     if (line.replace && !parse_id(*line.replace, replaces)) return misused_id("--replace", *line.replace);
-    return invite(node, replaces);
+    if (line.roles.size() + (line.replace ? 1 : 0) > 1)
+        return misused("--learner, --reader, --witness and --replace exclude each other");
+    return invite(node, replaces, line.roles.empty() ? lockstep::newcomer_role::member : line.roles.front());
 }
 
 int request_change(const command_line& line, const node_target& node, const lockstep::member_change& change) {

@@ -60,13 +60,14 @@ int print_page_address(const node_target& node) {
 }
 
 int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout, lockstep::barrier_scope scope) {
-    const bool all = scope == lockstep::barrier_scope::all_members;
+    const bool all = has_all_members(scope);
     const auto deadline = steady_clock::now() + timeout;
     std::string missing;
     do {
         const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - steady_clock::now());
         const auto wait = std::max(left, std::chrono::milliseconds(0));
-        const std::string target = "/barrier?timeout_ms=" + std::to_string(wait.count()) + (all ? "&all=true" : "");
+        const std::string target = "/barrier?timeout_ms=" + std::to_string(wait.count()) + (all ? "&all=true" : "") +
+                                   (has_readers(scope) ? "&readers=true" : "");
         const answer got = post(node, target, wait + std::chrono::seconds(1));
         const auto& body = got.body;
         if (got.is_hopeless) return complain(got.problem);
@@ -79,6 +80,8 @@ int wait_for_barrier(const node_target& node, std::chrono::milliseconds timeout,
             missing = text_of(body, "missing");
         } else if (got.status >= 500) {  // the node is stopping or busy, or a proxy cannot reach it yet
             missing = has(body, "error", kind::string) ? text_of(body, "error") : unexpected_answer_text(node, got);
+        } else if (has_readers(scope) && got.status == 400) {
+            return complain("barrier: --readers: the node runs an earlier release, which has no readers");
         } else if (all && got.status == 400 && text_of(body, "error").starts_with("timeout_ms")) {
             return complain("barrier: --all: the node runs an earlier release, which cannot wait for every member");
         } else {

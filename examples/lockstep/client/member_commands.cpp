@@ -76,6 +76,25 @@ bool lacks_leader(const node_target& node) {
     }
 }
 
+/// The first invitation with a role waits for the cluster to raise its log format.
+answer ask_for_invitation(const node_target& node, lockstep::node_id replaces, lockstep::newcomer_role role) {
+    const std::string target = role == lockstep::newcomer_role::member
+                                   ? "/invite?replace=" + std::to_string(replaces.value)
+                                   : std::string("/invite?role=") + to_string(role);
+    const auto give_up_at = steady_clock::now() + election_max;
+    for (;; wait_for(std::chrono::milliseconds(50))) {
+        answer got = post(node, target, std::chrono::seconds(5));
+        if (got.status != 503 || steady_clock::now() >= give_up_at) return got;
+    }
+}
+
+void warn_of_few_voters(const node_target& node) {
+    const answer got = ask_status(node);
+    const auto voters =
+        std::ranges::count_if(list_of(got.body, "members"), [](const auto* one) { return is_true(*one, "voter"); });
+    if (voters == 2) complain("two voters are left: edits stop if either of them fails");
+}
+
 int report_keys(const node_target& node) {
     const answer got = ask_status(node);
     if (!got.problem.empty()) return complain("the cluster has keys, but they cannot be shown: " + got.problem);
@@ -91,6 +110,7 @@ int report_change(const node_target& node, const lockstep::member_change& change
     std::string line = (id == 0 ? "another node" : "node " + std::to_string(id)) + " " + words_for(change.kind).result;
     if (change.kind == change_kind::replace) line += " node " + std::to_string(change.replaces.value);
     std::printf("%s\n", line.c_str());
+    if (change.kind == change_kind::demote) warn_of_few_voters(node);
     return 0;
 }
 
@@ -108,20 +128,25 @@ int print_members(const node_target& node, bool json) {
     return 0;
 }
 
-int invite(const node_target& node, lockstep::node_id replaces) {
+int invite(const node_target& node, lockstep::node_id replaces, lockstep::newcomer_role role) {
     const std::string id = std::to_string(replaces.value);
     await_start(node);
     if (replaces != lockstep::no_node && lacks_leader(node))
         return complain("no member can be replaced while there is no leader: see `lockstep status`");
-    const answer got = post(node, "/invite?replace=" + id, std::chrono::seconds(5));
+    const answer got = ask_for_invitation(node, replaces, role);
     if (!got.problem.empty()) return complain(got.problem);
+    if (got.status == 400 && role != lockstep::newcomer_role::member)
+        return complain("the node runs an earlier release, which has no roles: upgrade it");
     if (got.status != 200) return complain(unexpected_answer_text(node, got));
+    const bool is_reader = role == lockstep::newcomer_role::reader;
     // Standard output has only the command, so that a file with it serves as --join @FILE.
     std::fprintf(stderr,
-                 "Run this on the %s, with its own directory and address. It works once, within an hour, while "
+                 "Run this on the %s, with its own directory%s. It works once, within an hour, while "
                  "this node runs:\n",
-                 replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str());
-    std::printf("lockstep run DIR --listen HOST:PORT --join %s\n", shell_word(text_of(got.body, "invitation")).c_str());
+                 replaces == lockstep::no_node ? "next machine" : ("machine that replaces node " + id).c_str(),
+                 is_reader ? "" : " and address");
+    std::printf("lockstep run DIR %s --join %s\n", is_reader ? "--reader" : "--listen HOST:PORT",
+                shell_word(text_of(got.body, "invitation")).c_str());
     return 0;
 }
 

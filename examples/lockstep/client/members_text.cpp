@@ -16,12 +16,14 @@ using table_row = std::array<std::string, 4>;
 
 std::string role_of(const cluster& all, const object& member) {
     if (number_of(member, "id") == number_of(all.status, "leader")) return "leader";
+    if (!is_a(lockstep::member_kind::data, member)) return text_of(member, "kind");
     return is_true(member, "voter") ? "voter" : "learner";
 }
 
 std::string role_text(const cluster& all, const object& member) {
     std::string text = role_of(all, member);
     if (is_true(member, "voter") && !is_true(member, "counts")) text += ", lost its vote";
+    if (is_a(lockstep::member_kind::witness, member) && !is_true(member, "voter")) text += ", without a vote";
     if (is_true(member, "joining")) text += ", joining";
     if (is_true(member, "leaving")) text += ", leaving";
     if (number_of(member, "replaces") != 0) text += ", replaces " + text_of(member, "replaces");
@@ -69,10 +71,12 @@ std::string missing_links_text(const cluster& all) {
     return text;
 }
 
-/// The entry of `peers` with this id, or the status itself.
+/// The entry of `peers` with this id, or the status itself. Empty for a member that this node has no link to.
 const object& node_with(const cluster& all, std::uint64_t id) {
-    const auto peer = std::ranges::find_if(all.peers, [&](const object* one) { return number_of(*one, "id") == id; });
-    return peer == all.peers.end() ? all.status : **peer;
+    static const object unlinked;
+    for (const auto* peer : list_of(all.status, "peers"))
+        if (number_of(*peer, "id") == id) return *peer;
+    return id == number_of(all.status, "id") ? all.status : unlinked;
 }
 
 }  // namespace
@@ -80,12 +84,14 @@ const object& node_with(const cluster& all, std::uint64_t id) {
 std::string members_text(const object& status, wall_time now) {
     const cluster all(status);
     auto progress = progress_of_nodes(all, now);
+    for (const auto* reader : all.readers) progress[number_of(*reader, "id")].text = line_of(all, *reader, now);
     std::vector<table_row> rows{table_row{"id", "role", "address", "lag"}};
     for (const auto* member : all.members) {
         const std::uint64_t id = number_of(*member, "id");
         const std::string at = text_of(*member, "address");
         rows.push_back({std::to_string(id), role_text(all, *member), at.empty() ? "none" : at,
-                        progress[id].text + (id == number_of(status, "id") ? " (this node)" : "")});
+                        (progress.contains(id) ? progress[id].text : "not known here") +
+                            (id == number_of(status, "id") ? " (this node)" : "")});
     }
     return table_text(rows) + "\n" + missing_links_text(all) + failures_text(all) + " " + links_text(status) + "\n";
 }

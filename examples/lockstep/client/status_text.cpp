@@ -95,6 +95,7 @@ std::string role_notes(const cluster& all, std::uint64_t id) {
     const object& member = all.member(id);
     std::string notes;
     if (id == number_of(all.status, "leader")) notes += ", leader";
+    else if (!is_a(lockstep::member_kind::data, member)) notes += ", " + text_of(member, "kind");
     else if (!member.empty() && !is_true(member, "voter")) notes += ", learner";
     for (const char* key : {"joining", "leaving"})
         if (is_true(member, key)) notes += std::string(", ") + key;
@@ -105,6 +106,7 @@ std::string node_lines(const cluster& all, wall_time now) {
     std::string text;
     for (const auto& [id, line] : progress_of_nodes(all, now))
         text += "node " + std::to_string(id) + role_notes(all, id) + ": " + line.text + "\n";
+    for (const std::string& note : shape_notes(all)) text += note + "\n";
     const bool may_be_new = all.status.contains("members") && all.is(lockstep::node_state::waiting);
     if (all.members.empty() && may_be_new && !all.unreachable().empty())
         return text + "\nA node that is new to a running cluster waits for `lockstep member add ID=HOST:PORT`.\n";

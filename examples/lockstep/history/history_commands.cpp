@@ -1,10 +1,12 @@
 // Checks the values of a command for the history, and runs it.
 #include "history_commands.hpp"
 
+#include "../client/admin_client.hpp"
 #include "../client/node_connection.hpp"
 #include "when.hpp"
 
 #include <lockstep/http/query.hpp>
+#include <lockstep/http/wording/cluster_view.hpp>
 
 #include <algorithm>
 #include <cstdio>
@@ -54,6 +56,10 @@ std::string check_history_options(const command_line& line) {
     return {};
 }
 
+bool is_reader(const node_target& target) {
+    return lockstep::wording::view::is_a(lockstep::member_kind::reader, ask_status(target).body);
+}
+
 }  // namespace
 
 std::optional<int> run_history_command(const command_line& line, const node_target& target) {
@@ -68,6 +74,8 @@ std::optional<int> run_history_command(const command_line& line, const node_targ
 
     const auto place = find_local_node(target);
     if (!place) return 1;
+    if ((line.command == "resolve" || (line.command == "restore" && !given.to)) && is_reader(target))
+        return complain(refusal_of(lockstep::member_kind::reader));
     const auto path = line.operands.empty() ? std::string() : tree_path(*place, line.operands.front());
     if (!path) return wrong_usage;
     const history_request asked{.path = *path,

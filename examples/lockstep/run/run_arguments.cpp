@@ -63,13 +63,14 @@ std::string check_kind(const run_arguments& given) {
     if (given.id && (given.join || given.advertise))
         return std::string(given.join ? "--join" : "--advertise") +
                " is for a cluster with keys, which chooses the id itself: omit --id";
+    if (given.id && given.reader) return "--reader is for a cluster with keys: omit --id";
     if (!given.directory) return given.id ? "--dir is required" : "a directory is required: lockstep run DIR";
     if (given.directory->empty()) return given.id ? "--dir is empty" : "DIR is empty: name a directory";
     if (given.state && given.state->empty()) return "--state is empty: name a directory, or omit the option";
     if (given.found_on_request && !given.state) return "--state is required with --found-on-request";
     if (given.listen) return {};
     if (given.id) return "--listen is required with --id";
-    if (given.join) return "--listen is required with --join: the other nodes connect to this one";
+    if (given.join && !given.reader) return "--listen is required with --join: the other nodes connect to this one";
     return given.advertise ? "--listen is required with --advertise" : "";
 }
 
@@ -192,6 +193,7 @@ std::string check_run(const run_arguments& given, run_settings& out) {
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");
     out.node.state_moved = given.state_moved;
+    out.node.reader = given.reader;
     out.insecure = given.insecure;
     out.found_on_request = given.found_on_request;
     return given.join ? read_invitation(*given.join, out.node.join) : "";

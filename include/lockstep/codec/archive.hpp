@@ -143,6 +143,24 @@ void load(input_archive& ar, bounded_enum<Enum>& e) {
     e.value = static_cast<Enum>(byte);
 }
 
+/// A flag or enumeration at the end of a message. It is left out if it is 0, so the message keeps its older version.
+template <class Value>
+struct trailing_byte {
+    Value& value;
+    Value last;
+};
+template <class Value>
+void save(output_archive& ar, const trailing_byte<Value>& t) {
+    if (t.value != Value{}) ar.number(static_cast<std::uint8_t>(t.value));
+}
+template <class Value>
+void load(input_archive& ar, trailing_byte<Value>& t) {
+    if (ar.left() == 0) return;
+    bounded_enum<Value> byte{t.value, t.last};
+    load(ar, byte);
+    if (t.value == Value{}) throw malformed{};
+}
+
 }  // namespace lockstep::codec
 
 namespace lockstep {

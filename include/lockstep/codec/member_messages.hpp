@@ -28,7 +28,8 @@ struct change_request {
         add_named = 3,  ///< a newcomer of an open cluster, with the id `node`
         promote = 4,
         demote = 5,
-        secure = 6,  ///< list the key of each member of an open cluster
+        secure = 6,        ///< list the key of each member of an open cluster
+        raise_format = 7,  ///< to shapes_log_format
     };
     std::uint64_t id = 0;
     what kind = what::add;
@@ -44,7 +45,10 @@ struct change_request {
     /// The index of the sender's committed configuration. The request is done only once the sender knows the result.
     /// `promote` and `demote` undo each other, so they act only on this configuration.
     log_index known{};
+    newcomer_role role = newcomer_role::member;  ///< for `add`; each other role raises the format
     friend bool operator==(const change_request&, const change_request&) = default;
+
+    bool raises_format() const noexcept { return kind == what::raise_format || role != newcomer_role::member; }
 };
 
 struct change_answer {
@@ -80,6 +84,7 @@ struct join_request {
     invitation_secret secret;
     std::string address;
     bool has_cluster = false;  ///< the sender's state already belongs to a cluster
+    bool is_reader = false;    ///< the sender takes no other role, and needs no address
     friend bool operator==(const join_request&, const join_request&) = default;
 };
 
@@ -119,11 +124,19 @@ struct founding_wish {
     friend bool operator==(const founding_wish&, const founding_wish&) = default;
 };
 
+/// What a member says about the need for the witness. Always `none` in a cluster without one.
+enum class witness_need : std::uint8_t {
+    none = 0,
+    disk_full = 1,  ///< this member stores no contents
+    relied_on = 2,  ///< this member leads, and the witness takes the place of a data voter
+};
+
 /// How a member stands, in its own view.
 struct member_standing {
     std::vector<node_id> linked{};  ///< the peers that it is connected to
     node_id leader{};
     bool disk_hangs = false;
+    witness_need need = witness_need::none;
     friend bool operator==(const member_standing&, const member_standing&) = default;
 };
 

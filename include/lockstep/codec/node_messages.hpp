@@ -71,6 +71,7 @@ struct synced_report {
 struct barrier_query {
     std::uint64_t id = 0;
     log_index index;
+    bool with_readers = false;
     friend bool operator==(const barrier_query&, const barrier_query&) = default;
 };
 /// Whether a barrier has passed. `missing` is text for the user: the nodes and files that the barrier waits for. Nodes

@@ -11,6 +11,7 @@
 #include <concepts>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,9 +26,11 @@ struct peer_address {
 /// Versions of the log format: docs/formats/frames.md, "Log formats". A peer that sends no version reads only
 /// first_log_format.
 inline constexpr std::uint8_t first_log_format = 2;
-inline constexpr std::uint8_t newest_log_format = 4;
+inline constexpr std::uint8_t newest_log_format = 5;
 /// The first format with entries of kind `configuration`.
 inline constexpr std::uint8_t members_log_format = 4;
+/// The first format with readers, witnesses and locks. A cluster uses it once its configuration says so.
+inline constexpr std::uint8_t shapes_log_format = 5;
 /// Two nodes that read this format have the channel `urgent`, and may send both ways on each connection.
 inline constexpr std::uint8_t two_way_log_format = 4;
 
@@ -46,6 +49,9 @@ struct peer_list {
     bool has_key = false;
     /// Further addresses of some peers. Each is dialled in turn with the listed one. A transport may ignore them.
     std::map<node_id, std::string> given_addresses{};
+    /// The peers that are readers. They have no address. A transport may give them smaller queues and frames.
+    std::set<node_id> readers{};
+    bool is_dialled = true;  ///< false: no peer dials this node
 };
 
 /// The identity that each end of a connection sends in the handshake. Peers are identified by id, not by address.

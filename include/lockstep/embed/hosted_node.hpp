@@ -44,7 +44,7 @@ public:
     /// Has no time limit. Returns a number for give_up_change().
     virtual std::uint64_t change_members(const member_change& change, unique_function<void(change_result)> done) = 0;
     virtual void give_up_change(std::uint64_t number) = 0;
-    virtual invite_result invite(node_id replaces) = 0;
+    virtual invite_result invite(node_id replaces, newcomer_role role) = 0;
 };
 
 /// The brief jobs that the event loop of a `cluster` runs itself.

@@ -53,7 +53,7 @@ public:
         return node().change_members(change, duration::max(), std::move(done));
     }
     void give_up_change(std::uint64_t number) override { node().give_up_change(number); }
-    invite_result invite(node_id replaces) override { return node().invite(replaces); }
+    invite_result invite(node_id replaces, newcomer_role role) override { return node().invite(replaces, role); }
 
 protected:
     auto& node() noexcept { return parts_.node; }

@@ -121,7 +121,17 @@ public:
     template <class Token>
     auto async_invite(node_id replaces, Token&& token) {
         return on_node<void(error_code, std::string), std::string>(
-            [replaces](node_host& host, Node&, const call_ptr<std::string>& c) { host.invite(replaces, c); },
+            [replaces](node_host& host, Node&, const call_ptr<std::string>& c) {
+                host.invite(replaces, newcomer_role::member, c);
+            },
+            std::forward<Token>(token));
+    }
+    /// The first invitation with a role needs all reachable members to be upgraded. Only a shared_folder invites readers
+    /// and witnesses.
+    template <std::same_as<newcomer_role> Role, class Token>
+    auto async_invite(Role role, Token&& token) {
+        return on_node<void(error_code, std::string), std::string>(
+            [role](node_host& host, Node&, const call_ptr<std::string>& c) { host.invite(no_node, role, c); },
             std::forward<Token>(token));
     }
 

@@ -60,7 +60,7 @@ public:
     LOCKSTEP_DECL void await_end(call_ptr<> ended);
     // These require node().
     LOCKSTEP_DECL void change_members(const member_change& change, call_ptr<> changed);
-    LOCKSTEP_DECL void invite(node_id replaces, const call_ptr<std::string>& invited);
+    LOCKSTEP_DECL void invite(node_id replaces, newcomer_role role, const call_ptr<std::string>& invited);
     /// Runs `look` now and then regularly, until it has completed the call.
     LOCKSTEP_DECL void watch(std::shared_ptr<call> waiting, task_type look);
     /// Like watch(), and also runs `look` at each event of the node. So `look` may only ask the node for its status.

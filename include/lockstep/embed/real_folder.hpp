@@ -28,6 +28,7 @@ public:
     void hand_over(unique_function<void()> done) override { node_.hand_over(std::move(done)); }
     error_code failure() const override { return node_.failure(); }
     node_status status() const override { return node_.status(); }
+    member_kind kind() const override { return node_.kind(); }
     void ask_peers() override { node_.ask_peers(); }
 
     std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done, barrier_scope scope) override {
@@ -46,7 +47,7 @@ public:
     }
     lockstep::history::reader& history() override { return node_.history(); }
 
-    invite_result invite(node_id replaces) override { return node_.invite(replaces); }
+    invite_result invite(node_id replaces, newcomer_role role) override { return node_.invite(replaces, role); }
     std::uint64_t change_members(const member_change& change, duration timeout,
                                  unique_function<void(change_result)> done) override {
         return node_.change_members(change, timeout, std::move(done));

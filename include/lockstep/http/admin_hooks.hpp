@@ -31,12 +31,15 @@ struct admin_hooks {
     std::string directory{};  ///< the absolute path of the replicated directory, for GET /history
     /// Without it, GET /why is refused.
     unique_function<void(std::string path, unique_function<void(path_explanation)>)> why{};
+    unique_function<invite_result(newcomer_role)> invite_as{};  ///< like `invite`
+    unique_function<member_kind()> kind{};                      ///< without it, the node counts as a data member
 };
 
-/// All hooks but `invite` and `change_members`. `directory` is absolute. Stop the server before the node.
+/// All hooks but `invite`, `invite_as` and `change_members`. `directory` is absolute. Stop the server before the node.
 inline admin_hooks hooks_of(any_folder_node& node, const std::string& directory) {
     admin_hooks hooks;
     hooks.directory = directory;
+    hooks.kind = [&node] { return node.kind(); };
     hooks.history = &node.history();
     hooks.why = [&node](std::string path, auto done) { node.why(std::move(path), std::move(done)); };
     hooks.status = [&node] {

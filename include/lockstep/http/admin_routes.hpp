@@ -78,6 +78,7 @@ public:
             return with_header(admin_answer::failure(http_status::unauthorized,
                                                      "send the token of this node as Authorization: Bearer TOKEN"),
                                "WWW-Authenticate", "Bearer");
+        if (!is_for_kind(path)) return admin_answer::failure(http_status::conflict, refusal_of(node_kind()));
         if (route != routes_.end()) return follow(*route, asked, parameters);
         if (path == "/status" || path == "/healthz" || path == "/metrics") {
             if (!is_method(asked, verb::get)) return wrong_method(verb::get);
@@ -138,6 +139,17 @@ private:
         return std::nullopt;
     }
 
+    member_kind node_kind() const { return hooks_.kind ? hooks_.kind() : member_kind::data; }
+    /// Only a data member edits files, and a witness knows none.
+    bool is_for_kind(const std::string& path) const {
+        for (const char* edits : {"/accept-removals", "/history/purge", "/page-restore", "/page-resolve"})
+            if (path == edits) return node_kind() == member_kind::data;
+        for (const char* reads : {"/restore-removals", "/history", "/history/trim", "/log", "/tree", "/conflicts",
+                                  "/file", "/events", "/why"})
+            if (path == reads) return node_kind() != member_kind::witness;
+        return true;
+    }
+
     /// In an open cluster, every local account can already act as a member. So a loopback port gives it no more rights.
     bool is_open_cluster() {
         const members_status members = hooks_.status().members;
@@ -192,20 +204,25 @@ private:
 
     reaction barrier(const std::string& parameters, const std::string& body) {
         request_parameters given;
-        const auto read = [&](const std::string& text) { return given.read(text, {"timeout_ms", "all"}); };
-        // Beside a query the body is ignored, unless that would lose `all`.
-        const bool reads_body = parameters.empty() || body.find("all") != std::string::npos;
+        const auto read = [&](const std::string& text) { return given.read(text, {"timeout_ms", "all", "readers"}); };
+        // Beside a query the body is ignored, unless that would lose `all` or `readers`.
+        const bool reads_body =
+            parameters.empty() || body.find("all") != std::string::npos || body.find("readers") != std::string::npos;
         if ((reads_body && !read(body)) || !read(parameters) || given.timeout_ms > timeout_ms_max)
-            return bad_request("timeout_ms must be a number of milliseconds, and all must be true or false");
-        if (given.all && !hooks_.open_scoped_barrier) return bad_request("this node has no barrier for all members");
-        return admin_wait([this, given](unique_function<void(admin_answer)> answer) -> unique_function<void()> {
+            return bad_request(
+                "timeout_ms must be a number of milliseconds, and all and readers must be true or false");
+        const barrier_scope scope = scope_with(given.all, given.readers);
+        if (scope != barrier_scope::reachable_nodes && !hooks_.open_scoped_barrier)
+            return bad_request("this node has no barrier for all members");
+        if (const std::string why = refusal_of(node_kind(), scope); !why.empty())
+            return admin_answer::failure(http_status::conflict, why);
+        return admin_wait([this, given, scope](unique_function<void(admin_answer)> answer) -> unique_function<void()> {
             auto done = [past = history_, send = std::move(answer)](const barrier_result& ended) {
                 std::optional<log_index> index;
                 if (past->reader) index = past->reader->range().newest;
                 send(admin_answer{ended.ok ? http_status::ok : http_status::gateway_timeout, to_json(ended, index)});
             };
             const duration timeout = std::chrono::milliseconds(given.timeout_ms);
-            const auto scope = given.all ? barrier_scope::all_members : barrier_scope::reachable_nodes;
             if (hooks_.open_scoped_barrier) return hooks_.open_scoped_barrier(timeout, scope, std::move(done));
             if (hooks_.open_barrier) return hooks_.open_barrier(timeout, std::move(done));
             hooks_.barrier(timeout, std::move(done));
@@ -215,10 +232,18 @@ private:
 
     admin_answer invite(const std::string& parameters, const std::string& body) {
         request_parameters given;
-        if (!given.read(body, {"replace"}) || !given.read(parameters, {"replace"}))
+        if (!given.read(body, {"replace", "role"}) || !given.read(parameters, {"replace", "role"}))
             return bad_request("replace must be the id of a member");
-        if (!hooks_.invite) return bad_request("this node cannot invite");
-        const invite_result made = hooks_.invite(node_id(given.replace));
+        using enum newcomer_role;
+        constexpr newcomer_role roles[] = {member, learner, reader, witness};
+        const auto* const role =
+            std::ranges::find_if(roles, [&](newcomer_role one) { return given.role == to_string(one); });
+        if (role == std::end(roles) || (*role != member && given.replace != 0))
+            return bad_request("role must be learner, reader or witness, and excludes replace");
+        if (*role == member ? !hooks_.invite : !hooks_.invite_as) return bad_request("this node cannot invite");
+        const invite_result made = *role == member ? hooks_.invite(node_id(given.replace)) : hooks_.invite_as(*role);
+        if (made.is_early && *role != member)
+            return admin_answer::failure(http_status::service_unavailable, made.refusal);
         if (made.invitation.empty()) return admin_answer::failure(http_status::conflict, made.refusal);
         return {http_status::ok, to_json(made)};
     }

@@ -5,6 +5,7 @@
 #include <lockstep/node/status.hpp>
 #include <lockstep/version.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -26,6 +27,22 @@ inline void write_progress(metrics_writer& out, const node_status& s) {
     out.gauge("applied_index", "The last log index that this node has applied.", s.applied.value);
     out.gauge("synced_index", "The log index up to which all edits are in this node's directory.", s.synced.value);
     out.gauge("behind_seconds", "How long this node's directory has lacked a committed edit.", s.behind);
+}
+
+inline void write_roles(metrics_writer& out, const node_status& s) {
+    const auto role_of = [](const member_status& m) -> std::string_view {
+        if (m.kind != member_kind::data) return to_string(m.kind);
+        return m.voter ? "voter" : "learner";
+    };
+    const std::string roles[] = {"voter", "learner", "reader", "witness"};
+    const auto& all = s.members.list;
+    const auto self = std::ranges::find(all, s.id, &member_status::id);
+    out.begin("gauge", "role", "1 for the role of this node.");
+    for (const auto& role : roles) out.sample("role", role, self != all.end() && role_of(*self) == role);
+    out.begin("gauge", "members", "Members of the cluster.");
+    for (const auto& role : roles)
+        out.sample("role", role, static_cast<std::uint64_t>(std::ranges::count(all, role, role_of)));
+    out.gauge("on_one_disk", "Whether edits are on one disk only, because the witness stands in.", s.on_one_disk);
 }
 
 inline void write_peers(metrics_writer& out, const node_status& s) {
@@ -79,6 +96,7 @@ inline void write_totals(metrics_writer& out, const node_status& s) {
 inline std::string metrics_text(const node_status& status) {
     detail::metrics_writer out;
     detail::write_progress(out, status);
+    detail::write_roles(out, status);
     detail::write_peers(out, status);
     detail::write_files(out, status);
     detail::write_totals(out, status);

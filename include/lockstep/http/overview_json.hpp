@@ -22,11 +22,13 @@ inline std::string overview_json(const node_status& status) {
     boost::json::object nodes;
     for (const auto& [id, line] : view::progress_of_nodes(all, now))
         nodes[std::to_string(id)] = boost::json::object{{"tone", tone_of(line.how)}, {"text", line.text}};
+    const auto notes = view::shape_notes(all);
     return boost::json::serialize(boost::json::object{{"in_sync", summary.is_in_sync},
                                                       {"headline", summary.headline},
                                                       {"detail", summary.detail},
                                                       {"catching_up", view::is_catching_up(fields)},
                                                       {"nodes", std::move(nodes)},
+                                                      {"notes", boost::json::array(notes.begin(), notes.end())},
                                                       {"status", fields}});
 }
 

@@ -16,7 +16,9 @@ struct request_parameters {
     std::uint64_t node = 0;
     std::uint64_t replace = 0;
     std::string address;
+    std::string role = "member";
     bool all = false;
+    bool readers = false;
     bool force = false;
 
     /// Accepts "timeout_ms=N&all=true" and {"timeout_ms": N, "all": true}. Each parameter may be left out. Returns false
@@ -44,6 +46,8 @@ private:
 
     bool set(std::string_view name, std::string_view value) {
         if (name == "all") return parse(value, all);
+        if (name == "readers") return parse(value, readers);
+        if (name == "role") return parse(value, role);
         if (name == "force") return parse(value, force);
         if (name == "address") return parse(value, address);
         if (name == "replace") return parse(value, replace);

@@ -51,6 +51,7 @@ inline boost::json::array to_json_array(const std::vector<member_status>& member
         out.push_back(boost::json::object{{"id", one.id.value},
                                           {"address", json_text(one.address)},
                                           {"key", one.key.empty() ? std::string() : one.key.to_string()},
+                                          {"kind", to_string(one.kind)},
                                           {"voter", one.voter},
                                           {"counts", one.counts},
                                           {"joining", one.joining},
@@ -87,6 +88,7 @@ inline std::string to_json(const node_status& s) {
     for (const auto& peer : s.peers)
         peers.push_back(boost::json::object{{"id", peer.id.value},
                                             {"address", detail::json_text(peer.address)},
+                                            {"kind", to_string(peer.kind)},
                                             {"connected", peer.connected},
                                             {"counts", peer.counts},
                                             {"lost_entries", peer.lost_entries},
@@ -162,6 +164,8 @@ inline std::string to_json(const node_status& s) {
         {"barrier", detail::to_json_value(s.barrier)},
         {"members", detail::to_json_array(s.members.list)},
         {"encrypted", s.members.encrypted},
+        {"kind", to_string(s.kind)},
+        {"on_one_disk", s.on_one_disk},
         {"may_fail", s.members.may_fail},
         {"machine", detail::json_text(s.machine)},
     };

@@ -79,7 +79,7 @@ private:
         const envelope_body* const body = links_.decode(frame, decoded);
         const auto* const m = body ? std::get_if<raft::message>(body) : nullptr;
         const auto* const reply = m ? std::get_if<raft::vote_reply>(&m->body) : nullptr;
-        if (!reply) return;
+        if (!reply || former_.known.kind_of(from) == member_kind::reader) return;
         answering_.insert(from);
         if (reply->granted) objections_.erase(from);
         else objections_[from] = "has a newer log than this node, or knows a leader";

@@ -13,6 +13,7 @@
 #include <lockstep/member/commands/proposal_receipts.hpp>
 #include <lockstep/member/divergence_checks.hpp>
 #include <lockstep/member/hanging_disk.hpp>
+#include <lockstep/member/may_send.hpp>
 #include <lockstep/member/member_condition.hpp>
 #include <lockstep/member/member_links.hpp>
 #include <lockstep/member/member_options.hpp>
@@ -26,6 +27,7 @@
 #include <lockstep/member/start/membership.hpp>
 #include <lockstep/member/start/start_checks.hpp>
 #include <lockstep/member/start_result.hpp>
+#include <lockstep/member/witness_reliance.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -161,6 +163,7 @@ public:
     bool is_leader() const { return replica_ && replica_->core().state_role() == raft::role::leader; }
     node_id leader() const { return replica_ ? replica_->core().leader() : no_node; }
 
+    term current_term() const { return replica_ ? replica_->core().current_term() : term{}; }
     log_index commit_index() const { return replica_ ? replica_->core().commit_index() : log_index{}; }
     log_index applied_index() const { return replica_ ? replica_->core().applied_index() : log_index{}; }
 
@@ -207,11 +210,27 @@ public:
 
     /// Returns false if the message was dropped.
     bool send(node_id to, const envelope_body& message, channel on = channel::control) {
+        if (!may_send(id(), kind(), kind_of(to), message, current_term())) return false;
         return !stopped_ && !records_.is_retired() && !disk_.bars_sending(message) && links_.send(to, message, on);
     }
     node_id id() const noexcept { return options_.id; }
     const membership& members() const noexcept { return membership_; }
-    std::set<node_id> peers() const { return membership_.peers(); }
+    /// Known once the start has succeeded.
+    member_kind kind() const noexcept { return membership_.known().own_kind(); }
+    /// Where readers are possible, a node that is no peer gets no more trust than they do. It may just have been one.
+    member_kind kind_of(node_id peer) const {
+        const roster& known = membership_.known();
+        const bool may_read = known.is_keyed() && known.newest().log_format >= shapes_log_format;
+        return known.kind_of(peer).value_or(may_read ? member_kind::reader : member_kind::data);
+    }
+    /// The other data members.
+    std::set<node_id> peers() const { return peers_of(member_kind::data); }
+    const std::set<node_id>& peers_of(member_kind kind) const noexcept { return membership_.known().peers_of(kind); }
+    /// Whether the leader says that the witness takes the place of a data voter.
+    bool relies_on_witness() const {
+        return membership_.known().newest().has_voting_witness() &&
+               standing_of(leader()).value_or(member_standing{}).need == witness_need::relied_on;
+    }
     /// Whether these nodes are known to be a majority of each set of voters.
     bool is_quorum(const std::set<node_id>& nodes) const { return membership_.is_quorum(nodes); }
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,
@@ -250,10 +269,10 @@ public:
 
     member_changes<member, runtime_type>& changes() noexcept { return changes_; }
     /// Gives an invitation for one new node. With `replaces`, it takes the place of that member once it is in sync.
-    invite_result invite(node_id replaces, duration lifetime) {
+    invite_result invite(node_id replaces, duration lifetime, newcomer_role role = newcomer_role::member) {
         invitation_secret secret;
         if constexpr (can_have_keys) secret = streams_.new_secret();
-        return changes_.invitations().invite(secret, replaces, lifetime, rt_.now());
+        return changes_.invitations().invite(secret, replaces, lifetime, rt_.now(), role);
     }
     members_status status_of_members() const {
         return links_.with_reached_addresses(lockstep::status_of_members(
@@ -283,6 +302,7 @@ public:
     bool is_writing_identity() const noexcept { return records_.is_writing_identity(); }
     /// Whether a write of the identity file is waiting for free disk space.
     bool waits_for_room() const noexcept { return records_.waits_for_room(); }
+    bool is_full() const { return waits_for_room() || (callbacks_.is_full && callbacks_.is_full()); }
     /// While its disk hangs, a member does not lead.
     const hanging_disk& disk() const noexcept { return disk_; }
     /// Durably replaces the identity file, and then calls `done`. Waits while the disk is full. After other errors, the
@@ -368,7 +388,7 @@ private:
             alive_.guard([this](node_id from, channel, const shared_bytes& frame) { received(from, frame); });
         callbacks.connected = alive_.guard([this](const hello& peer) {
             if (membership_.is_guest(peer.node)) return;
-            if (callbacks_.peer_up) callbacks_.peer_up(peer.node);
+            if (callbacks_.peer_up && kind_of(peer.node) == member_kind::data) callbacks_.peer_up(peer.node);
             changes_.forget(peer.node);
             membership_.connected(peer);
             standings_.connected(peer);
@@ -451,7 +471,7 @@ private:
         if (known.is_keyed() && !files().is_keyed()) observe(report::level::info, "links are encrypted from now on");
         records_.write(known.committed());
         if (!changes_.requests().empty()) changes_.turn_soon();
-        for (const node_id peer : peers()) membership_.notify(peer);
+        for (const node_id peer : membership_.peers()) membership_.notify(peer);
         changes_.invitations().reconfigured();
         condition_.tell_roles();
     }
@@ -510,6 +530,7 @@ private:
         envelope_body* const body = links_.decode(frame, decoded);
         if (!body) return;  // a peer whose messages cannot be read does not count as reachable
         if (records_.is_retired()) return;
+        if (!may_send(from, kind_of(from), kind(), *body, current_term())) return;
         const auto* const change = std::get_if<member_message>(body);
         if (membership_.is_guest(from)) {
             if (change && std::holds_alternative<members_notice>(change->body)) received(from, change->body);
@@ -555,6 +576,8 @@ private:
             links_.report(core()->configuration().value, [this](raft::input_value&& in) { step(std::move(in)); });
         disk_.look(rt_);
         if (disk_.hangs()) yield_leadership();
+        if (is_leader() && reliance_.is_needed(*this, rt_.now()) != core()->relies_on_witness())
+            step(raft::input::rely_on_witness{!core()->relies_on_witness()});
         standings_.turn(rt_.now());
         turn();
         changes_.turn();
@@ -589,6 +612,7 @@ private:
     peer_standings<member> standings_{*this};
     member_condition<member> condition_{*this};
     hanging_disk disk_{options_.disk_lanes};
+    witness_reliance reliance_;
 
     member_records<runtime_type> records_;
     member_recovery<member, runtime_type, typename P::log_storage> recovery_;

@@ -3,6 +3,7 @@
 
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/keys.hpp>
+#include <lockstep/base/member_kind.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -44,7 +45,7 @@ struct change_result {
 struct invite_result {
     std::string invitation;  ///< the value of the option `join` for one new node; empty if refused
     std::string refusal;
-    bool is_early = false;  ///< refused only because the node does not know its cluster yet
+    bool is_early = false;  ///< refused only because the node does not know its cluster yet, or raises the log format
 };
 
 struct member_status {
@@ -60,6 +61,7 @@ struct member_status {
     bool needed = false;  ///< it cannot vote now, and its set of voters has no majority that can
     /// The members that it has no connection to. Lists only pairs that are both connected to this node.
     std::vector<node_id> unlinked{};
+    member_kind kind = member_kind::data;
 };
 
 struct members_status {

@@ -74,6 +74,8 @@ struct member_options {
     /// The node's disk counts as hanging if a job of these lanes does. The other lanes may run a user's code.
     std::vector<lane> disk_lanes{lane::log, lane::files, lane::reads, lane::chunks};
     std::vector<peer_address> addresses{};  ///< dialled besides the stored addresses, as those in `founders` are
+    bool takes_all_kinds = false;           ///< the node can work as a reader or a witness, and so invites them
+    bool reader = false;                    ///< the node joins and starts only as a reader
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
@@ -93,7 +95,7 @@ struct member_callbacks {
     /// A message for the consensus core. The node passes it to step(), now or later. If this callback is empty, the
     /// core gets each message at once.
     unique_function<void(raft::message)> intercept;
-    unique_function<void(node_id)> peer_up;
+    unique_function<void(node_id)> peer_up;  ///< not called for readers and witnesses
     unique_function<void(node_id)> peer_down;
     unique_function<void(node_id)> peer_drained;  ///< the peer's send queue has room for bulk messages again
     unique_function<void()> leader_elected;
@@ -113,6 +115,8 @@ struct member_callbacks {
     unique_function<void(node_id)> peer_interrupted;  ///< bulk or urgent messages to or from the peer may be lost
     /// The highest node_identity::session that a peer is known to have stored. May be empty.
     unique_function<std::uint64_t(node_id)> session_of;
+    /// Whether the node can store no contents now. May be empty.
+    unique_function<bool()> is_full;
 };
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.

@@ -21,8 +21,13 @@ namespace lockstep {
 inline std::string roles_text(const raft::configuration& c) {
     std::vector<node_id> voters;
     std::vector<node_id> learners;
-    for (const auto& [node, record] : c.members) (c.voters.contains(node) ? voters : learners).push_back(node);
-    const std::string text = nodes_text(voters) + (voters.size() == 1 ? " votes" : " vote");
+    for (const auto& [node, record] : c.members) {
+        if (c.voters.contains(node)) voters.push_back(node);
+        else if (record.kind == member_kind::data) learners.push_back(node);
+    }
+    std::string text = nodes_text(voters) + (voters.size() == 1 ? " votes" : " vote");
+    for (const auto& [node, record] : c.members)
+        if (record.kind == member_kind::witness) text += ", " + node_text(node) + " is a witness";
     if (learners.empty()) return text;
     return text + ", and " + nodes_text(learners) + (learners.size() == 1 ? " is a learner" : " are learners");
 }
@@ -39,7 +44,8 @@ inline int tolerated_failures(const std::vector<const member_status*>& working, 
     for (unsigned failed = 0; failed < 1u << working.size(); ++failed) {
         bool has_leader = false;
         for (std::size_t a = 0; a < working.size(); ++a)
-            has_leader = has_leader || ((failed >> a & 1) == 0 && std::popcount(reached[a] & ~failed) >= majority);
+            if ((failed >> a & 1) == 0 && working[a]->kind == member_kind::data)
+                has_leader = has_leader || std::popcount(reached[a] & ~failed) >= majority;
         if (!has_leader) tolerated = std::min(tolerated, std::max(std::popcount(failed) - 1, 0));
     }
     return tolerated;
@@ -57,6 +63,16 @@ inline void describe_links(member_status& member, node_id self, const standing_m
     for (const auto& [other, other_said] : connected) {
         if (other == member.id || other == self || member.id == self) continue;
         if (!reaches(said, other) || !reaches(other_said, member.id)) member.unlinked.push_back(other);
+    }
+}
+
+/// A reader has no link to the witness, and goes by the reports of the data members.
+inline void add_reported_witness(const raft::configuration& c, standing_map& connected) {
+    for (const auto& voter : c.voters) {
+        const auto is_linked = [&](const auto& said) { return reaches(said.second, voter.first); };
+        if (c.is_of_kind(voter.first, member_kind::witness) &&
+            std::any_of(connected.begin(), connected.end(), is_linked))
+            connected[voter.first] = std::nullopt;
     }
 }
 
@@ -96,11 +112,14 @@ members_status status_of_members(const membership& members, IsUp is_up, Standing
                                .counts = members.counts(node),
                                .joining = record.joining,
                                .leaving = record.goal == raft::member_goal::gone,
-                               .replaces = record.replaces});
+                               .replaces = record.replaces,
+                               .kind = record.kind});
     }
     detail::standing_map connected;
     for (const auto& [node, record] : c.members)
-        if (node == known.own().node || is_up(node)) connected[node] = standing_of(node);
+        if (record.kind != member_kind::reader && (node == known.own().node || is_up(node)))
+            connected[node] = standing_of(node);
+    if (known.own_kind() == member_kind::reader) detail::add_reported_witness(c, connected);
     for (member_status& member : status.list) detail::describe_links(member, known.own().node, connected);
     status.may_fail = detail::judge_voters(c.voters, connected, status.list);
     if (c.is_joint())

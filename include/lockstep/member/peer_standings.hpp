@@ -6,6 +6,7 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 #include <lockstep/concepts/transport.hpp>
+#include <lockstep/member/may_send.hpp>
 #include <lockstep/raft/core.hpp>
 
 #include <chrono>
@@ -36,8 +37,8 @@ public:
     /// A node neither votes with a peer nor follows it before that peer's first report, which may prove a rollback of
     /// this node. A heartbeat can overtake the report, and would commit entries that the leader has since replaced.
     bool bars_receiving(const raft::message& m) const {
-        return is_one_of<raft::vote_request, raft::vote_reply, raft::heartbeat, raft::append_request,
-                         raft::snapshot_offer, raft::timeout_now>(m) &&
+        return detail::is_one_of<raft::vote_request, raft::vote_reply, raft::heartbeat, raft::append_request,
+                                 raft::snapshot_offer, raft::timeout_now>(m.body) &&
                peers_.contains(m.from) && !peers_.at(m.from).said;
     }
 
@@ -70,20 +71,22 @@ private:
         std::optional<member_standing> said{};
     };
 
-    template <class... Bodies>
-    static bool is_one_of(const raft::message& m) {
-        return (std::holds_alternative<Bodies>(m.body) || ...);
-    }
-
     member_standing own() const {
-        member_standing mine{{}, member_.leader(), member_.disk().hangs()};
-        for (const node_id peer : member_.peers())
-            if (member_.is_connected(peer)) mine.linked.push_back(peer);
+        member_standing mine{{}, member_.leader(), member_.disk().hangs(), own_need()};
+        for (const member_kind kind : {member_kind::data, member_kind::witness})
+            for (const node_id peer : member_.peers_of(kind))
+                if (member_.is_connected(peer)) mine.linked.push_back(peer);
         return mine;
     }
 
+    witness_need own_need() const {
+        if (member_.peers_of(member_kind::witness).empty()) return witness_need::none;
+        if (member_.core() && member_.core()->relies_on_witness()) return witness_need::relied_on;
+        return member_.is_full() ? witness_need::disk_full : witness_need::none;
+    }
+
     stored_promises promises_of(node_id peer) const {
-        if (!member_.members().proven(peer)) return {};
+        if (!member_.members().proven(peer) || member_.kind() == member_kind::reader) return {};
         stored_promises known{member_.members().disk_of(peer), member_.session_of(peer)};
         if (const raft::progress* const replication = member_.progress_of(peer); replication && replication->counts) {
             known.acknowledged = {replication->match, member_.core()->term_at(replication->match).value_or(term{})};

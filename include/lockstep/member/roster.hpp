@@ -12,7 +12,9 @@
 #include <lockstep/raft/configuration.hpp>
 
 #include <algorithm>
+#include <array>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -51,7 +53,7 @@ class roster {
 public:
     /// Until a configuration is committed, the members are this node and `configured`, unless open() gets founders.
     /// Otherwise `configured` only overrides addresses.
-    explicit roster(std::vector<peer_address> configured) : configured_(std::move(configured)) {}
+    explicit roster(std::vector<peer_address> configured) : configured_(std::move(configured)) { sort_by_kind(); }
 
     /// `own` has this node's address, and its key if the cluster has keys. `founders` may omit this node. Later, their
     /// addresses count only for members that have none.
@@ -61,9 +63,11 @@ public:
         auto& members = committed_.value.members;
         committed_.value.keyed = !own_.key.empty();
         for (const peer_address& founder : founders_) members[founder.node].address = founder.address;
-        if (has_founders()) return;
-        members[own_.node] = {own_.address, own_.key, false, no_node, raft::member_goal::automatic};
-        for (const peer_address& peer : configured_) members[peer.node].address = peer.address;
+        if (!has_founders()) {
+            members[own_.node] = {own_.address, own_.key, false, no_node, raft::member_goal::automatic};
+            for (const peer_address& peer : configured_) members[peer.node].address = peer.address;
+        }
+        sort_by_kind();
     }
     /// Takes addresses from this node's options, which are dialled besides the listed ones. A node's last one counts.
     void give_addresses(const std::vector<peer_address>& given) {
@@ -77,6 +81,7 @@ public:
         const raft::configuration founding = founding_configuration(record);
         committed_.value.voters = founding.voters;
         committed_.value.highest = founding.highest;
+        sort_by_kind();
     }
 
     /// The founding configuration with the founders' addresses, if later starts would have no other source for them.
@@ -93,12 +98,14 @@ public:
         committed_ = committed;
         thin::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
         thin::erase_if(told_, [&](const auto& told) { return committed_.value.has_removed(told.first); });
+        sort_by_kind();
         return true;
     }
     /// Takes the configurations of this node's log, in ascending order.
-    void set_logged(std::vector<raft::configuration_at> logged) {
-        later_ = std::move(logged);
-        thin::erase_if(later_, [&](const auto& c) { return c.index <= committed_.index; });
+    void set_logged(const std::vector<raft::configuration_at>& logged) {
+        later_.assign(std::ranges::upper_bound(logged, committed_.index, {}, &raft::configuration_at::index),
+                      logged.end());
+        sort_by_kind();
     }
     /// Takes the address that a peer gives for itself. It counts at once, since no leader could write it if a majority
     /// has moved. Only a peer that has proven its key is believed.
@@ -122,6 +129,18 @@ public:
     bool admits_guests() const noexcept { return has_founders() && committed_.value.voters.empty(); }
     bool waits_to_be_added() const { return admits_guests() && !committed_.value.members.contains(own_.node); }
     const peer_address& own() const noexcept { return own_; }
+    /// Stays as it was when this node is removed.
+    member_kind own_kind() const noexcept { return own_kind_; }
+    /// The ids of those peers() that are of this kind.
+    const std::set<node_id>& peers_of(member_kind kind) const noexcept {
+        return by_kind_[static_cast<std::size_t>(kind)];
+    }
+    /// Returns nothing for a node that is not among peers().
+    std::optional<member_kind> kind_of(node_id peer) const {
+        for (const member_kind kind : {member_kind::data, member_kind::reader, member_kind::witness})
+            if (peers_of(kind).contains(peer)) return kind;
+        return std::nullopt;
+    }
 
     /// The address that a member of a cluster with keys has given for itself; otherwise empty.
     std::string address_told_by(node_id node) const {
@@ -131,6 +150,7 @@ public:
 
     /// Where this node dials a member, or where the others dial this node. Empty if that is not known.
     std::string address_of(node_id node) const {
+        if (listed_kind(node) == member_kind::reader) return {};
         for (peer_address& peer : peers())
             if (peer.node == node) return std::move(peer.address);
         if (node != own_.node) return {};
@@ -141,13 +161,15 @@ public:
         return is_listed && (!is_keyed() || own_.address.empty()) ? listed->second.address : own_.address;
     }
 
-    /// The other members.
+    /// The other members that this node is linked to. A reader or witness is linked only to data members.
     std::vector<peer_address> peers() const {
         if (!has_changed() && later_.empty() && !has_founders()) return configured_;
         if (waits_to_be_added()) return {};
         thin::map<node_id, peer_address> by_id;
         const auto add = [&](const raft::configuration& c) {
-            for (const auto& [node, member] : c.members) by_id[node] = {node, member.address, member.key};
+            for (const auto& [node, member] : c.members)
+                if (own_kind_ == member_kind::data || member.kind == member_kind::data)
+                    by_id[node] = {node, member.address, member.key};
         };
         add(committed_.value);
         for (const raft::configuration_at& c : later_) add(c.value);
@@ -159,6 +181,7 @@ public:
             if (told_.contains(node)) peer.address = told_.at(node);
             const auto given = std::ranges::find(configured_, node, &peer_address::node);
             if (given != configured_.end()) peer.address = given->address;
+            if (listed_kind(node) == member_kind::reader) peer.address.clear();  // its refusals would be believed
             list.push_back(std::move(peer));
         }
         return list;
@@ -168,10 +191,13 @@ public:
         peer_list list{peers(), is_keyed(), no_node, first_log_format, admits_guests(), !own_.key.empty()};
         if (has_changed()) {
             list.highest = committed_.value.highest;
-            list.log_format_min = members_log_format;
+            list.log_format_min = committed_.value.log_format;
         }
+        list.readers = peers_of(member_kind::reader);
+        list.is_dialled = own_kind_ != member_kind::reader;
         for (const peer_address& peer : list.peers)
-            if (const auto given = given_.find(peer.node); given != given_.end() && given->second != peer.address)
+            if (const auto given = given_.find(peer.node);
+                given != given_.end() && given->second != peer.address && !list.readers.contains(peer.node))
                 list.given_addresses[peer.node] = given->second;
         // A machine that was set up again has the address of the member that it replaces. That member is not dialled.
         for (auto peer = list.peers.begin(); peer != list.peers.end(); ++peer) {
@@ -195,6 +221,20 @@ public:
     }
 
 private:
+    std::optional<member_kind> listed_kind(node_id node) const {
+        for (auto c = later_.rbegin(); c != later_.rend(); ++c)
+            if (c->value.members.contains(node)) return c->value.members.at(node).kind;
+        const auto& members = committed_.value.members;
+        return members.contains(node) ? std::optional(members.at(node).kind) : std::nullopt;
+    }
+    /// Each message needs the kinds of its ends, and peers() is too slow for that.
+    void sort_by_kind() {
+        own_kind_ = listed_kind(own_.node).value_or(own_kind_);
+        by_kind_ = {};
+        for (const peer_address& peer : peers())
+            by_kind_[static_cast<std::size_t>(listed_kind(peer.node).value_or(member_kind::data))].insert(peer.node);
+    }
+
     /// Whether a newcomer is about to take the place of this member, or has taken it.
     bool is_replaced(node_id node) const {
         const auto& members = newest().members;
@@ -209,6 +249,8 @@ private:
     std::vector<raft::configuration_at> later_;
     thin::map<node_id, std::string> told_;
     thin::map<node_id, std::string> given_;
+    member_kind own_kind_ = member_kind::data;
+    std::array<std::set<node_id>, 3> by_kind_;
 };
 
 }  // namespace lockstep

@@ -30,6 +30,7 @@ public:
     virtual void hand_over(unique_function<void()> done) = 0;
     virtual error_code failure() const = 0;
     virtual node_status status() const = 0;
+    virtual member_kind kind() const = 0;
     virtual void ask_peers() = 0;
 
     virtual std::uint64_t barrier(duration timeout, unique_function<void(barrier_result)> done,
@@ -41,7 +42,7 @@ public:
     virtual std::size_t decide_removals(const std::string& path, removal_choice choice) = 0;
     virtual lockstep::history::reader& history() = 0;
 
-    virtual invite_result invite(node_id replaces) = 0;
+    virtual invite_result invite(node_id replaces, newcomer_role role) = 0;
     virtual std::uint64_t change_members(const member_change& change, duration timeout,
                                          unique_function<void(change_result)> done) = 0;
     virtual void give_up_change(std::uint64_t number) = 0;

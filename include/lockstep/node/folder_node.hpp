@@ -17,6 +17,7 @@
 #include <lockstep/node/report/folder_change_feed.hpp>
 #include <lockstep/node/report/node_condition.hpp>
 #include <lockstep/node/report/path_explainer.hpp>
+#include <lockstep/node/report/single_disk.hpp>
 #include <lockstep/node/report/status_board.hpp>
 #include <lockstep/node/report/status_parts.hpp>
 #include <lockstep/node/report/unsent_files.hpp>
@@ -77,6 +78,7 @@ public:
     }
     /// Valid once the node has started.
     node_id id() const noexcept { return options_.id; }
+    member_kind kind() const noexcept { return member_.kind(); }
 
     /// Stops the node. No callback follows. Durable state stays as it is.
     void stop() {
@@ -143,7 +145,10 @@ public:
 
     /// Gives an invitation for one new node of a cluster with keys. With `replaces`, the newcomer takes the place of that
     /// member once it is in sync. The invitation ends after `invitation_lifetime`, or when this node stops.
-    invite_result invite(node_id replaces = no_node) { return member_.invite(replaces, options_.invitation_lifetime); }
+    /// The first invitation with a role raises the log format: ask again while the result is early.
+    invite_result invite(node_id replaces = no_node, newcomer_role role = newcomer_role::member) {
+        return member_.invite(replaces, options_.invitation_lifetime, role);
+    }
     /// Removes a member, or hands leadership over. Calls `done` once that is committed or refused, or after `timeout`.
     /// Returns a number for give_up_change().
     std::uint64_t change_members(const member_change& change, duration timeout,
@@ -172,7 +177,7 @@ public:
         peer_disks_.answered(
             options_.id, {peer_disks::progress_query, condition_.synced_index(), condition_.blocked_by()}, rt_.now());
         if (const auto note = board_.is_due(rt_.now()) ? board_.update(status(), rt_.now()) : std::nullopt)
-            for (const node_id peer : member_.peers()) member_.send(peer, *note, channel::urgent);
+            for (const node_id peer : member_.members().peers()) member_.send(peer, *note, channel::urgent);
     }
 
     node_status status() const {
@@ -186,6 +191,7 @@ public:
         }
         s.behind = peer_disks_.behind(options_.id, rt_.now());
         s.blocked = peer_disks_.blocked(options_.id, rt_.now());
+        s.on_one_disk = single_disk_.holds_edits();
         s.commands = commands_;
         s.conflicts = conflicts_;
         s.leader_changes = leader_changes_;
@@ -228,7 +234,7 @@ private:
     /// How long hand_over() waits for paced saves to be committed.
     static constexpr duration last_saves_max = std::chrono::seconds(5);
 
-    bool has_mirror() const noexcept { return phase_ != folder_phase::starting; }
+    bool has_mirror() const noexcept { return phase_ == folder_phase::recovering || replicates(); }
     bool replicates() const noexcept { return phase_ == folder_phase::replicating; }
     void observe(report::level level, std::string text) { observer_.observe({level, std::move(text)}); }
 
@@ -243,7 +249,11 @@ private:
 
     member_callbacks callbacks_for_member() {
         member_callbacks callbacks;
-        callbacks.begun = [this] { session_.begin(); };
+        callbacks.begun = [this] {
+            if (member_.kind() == member_kind::witness) tree_.keep_no_state();
+            session_.begin();
+        };
+        callbacks.is_full = [this] { return tree_.is_full(); };
         callbacks.apply = [this](const raft::entry& e) { return apply(e); };
         callbacks.digest = [this] { return committed().digest(); };
         callbacks.install = [this](const raft::install_request& wanted) { tree_.fetch(wanted); };
@@ -265,7 +275,8 @@ private:
         callbacks.turn = [this] { turn(); };
         callbacks.failed = [this] {
             stop();
-            if (failure() == errc::removed && !member_.disk().hangs()) name_unsent_files();
+            if (failure() == errc::removed && member_.kind() == member_kind::data && !member_.disk().hangs())
+                name_unsent_files();
         };
         callbacks.session_of = [this](node_id peer) { return session_.newest_of(peer); };
         callbacks.readiness = [this](const readiness_query& query) {
@@ -373,23 +384,28 @@ private:
 
     /// Starts recovery. Called once the command that opens this run's session is committed and applied.
     void session_opened() {
-        if (has_mirror()) return;
+        if (phase_ != folder_phase::starting) return;
         LOCKSTEP_ASSERT(directory_ && !mirror_);
+        if (member_.kind() == member_kind::witness) return begin_work(folder_phase::witnessing);
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
                                                 root_location(), mirror_options_, committed(), callbacks_for_mirror());
         phase_ = folder_phase::recovering;
         recovery_.begin(committed(), root_location());
     }
 
-    void start_mirror(sync::recovered_disk recovered) {
-        LOCKSTEP_ASSERT(phase_ == folder_phase::recovering);
-        phase_ = folder_phase::replicating;
+    void begin_work(folder_phase phase) {
+        phase_ = phase;
         missed_up_to_ = member_.applied_index();
         ready_by_ = rt_.now() + first_writes_max;
         renewal_.begin(directory_);
         guard_.check_now();  // recovery has replaced the journal, which the guard keeps open
         if (node_identity identity = member_.identity(); std::exchange(identity.unmatched, false))
             member_.write_identity(std::move(identity), [] {});
+    }
+
+    void start_mirror(sync::recovered_disk recovered) {
+        LOCKSTEP_ASSERT(phase_ == folder_phase::recovering);
+        begin_work(folder_phase::replicating);
         mirror_->start(session_.id(), std::move(recovered), directory_->proposals(), directory_->ignore_rules());
         find_changes();  // before the first scan, whose findings are changes
         barriers_.begin_all();
@@ -490,11 +506,13 @@ private:
         const time_point now = rt_.now();
         tree_.turn_exchange();
         session_.begin_again(now);
+        if (session_.is_ready_without_session()) session_opened();
         keeper_.turn(now, replicates() ? &mirror_->tracker().local() : nullptr);
         guard_.turn(now);
         if (recovery_.is_due(now)) recovery_.begin(committed(), root_location());
         if (!member_.core()) return barriers_.expire();
         renewal_.turn(now);
+        single_disk_.turn(member_, peer_disks_);
         if (replicates() && contact_.turn(mirror_->has_ignore_rules())) mirror_->in_touch();
         tree_.history().turn(replicates() && mirror_->disk_trouble() == errc::no_space);
         // Do not resend commands while fetching a snapshot: the node cannot see whether they are already committed. The
@@ -539,6 +557,7 @@ private:
 
     conflict_copies conflict_copies_;
     peer_disks peer_disks_;
+    single_disk single_disk_;
     status_board board_{options_.machine_name};
     path_explainer<folder_node, runtime_type> explainer_{*this, rt_};
     std::uint64_t commands_ = 0;

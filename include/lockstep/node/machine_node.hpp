@@ -173,7 +173,9 @@ public:
 
     // --- members: see `replicated` -----------------------------------------------------------------------------------
 
-    invite_result invite(node_id replaces = no_node) { return member_.invite(replaces, options_.invitation_lifetime); }
+    invite_result invite(node_id replaces = no_node, newcomer_role role = newcomer_role::member) {
+        return member_.invite(replaces, options_.invitation_lifetime, role);
+    }
     std::uint64_t change_members(const member_change& change, duration timeout,
                                  unique_function<void(change_result)> done) {
         return member_.changes().change(change, timeout, std::move(done));

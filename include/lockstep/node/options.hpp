@@ -115,6 +115,9 @@ struct node_options {
     duration founding_wait = std::chrono::seconds(3);
 
     option_names names{};  ///< for messages
+
+    /// The node joins and starts only as a reader, and needs no `listen`. Without it, the invitation decides.
+    bool reader = false;
 };
 
 /// The directory in which the node keeps its state.

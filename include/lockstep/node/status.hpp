@@ -32,6 +32,7 @@ struct peer_status {
     std::string why_unreachable;  ///< empty if the peer is reachable, and so barriers wait for it
     duration round_trip{};        ///< 0: unknown
     std::string machine{};        ///< its node_options::machine_name; empty until it has told that
+    member_kind kind = member_kind::data;
 };
 
 /// A file that two nodes edited at the same time. The later edit was kept under another name.
@@ -106,6 +107,9 @@ struct node_status : mirror_status {
     std::int64_t history_oldest_ms = 0;  ///< when the history begins, since the Unix epoch
     std::string machine{};               ///< node_options::machine_name
     node_state state_kind = node_state::starting;
+    member_kind kind = member_kind::data;
+    /// With two data voters and a witness: one of the two may lack committed edits, or takes no new ones.
+    bool on_one_disk = false;
 
     void set_state(node_state to) {
         state_kind = to;

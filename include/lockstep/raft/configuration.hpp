@@ -6,6 +6,7 @@
 #include <lockstep/base/config.hpp>
 #include <lockstep/base/ids.hpp>
 #include <lockstep/base/keys.hpp>
+#include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/result.hpp>
 
 #include <cstddef>
@@ -15,9 +16,13 @@
 
 namespace lockstep::raft {
 
-inline constexpr std::size_t voters_max = 9;  ///< in each set of voters
-inline constexpr std::size_t members_max = 64;
+inline constexpr std::size_t voters_max = 9;    ///< in each set of voters
+inline constexpr std::size_t members_max = 64;  ///< without the readers
+inline constexpr std::size_t readers_max = 256;
 inline constexpr std::size_t address_bytes_max = 300;
+
+/// The log format of a cluster that has never raised it. Its configurations have version 1, and only data members.
+inline constexpr std::uint8_t unraised_log_format = 4;
 
 /// What is to become of a member. The core ignores goals: member/changes/next_move.hpp turns them into configurations.
 enum class member_goal : std::uint8_t {
@@ -33,6 +38,7 @@ struct member_record {
     bool joining = false;  ///< the member's first copy is not complete
     node_id replaces;      ///< the member whose place it takes once it is in sync
     member_goal goal = member_goal::automatic;
+    member_kind kind = member_kind::data;
     friend bool operator==(const member_record&, const member_record&) = default;
 };
 
@@ -43,9 +49,10 @@ struct configuration {
     voter_set voters;
     /// The voters before the change that is in progress; otherwise empty. Each decision needs both majorities.
     voter_set outgoing;
-    std::map<node_id, member_record> members;  ///< the voters of both sets, and the learners
-    node_id highest;                           ///< the highest id that a member ever had
-    bool keyed = false;                        ///< links are encrypted, and admit only the members' keys
+    std::map<node_id, member_record> members;       ///< the voters of both sets, and the learners
+    node_id highest;                                ///< the highest id that a member ever had
+    bool keyed = false;                             ///< links are encrypted, and admit only the members' keys
+    std::uint8_t log_format = unraised_log_format;  ///< programs that read only older formats are refused
     friend bool operator==(const configuration&, const configuration&) = default;
 
     bool is_joint() const noexcept { return !outgoing.empty(); }
@@ -57,6 +64,20 @@ struct configuration {
     }
     /// A newer member is not listed either, but has a higher id.
     bool has_removed(node_id node) const { return node <= highest && !members.contains(node); }
+    bool is_of_kind(node_id node, member_kind kind) const {
+        const auto listed = members.find(node);
+        return listed != members.end() && listed->second.kind == kind;
+    }
+    /// How many of these nodes are members of this kind. `nodes` is `members`, or a set of voters.
+    template <class Value>
+    std::size_t count(member_kind kind, const std::map<node_id, Value>& nodes) const {
+        std::size_t found = 0;
+        for (const auto& node : nodes) found += is_of_kind(node.first, kind) ? 1 : 0;
+        return found;
+    }
+    bool has_voting_witness() const {
+        return count(member_kind::witness, voters) + count(member_kind::witness, outgoing) != 0;
+    }
 };
 
 /// A configuration and the index of its log entry. Index 0 is the configuration of the founding record.
@@ -67,11 +88,13 @@ struct configuration_at {
 };
 
 /// Whether `c` keeps the limits and has a voter, each voter is a member with one disk that is not empty, and each
-/// member has an id from 1 to `highest`.
+/// member has an id from 1 to `highest`. A set of voters has no reader, and a data member in each of its majorities.
 LOCKSTEP_DECL bool is_valid(const configuration& c);
 
 /// Precondition: is_valid(c).
 LOCKSTEP_DECL shared_bytes encode_configuration(const configuration& c);
+/// Whether the encoded configuration has a version above 1.
+LOCKSTEP_DECL bool is_raised_configuration(byte_view bytes) noexcept;
 /// Refuses a value that is not valid. Errors: corrupt, newer_format.
 LOCKSTEP_DECL result<configuration> decode_configuration(byte_view bytes);
 

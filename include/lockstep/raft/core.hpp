@@ -39,7 +39,7 @@ namespace lockstep::raft {
 class core {
 public:
     /// The most nodes whose disks a core remembers. It never forgets the disk of a member.
-    static constexpr std::size_t known_disks_max = 4 * members_max;
+    static constexpr std::size_t known_disks_max = 4 * members_max + readers_max;
     /// The most bytes of entries that stay in memory although nobody waits for them. If this node becomes leader, it
     /// sends them to followers that are slightly behind. Older entries are read back from storage.
     static constexpr std::size_t delivered_bytes_max = std::size_t{64} << 10;
@@ -87,6 +87,8 @@ public:
     LOCKSTEP_DECL bool may_change_configuration() const;
     /// The node to which this leader is handing over; otherwise no_node.
     node_id transferee() const noexcept { return transfer_ ? transfer_->to : no_node; }
+    /// Whether this node leads, and input::rely_on_witness is in force.
+    bool relies_on_witness() const noexcept { return role_ == role::leader && relies_on_witness_; }
 
     /// The other members, in ascending order of id. Only valid on the leader.
     const std::vector<progress>& peers() const noexcept { return peers_; }
@@ -190,7 +192,9 @@ private:
     LOCKSTEP_DECL bool accept_entries(const append_request& a);
     LOCKSTEP_DECL void advance_commit(log_index to);
     LOCKSTEP_DECL void count_replicas();
-    LOCKSTEP_DECL void start_round();
+    LOCKSTEP_DECL void start_round(bool with_readers = true);
+    LOCKSTEP_DECL void on(const input::rely_on_witness& r);
+    LOCKSTEP_DECL log_index last_for(const progress& p) const;
     LOCKSTEP_DECL void replicate_to(progress& p);
     LOCKSTEP_DECL bool may_hold(commit_notices notices) const;
     LOCKSTEP_DECL void tell_commit(progress& p, bool hold);
@@ -265,6 +269,7 @@ private:
     byte_ledger uncommitted_;
     std::optional<leadership_transfer> transfer_;
     bool lease_given_up_ = false;  // a transfer began in this term
+    bool relies_on_witness_ = false;
 
     // Applying entries, and reading old entries back from storage.
     log_index handed_out_;

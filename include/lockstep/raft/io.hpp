@@ -131,6 +131,11 @@ struct round_trip {
 struct arriving {
     node_id from;
 };
+/// Whether the leader sends uncommitted entries to the witness, which then takes the place of a data voter. Each term
+/// begins without that: a witness that is ahead of a data voter refuses to elect it. Both values are safe at any time.
+struct rely_on_witness {
+    bool relies = false;
+};
 /// The time returned by core::deadline() has been reached.
 struct wake {};
 }  // namespace input
@@ -139,7 +144,7 @@ using input_value =
     std::variant<message, input::propose, input::read_barrier, input::persisted, input::applied, input::fetched,
                  input::peer_unreachable, input::peer_standing, input::snapshot_saved, input::snapshot_installed,
                  input::install_failed, input::yield_leadership, input::wake, input::change_configuration,
-                 input::transfer_leadership, input::round_trip, input::arriving>;
+                 input::transfer_leadership, input::round_trip, input::arriving, input::rely_on_witness>;
 
 /// One atomic durable write of hard state and entries. `entries` replace all entries from entries.front().index on. If
 /// `begin_anew` is set, the whole log is cleared first and then starts after that position. Clearing the log and

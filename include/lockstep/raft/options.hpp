@@ -34,6 +34,8 @@ struct options {
     /// How much longer than an election time-out a leader waits for answers before it steps down. That outlasts a sudden
     /// rise of the round trip, and delays no election: the other nodes keep their own time.
     duration quorum_grace{};
+    /// For each reader, in place of inflight_bytes_max and append_bytes_max. A cluster may have hundreds of readers.
+    std::size_t reader_bytes_max = 256 << 10;
 };
 
 /// Longer round trips stretch no time-out any further.

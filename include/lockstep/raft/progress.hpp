@@ -2,6 +2,7 @@
 // when to send an append, not what it contains.
 #pragma once
 
+#include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/raft/byte_ledger.hpp>
 #include <lockstep/raft/options.hpp>
@@ -40,6 +41,7 @@ struct progress {
     std::uint64_t round_at_send = 0;  ///< the heartbeat round at the time of the last append
     time_point heard;
     std::optional<bool> ballot;  ///< answer to this candidate's vote request
+    member_kind kind = member_kind::data;
 
     /// Forgets everything about the follower: this leader is new, or the follower has another disk.
     void reset(log_index last, time_point now) {
@@ -61,7 +63,12 @@ struct progress {
 
     bool may_send(const options& o) const noexcept {
         if (state != progress_state::replicate) return !paused;
+        if (kind == member_kind::reader && inflight.bytes() >= o.reader_bytes_max) return false;
         return inflight.count() < std::min(window, o.inflight_messages_max) && inflight.bytes() < o.inflight_bytes_max;
+    }
+
+    std::size_t append_bytes_max(const options& o) const noexcept {
+        return kind == member_kind::reader ? std::min(o.append_bytes_max, o.reader_bytes_max) : o.append_bytes_max;
     }
 
     /// An append that ends at `last` was sent. `bytes` is 0 if it had no entries.

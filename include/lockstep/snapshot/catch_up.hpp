@@ -58,8 +58,12 @@ public:
         drop();
         job_ = thin::make_shared<job>();
         job_->wanted = wanted;
-        ask();
+        if (fetches_) return ask();
+        job_->snapshot = {.at = wanted.at, .manifest = {}, .configuration = wanted.configuration};
+        keep();
     }
+    /// From now on, takes only the position and the configuration of a snapshot, with an empty state.
+    void fetch_nothing() noexcept { fetches_ = false; }
 
     void handle(node_id from, const snapshot_answer& a) {
         if (!job_ || job_->ask_again_at == never || from != job_->wanted.from || a.at != job_->wanted.at) return;
@@ -202,6 +206,7 @@ private:
     Snapshots& snapshots_;
     unique_function<void(log_position)> install_;
     std::shared_ptr<job> job_;
+    bool fetches_ = true;
 };
 
 }  // namespace lockstep

@@ -39,6 +39,11 @@ public:
     compaction(const compaction&) = delete;
     compaction& operator=(const compaction&) = delete;
 
+    void limit_log(std::uint64_t bytes_max) {
+        options_.log_bytes_max = std::min(options_.log_bytes_max, bytes_max);
+        options_.log_tail_bytes = std::min(options_.log_tail_bytes, bytes_max / 4);
+    }
+
     void applied(log_index index, std::size_t bytes) { extent_.add(index, bytes + entry_overhead); }
 
     /// Call when a snapshot of another member has replaced the applied state.

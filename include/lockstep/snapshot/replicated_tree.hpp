@@ -78,6 +78,7 @@ public:
             history().start(member_.log_end(), std::move(then));
         });
     }
+    void keep_no_state() { keeper_.keep_no_state(); }
     void close() {
         alive_.end();
         copies_.close();

@@ -95,6 +95,14 @@ public:
         store_.close();
     }
 
+    /// For a witness, before the first turn(). Its entries are blank, so the limit is about 32,000 of them.
+    void keep_no_state() {
+        constexpr std::uint64_t log_bytes_max = 1 << 20;
+        store_.forgo_reserve();
+        compaction_.limit_log(log_bytes_max);
+        catch_up_.fetch_nothing();
+    }
+
     /// Call for each applied log entry, in order, with the size of its data.
     void applied(log_index index, std::size_t bytes) { compaction_.applied(index, bytes); }
     /// Saves a snapshot, drops the log entries up to `index` even if they are in the tail, and calls `done`. A second

@@ -1,6 +1,7 @@
 // Connects the history to the committed tree, the log, the chunk store and the other members.
 #pragma once
 
+#include <lockstep/base/member_kind.hpp>
 #include <lockstep/codec/node_messages.hpp>
 #include <lockstep/concepts/log_storage.hpp>
 #include <lockstep/concepts/transport.hpp>
@@ -138,9 +139,14 @@ private:
     std::vector<history::kept_file> kept_files() const override { return callbacks_.kept_files(); }
 
     node_id self() const override { return member_.id(); }
-    std::set<node_id> peers() const override { return member_.peers(); }
-    std::set<node_id> reachable() const override { return member_.reachable(); }
+    std::set<node_id> peers() const override { return without_witness(member_.members().peers()); }
+    std::set<node_id> reachable() const override { return without_witness(member_.reachable()); }
+    std::set<node_id> without_witness(std::set<node_id> nodes) const {
+        for (const node_id witness : member_.peers_of(member_kind::witness)) nodes.erase(witness);
+        return nodes;
+    }
     std::string why_no_purge() const override {
+        if (member_.kind() != member_kind::data) return refusal_of(member_.kind());
         if (!member_.core()) return "this node waits for " + member_.waiting_for();
         std::set<node_id> older = member_.peers();
         std::erase_if(older, [this](node_id peer) { return member_.members().reads_configurations(peer); });

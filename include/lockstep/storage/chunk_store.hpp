@@ -111,6 +111,8 @@ public:
             if (room) free_bytes_ = room->free_bytes;
         }));
     }
+    /// For a store that will stay nearly empty. Precondition: nothing has filled the reserve.
+    void forgo_reserve() noexcept { reserve_.reset(); }
     bool has_reserve() const noexcept { return reserve_ != nullptr; }
 
     /// Seals the open pack, so that a collection that begins after `done` may remove it. An error is fatal.

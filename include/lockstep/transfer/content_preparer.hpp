@@ -1,6 +1,7 @@
 // Ensures that a majority of the members has the chunks of a large content before the content is proposed.
 #pragma once
 
+#include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
@@ -106,7 +107,7 @@ public:
     }
 
     void turn() {
-        const bool needs_peers = !preparations_.empty() && !member_.is_quorum({member_.id()});
+        const bool needs_peers = !preparations_.empty() && !are_enough({});
         for (auto at = preparations_.begin(); at != preparations_.end();) {
             const auto next = std::next(at);
             if ((!needs_peers || !at->second.ready.empty()) && prepared(at->second)) {
@@ -217,8 +218,12 @@ private:
     bool prepared(const preparation& p) const {
         const node_id leader = member_.leader();
         if (leader == no_node || (leader != member_.id() && !p.ready.contains(leader))) return false;
-        std::set<node_id> ready = p.ready;
+        return are_enough(p.ready);
+    }
+    bool are_enough(std::set<node_id> ready) const {
         ready.insert(member_.id());
+        if (member_.relies_on_witness())
+            for (const node_id witness : member_.peers_of(member_kind::witness)) ready.insert(witness);
         return member_.is_quorum(ready);
     }
 

@@ -24,10 +24,9 @@ public:
     conversation(hub<Runtime>& h, std::shared_ptr<framed_stream<Stream>> connection, const link_ends& ends,
                  unique_function<void()> silent)
         : hub_(h), connection_(std::move(connection)), ends_(ends), silent_(std::move(silent)), timer_(h.runtime),
-          queue_(ends.on == channel::bulk ? h.options.bulk_queue_bytes_max : h.options.queue_bytes_max,
-                 h.options.queue_frames_max),
-          heard_at_(now()), ping_at_(ends.is_two_way ? now() : now() + h.options.ping_interval) {
-        if (ends.is_two_way) connection_->set_payload_max(h.options.frame_bytes_max);
+          queue_(h.queue_bytes_max(ends.peer.node, ends.on), h.options.queue_frames_max), heard_at_(now()),
+          ping_at_(ends.is_two_way ? now() : now() + h.options.ping_interval) {
+        if (ends.is_two_way) connection_->set_payload_max(h.frame_bytes_max(ends.peer.node));
         if (!sends()) ping_at_ = never;
         set_timer();
     }

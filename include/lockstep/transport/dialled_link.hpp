@@ -47,7 +47,7 @@ public:
     /// higher one dials only while none has come, since the peer may be unable to.
     void share() {
         wanted_ = true;
-        if (hub_->self.node < peer_.node) return dial_now();
+        if (hub_->self.node < peer_.node || !hub_->peers.is_dialled) return dial_now();
         is_spare_ = true;
         if (state_ == state::waiting) dial_later();
     }

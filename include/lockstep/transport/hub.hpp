@@ -7,6 +7,7 @@
 #include <lockstep/transport/handshake.hpp>
 #include <lockstep/transport/options.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -56,6 +57,14 @@ struct hub {
 
     link_ends ends(const hello& peer, channel on, bool is_dialled) const {
         return {peer, on, is_dialled, self.log_format >= two_way_log_format && peer.log_format >= two_way_log_format};
+    }
+
+    std::size_t queue_bytes_max(node_id to, channel on) const {
+        const std::size_t usual = on == channel::bulk ? options.bulk_queue_bytes_max : options.queue_bytes_max;
+        return peers.readers.contains(to) ? std::min(usual, options.reader_queue_bytes_max) : usual;
+    }
+    std::size_t frame_bytes_max(node_id from) const {
+        return peers.readers.contains(from) ? options.reader_frame_bytes_max : options.frame_bytes_max;
     }
 
     void drained(node_id peer) {

@@ -31,6 +31,8 @@ struct stream_transport_options {
     /// Each problem is reported at most once per interval, and at most `problems_max` different problems per interval.
     duration problem_interval = std::chrono::minutes(1);
     std::size_t problems_max = 64;
+    std::size_t reader_queue_bytes_max = 8u << 20;    ///< send queue limit per reader and channel
+    std::size_t reader_frame_bytes_max = 128u << 10;  ///< a longer frame from a reader closes its connection
 };
 
 }  // namespace lockstep

@@ -76,17 +76,43 @@ inline constexpr std::uint8_t transfer_vote_request_body = 11;
 inline constexpr std::uint8_t configured_snapshot_offer_body = 12;
 static_assert(std::variant_size_v<raft::message_body> == transfer_vote_request_body);
 
+inline std::uint8_t version_of(const raft::configuration_at& c) {
+    return c.value.log_format > raft::unraised_log_format ? 5 : 4;
+}
+
+inline std::uint8_t version_of(const raft::append_request& append) {
+    std::uint8_t version = 1;
+    for (const raft::entry& e : append.entries) {
+        if (e.kind != raft::entry_kind::configuration) continue;
+        if (raft::is_raised_configuration(e.data.view())) return 5;
+        version = 4;
+    }
+    return version;
+}
+
 inline std::uint8_t version_of(const raft::message& m) {
+    if (const auto* append = std::get_if<raft::append_request>(&m.body)) return version_of(*append);
+    if (const auto* offer = std::get_if<raft::snapshot_offer>(&m.body))
+        return offer->configuration ? version_of(*offer->configuration) : 2;
     const auto* const request = std::get_if<raft::vote_request>(&m.body);
     const bool hands_over = std::holds_alternative<raft::timeout_now>(m.body) || (request && request->transfer);
-    if (hands_over || raft::carries_configuration(m)) return 4;
-    return std::holds_alternative<raft::snapshot_offer>(m.body) ? 2 : 1;
+    return hands_over ? 4 : 1;
+}
+
+inline std::uint8_t version_of(const member_message& m) {
+    if (const auto* notice = std::get_if<members_notice>(&m.body)) return version_of(notice->committed);
+    if (const auto* answer = std::get_if<join_answer>(&m.body)) return version_of(answer->committed);
+    if (const auto* join = std::get_if<join_request>(&m.body)) return join->is_reader ? 5 : 4;
+    if (const auto* change = std::get_if<change_request>(&m.body)) return change->raises_format() ? 5 : 4;
+    const auto* const standing = std::get_if<standing_report>(&m.body);
+    return standing && standing->sender.need != witness_need::none ? 5 : 4;
 }
 
 /// Returns the lowest format version that can represent the message. Receivers reject the message in any other version.
 inline std::uint8_t version_of(const envelope_body& body) {
     if (std::holds_alternative<machine_digest>(body)) return 5;
-    if (std::holds_alternative<member_message>(body)) return 4;
+    if (const auto* change = std::get_if<member_message>(&body)) return version_of(*change);
+    if (const auto* barrier = std::get_if<barrier_query>(&body)) return barrier->with_readers ? 5 : 1;
     if (std::holds_alternative<barrier_verdict>(body)) return 3;
     if (std::holds_alternative<snapshot_query>(body) || std::holds_alternative<snapshot_answer>(body)) return 2;
     const auto* const m = std::get_if<raft::message>(&body);

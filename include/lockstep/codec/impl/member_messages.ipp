@@ -21,8 +21,9 @@ void serialize(Archive& ar, members_notice& n) {
 }
 template <class Archive>
 void serialize(Archive& ar, change_request& r) {
-    ar(r.id, codec::bounded_enum<change_request::what>{r.kind, change_request::what::secure}, r.node, r.force, r.seen,
-       r.key, codec::text_field{r.address}, r.replaces, r.known);
+    ar(r.id, codec::bounded_enum<change_request::what>{r.kind, change_request::what::raise_format}, r.node, r.force,
+       r.seen, r.key, codec::text_field{r.address}, r.replaces, r.known);
+    ar(codec::trailing_byte<newcomer_role>{r.role, newcomer_role::witness});
 }
 template <class Archive>
 void serialize(Archive& ar, change_answer& a) {
@@ -39,7 +40,7 @@ void serialize(Archive& ar, readiness_report& r) {
 }
 template <class Archive>
 void serialize(Archive& ar, join_request& r) {
-    ar(r.secret, codec::text_field{r.address}, r.has_cluster);
+    ar(r.secret, codec::text_field{r.address}, r.has_cluster, codec::trailing_byte<bool>{r.is_reader, true});
 }
 template <class Archive>
 void serialize(Archive& ar, join_answer& a) {
@@ -63,6 +64,7 @@ void serialize(Archive& ar, standing_report& r) {
     // While members change, a node links those of more than one configuration.
     ar(codec::sequence_field<node_id>{r.sender.linked, 2 * raft::members_max, 8}, r.sender.leader, r.sender.disk_hangs);
     ar(r.receiver.disk, r.receiver.session, r.receiver.acknowledged, r.receiver.term, r.wants_answer);
+    ar(codec::trailing_byte<witness_need>{r.sender.need, witness_need::relied_on});
 }
 
 }  // namespace lockstep

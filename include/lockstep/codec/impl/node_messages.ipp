@@ -73,7 +73,7 @@ void serialize(Archive& ar, synced_report& r) {
 }
 template <class Archive>
 void serialize(Archive& ar, barrier_query& q) {
-    ar(q.id, q.index);
+    ar(q.id, q.index, codec::trailing_byte<bool>{q.with_readers, true});
 }
 template <class Archive>
 void serialize(Archive& ar, barrier_answer& a) {

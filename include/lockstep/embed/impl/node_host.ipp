@@ -153,9 +153,9 @@ LOCKSTEP_DECL void node_host::change_members(const member_change& change, call_p
     pending.on_cancel = [this, number] { node_->give_up_change(number); };
 }
 
-LOCKSTEP_DECL void node_host::invite(node_id replaces, const call_ptr<std::string>& invited) {
-    watch(invited, [this, replaces, invited] {
-        invite_result given = node_->invite(replaces);
+LOCKSTEP_DECL void node_host::invite(node_id replaces, newcomer_role role, const call_ptr<std::string>& invited) {
+    watch(invited, [this, replaces, role, invited] {
+        invite_result given = node_->invite(replaces, role);
         if (given.is_early) return;
         if (given.refusal.empty()) return invited->complete({}, std::move(given.invitation));
         observe({report::level::warning, "an invitation is refused: " + given.refusal});

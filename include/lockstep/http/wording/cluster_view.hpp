@@ -51,8 +51,16 @@ inline standing standing_of(const object& peer) {
     return behind > brief ? standing::behind : behind > milliseconds(0) ? standing::catching_up : standing::in_step;
 }
 
+/// `node` is a status, or one of its peers or members.
+inline bool is_a(member_kind kind, const object& node) {
+    return node.contains("kind") ? text_of(node, "kind") == to_string(kind) : kind == member_kind::data;
+}
+
 struct cluster {
-    explicit cluster(const object& s) : status(s), peers(list_of(s, "peers")), members(list_of(s, "members")) {}
+    explicit cluster(const object& s) : status(s), members(list_of(s, "members")) {
+        for (const auto* peer : list_of(s, "peers"))
+            (is_a(member_kind::reader, *peer) ? readers : peers).push_back(peer);
+    }
 
     std::size_t size() const { return peers.size() + 1; }
     std::size_t count(standing wanted) const {
@@ -116,6 +124,17 @@ struct cluster {
             }
         return 0;
     }
+    /// The unreachable data voters, if a witness votes. Without a leader, they may be the only ones with the last edits.
+    std::vector<node_id> absent_beside_witness() const {
+        const auto is_witness = [](const object* one) {
+            return is_a(member_kind::witness, *one) && is_true(*one, "voter");
+        };
+        std::vector<node_id> ids;
+        if (std::ranges::none_of(members, is_witness)) return ids;
+        for (const auto* peer : unreachable())
+            if (is_a(member_kind::data, *peer) && is_voter(*peer)) ids.emplace_back(number_of(*peer, "id"));
+        return ids;
+    }
     /// The voters that cannot vote now, in a set of voters without a majority.
     std::vector<node_id> needed() const {
         std::vector<node_id> ids;
@@ -125,7 +144,8 @@ struct cluster {
     }
 
     const object& status;
-    std::vector<const object*> peers;
+    std::vector<const object*> peers;  ///< without the readers
+    std::vector<const object*> readers;
     std::vector<const object*> members;  ///< this node too
 };
 

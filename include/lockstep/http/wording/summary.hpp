@@ -76,12 +76,19 @@ inline void add_problems_of_peers(const cluster& all, wall_time now, std::vector
 
 /// Returns a text such as "3 of 3 nodes hold the same 12,408 files".
 inline std::string file_count_text(const cluster& all, std::size_t nodes) {
+    if (is_a(member_kind::witness, all.status)) return "this node is a witness, and holds no files";
+    std::size_t holders = all.size();
+    for (const auto* peer : all.peers) {
+        if (!is_a(member_kind::witness, *peer)) continue;
+        --holders;
+        if (standing_of(*peer) == standing::in_step) --nodes;
+    }
     const std::uint64_t count = number_of(all.status, "files");
     const std::string files = count == 0 ? "no files yet" : counted(count, "file", "files");
-    if (all.size() == 1) return "the only node holds " + files;
-    const bool are_all = nodes == all.size() && count != 0;
+    if (holders == 1) return (all.members.size() > 1 ? "this node holds " : "the only node holds ") + files;
+    const bool are_all = nodes == holders && count != 0;
     const std::string same_files = "the same " + (count == 1 ? "file" : files);
-    return std::to_string(nodes) + " of " + std::to_string(all.size()) + " nodes hold " +
+    return std::to_string(nodes) + " of " + std::to_string(holders) + (nodes == 1 ? " nodes holds " : " nodes hold ") +
            (are_all ? same_files : files);
 }
 
@@ -97,6 +104,10 @@ inline summary summary_of(const cluster& all, wall_time now) {
         return {name_of(all.status) + " receives its first copy"};
     if (!all.has_leader() && all.distant_leader() != 0 && (all.works() || all.is(node_state::starting)))
         return {name_of(all.status) + " does not reach the leader, node " + std::to_string(all.distant_leader())};
+    if (const auto absent = all.absent_beside_witness();
+        !all.has_leader() && !absent.empty() && all.needed().empty() && (all.works() || all.is(node_state::starting)))
+        return {"there is no leader: edits wait for " + nodes_text(absent) +
+                ", which may hold the only copy of the last ones"};
     if (!all.works()) return {name_of(all.status) + " " + waits_text(all.status, now)};
     if (!all.has_leader()) {
         const std::size_t voters = all.voters(), reachable = all.reachable_voters();
@@ -148,6 +159,7 @@ inline std::string line_of(const cluster& all, const object& peer, wall_time now
         }
         case standing::unreachable: break;
     }
+    if (is_a(member_kind::reader, peer)) return "away" + since(time_of(peer, "silent_ms"), now);
     const std::string why = reason_of(peer, "why_unreachable");
     return "unreachable" + since(time_of(peer, "silent_ms"), now) + " (" + text_of(peer, "address") + ")" +
            (why.empty() ? "" : ": " + why);
@@ -169,11 +181,30 @@ inline std::map<std::uint64_t, node_line> progress_of_nodes(const cluster& all, 
     return lines;
 }
 
+/// Lines about the readers and the witness, such as "40 readers: 39 in sync, 1 away".
+inline std::vector<std::string> shape_notes(const cluster& all) {
+    std::vector<std::string> notes;
+    if (is_true(all.status, "on_one_disk"))
+        notes.emplace_back("Edits are on one disk only, until both voters with data are in sync");
+    if (all.readers.empty()) return notes;
+    const auto count = [&](standing how) {
+        return std::ranges::count(all.readers, how, [](const object* reader) { return standing_of(*reader); });
+    };
+    const auto in_sync = count(standing::in_step), away = count(standing::unreachable);
+    const auto behind = std::ssize(all.readers) - in_sync - away;
+    notes.push_back(counted(all.readers.size(), "reader", "readers") + ": " + std::to_string(in_sync) + " in sync" +
+                    (behind == 0 ? "" : ", " + std::to_string(behind) + " behind") +
+                    (away == 0 ? "" : ", " + std::to_string(away) + " away"));
+    return notes;
+}
+
 /// Whether recent edits are still on their way. If so, ask again a moment later.
 inline bool is_catching_up(const object& status) {
     const cluster all(status);
     if (!all.works() || !all.has_leader()) return false;
     if (all.count(standing::catching_up) != 0) return true;
+    for (const auto* reader : all.readers)
+        if (standing_of(*reader) == standing::catching_up) return true;
     // The answer of a peer is up to a second old, and the peer may have stopped waiting since.
     for (const auto* peer : all.peers)
         if (standing_of(*peer) == standing::waiting && time_of(*peer, "blocked_ms") <= brief) return true;

@@ -58,7 +58,7 @@ public:
         granted_request granted = grant(present(), request, known);
         if (!granted.refusal.empty()) return {request.id, outcome::refused, std::move(granted.refusal)};
         if (!granted.waits_for.empty()) return {request.id, outcome::waiting, std::move(granted.waits_for)};
-        std::string waits = has_changed() ? std::string() : member_.members().waits_for_upgrade(member_.reachable());
+        std::string waits = waits_for_upgrade(request);
         if (may_be_late(request)) granted.next.reset();
         if (waits.empty() && granted.next) propose(std::move(*granted.next));
         else if (waits.empty() && core().may_change_configuration()) waits = next_move(present(), known).waits_for;
@@ -87,6 +87,12 @@ private:
     /// The founding configuration lacks addresses and keys, which the first entry takes from this node's roster.
     const raft::configuration& present() const {
         return has_changed() ? core().configuration().value : member_.members().known().committed().value;
+    }
+
+    std::string waits_for_upgrade(const change_request& request) const {
+        const std::uint8_t format = request.raises_format() ? shapes_log_format : members_log_format;
+        if (has_changed() && present().log_format >= format) return {};
+        return member_.members().waits_for_upgrade(member_.reachable(), format);
     }
 
     bool is_done(const change_request& request) const {
@@ -134,6 +140,8 @@ private:
         const auto reachable = member_.reachable();
         progress_map all;
         for (const auto& [node, record] : present().members) {
+            if (record.kind == member_kind::reader && !reachable.contains(node))
+                all[node].silent_for = member_.silence_of(node);
             if (!reachable.contains(node)) continue;
             const raft::progress* const replication = member_.progress_of(node);
             member_progress& p = all[node];
@@ -169,7 +177,7 @@ private:
 
     void note_drops(const raft::configuration& next) {
         for (const auto& [node, record] : present().members) {
-            if (next.members.contains(node)) continue;
+            if (next.members.contains(node) || record.kind != member_kind::data) continue;
             const bool was_asked = record.goal == raft::member_goal::gone && reports_.contains(node);
             if (was_asked && reports_.at(node).flushed) unflushed_.erase(node);
             else unflushed_.insert(node);
@@ -188,6 +196,8 @@ private:
         const raft::configuration_at c = core().configuration();
         const bool drops = awaits_drop(c.value);
         for (const auto& [node, record] : c.value.members) {
+            if (record.kind == member_kind::reader && !record.joining && record.replaces == no_node && !for_keys)
+                continue;
             const bool votes = c.value.is_voter(node);
             const readiness_query query{c.index, drops && votes, !votes && record.goal == raft::member_goal::gone,
                                         for_keys};
@@ -199,7 +209,7 @@ private:
     /// Unlike the other changes, this one writes no goal: one entry lists all keys.
     change_answer secure(const change_request& request) {
         if (!Member::can_have_keys) return {request.id, outcome::refused, "the leader's streams cannot be encrypted"};
-        std::string waits = has_changed() ? std::string() : member_.members().waits_for_upgrade(member_.reachable());
+        std::string waits = waits_for_upgrade(request);
         if (!waits.empty()) return {request.id, outcome::waiting, std::move(waits)};
         // A request that only waits for an absent member leaves the disks as they are.
         if (present().keyed || progress().size() == present().members.size()) ask(/*for_keys=*/true);
@@ -235,6 +245,8 @@ private:
 
     const char* why_not_leader(node_id node) const {
         if (!present().members.contains(node)) return " is not a member";
+        if (present().is_of_kind(node, member_kind::reader)) return " is a reader";
+        if (present().is_of_kind(node, member_kind::witness)) return " is a witness";
         if (!member_.reachable().contains(node)) return " does not answer";
         if (!present().voters.contains(node) || !member_.members().proven(node)) return " does not vote";
         return member_.members().reads_configurations(node) ? nullptr : " runs an older program";

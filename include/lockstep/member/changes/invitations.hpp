@@ -71,21 +71,24 @@ public:
     static constexpr std::size_t kept_max = 64;
 
     /// Returns false if `kept_max` invitations are open.
-    bool add(const invitation_secret& secret, node_id replaces, time_point ends, time_point now) {
+    bool add(const invitation_secret& secret, node_id replaces, time_point ends, time_point now,
+             newcomer_role role = newcomer_role::member) {
         if (given_.size() >= kept_max) {
             const auto ended = std::ranges::find_if(given_, [&](const given& g) { return g.used || g.ends <= now; });
             if (ended == given_.end()) return false;
             given_.erase(ended);
         }
-        given_.push_back({secret, replaces, ends, {}, false});
+        given_.push_back({secret, replaces, ends, {}, false, role});
         return true;
     }
 
     struct shown {
         join_verdict verdict = join_verdict::unknown;
         node_id replaces{};
+        newcomer_role role = newcomer_role::member;
     };
     /// Judges the request of a key that is no member. The verdict `waiting` binds the invitation to that key.
+    /// `refused` means that a reader shows an invitation for another role.
     shown show(const join_request& request, const public_key& key, time_point now) {
         const auto found =
             std::ranges::find_if(given_, [&](const given& g) { return is_same(g.secret, request.secret); });
@@ -93,8 +96,9 @@ public:
         if (found->used || (!found->key.empty() && found->key != key)) return {join_verdict::used};
         if (found->ends <= now) return {join_verdict::expired};
         if (request.has_cluster) return {join_verdict::has_cluster};
+        if (request.is_reader && found->role != newcomer_role::reader) return {join_verdict::refused};
         found->key = key;
-        return {join_verdict::waiting, found->replaces};
+        return {join_verdict::waiting, found->replaces, found->role};
     }
 
     /// Call once a key is a member. Its invitation does not admit it again after a removal.
@@ -114,6 +118,7 @@ private:
         time_point ends;
         public_key key;  ///< the first key that showed the secret
         bool used = false;
+        newcomer_role role = newcomer_role::member;
     };
 
     /// Takes the same time wherever the secrets differ.

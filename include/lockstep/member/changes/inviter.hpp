@@ -24,11 +24,15 @@ class inviter {
 public:
     /// How long a newcomer waits for the leader. It is shorter than the transport's limit for an answer.
     static constexpr duration patience = std::chrono::seconds(8);
+    static constexpr duration raise_patience = std::chrono::seconds(5);
     using answer_handler = unique_function<void(const join_answer&)>;
 
     explicit inviter(Member& member) : member_(member) {}
 
-    invite_result invite(const invitation_secret& secret, node_id replaces, duration lifetime, time_point now) {
+    /// The first invitation with a role raises the log format. Until that has ended, the result is early.
+    invite_result invite(const invitation_secret& secret, node_id replaces, duration lifetime, time_point now,
+                         newcomer_role role = newcomer_role::member) {
+        if (member_.kind() != member_kind::data) return {{}, refusal_of(member_.kind())};
         if (!member_.core()) return {{}, "this node waits for " + member_.waiting_for(), /*is_early=*/true};
         if (!known().is_keyed()) return {{}, "only a cluster with keys takes invitations"};
         const std::string address = member_.listens() ? known().address_of(member_.id()) : std::string();
@@ -39,7 +43,11 @@ public:
                         names.advertise + " if it listens on all addresses"};
         if (replaces != no_node && !known().newest().members.contains(replaces))
             return {{}, node_text(replaces) + " is not a member"};
-        if (!given_.add(secret, replaces, now + lifetime, now))
+        if (role != newcomer_role::member) {
+            if (std::string why = why_no_role(role, replaces); !why.empty()) return {{}, std::move(why)};
+            if (!member_.changes().has_raised_format()) return raise_format(now);
+        }
+        if (!given_.add(secret, replaces, now + lifetime, now, replaces == no_node ? role : role_of(replaces)))
             return {{}, std::to_string(invitations::kept_max) + " invitations are open already"};
         return {to_text({address, hash_of(known().own().key), secret}), {}};
     }
@@ -53,12 +61,17 @@ public:
             return answer({join_verdict::admitted, {}, known().committed()});
         }
         const invitations::shown shown = given_.show(request, key, now);
+        if (shown.verdict == join_verdict::refused)
+            return answer({shown.verdict, "the invitation is not for a reader"});
         if (shown.verdict != join_verdict::waiting) return answer({shown.verdict});
         const auto [waiting, is_new] = waiting_.emplace(key);
         waiting->second = std::move(answer);
         if (!is_new) return;  // the first request is still open
-        change_request add{
-            .kind = change_request::what::add, .node = shown.replaces, .key = key, .address = request.address};
+        change_request add{.kind = change_request::what::add,
+                           .node = shown.replaces,
+                           .key = key,
+                           .address = request.address,
+                           .role = shown.role};
         member_.changes().request(std::move(add), patience,
                                   [this, key](const change_result& result) { ended(key, result); });
     }
@@ -77,6 +90,37 @@ private:
         return known().has_changed() && owner_of(known().committed().value, key) != no_node;
     }
 
+    std::string why_no_role(newcomer_role role, node_id replaces) const {
+        if (replaces != no_node) return "a replacement takes the role of the old member";
+        if (role != newcomer_role::learner && !member_.options().takes_all_kinds)
+            return "only the cluster of a directory has readers and witnesses";
+        return role == newcomer_role::witness ? why_no_witness(known().newest(), no_node) : std::string();
+    }
+
+    /// The invitation remembers the role, since the member may be removed before its replacement comes.
+    newcomer_role role_of(node_id replaced) const {
+        const raft::member_record& old = known().newest().members.at(replaced);
+        if (old.kind == member_kind::reader) return newcomer_role::reader;
+        if (old.kind == member_kind::witness) return newcomer_role::witness;
+        const bool is_learner = old.goal == raft::member_goal::learner && member_.changes().has_raised_format();
+        return is_learner ? newcomer_role::learner : newcomer_role::member;
+    }
+
+    invite_result raise_format(time_point now) {
+        if (now >= raise_again_at_) {
+            raise_again_at_ = now + 2 * raise_patience;
+            not_raised_.clear();
+            member_.changes().raise_format(raise_patience, [this](const change_result& result) {
+                const bool waits = result.outcome == change_result::what::waiting;
+                not_raised_ = (waits ? "the first invitation with a role waits for " : "") + result.text;
+            });
+        }
+        if (not_raised_.empty())
+            return {{}, "this node waits for the leader to raise the log format", /*is_early=*/true};
+        raise_again_at_ = now;
+        return {{}, not_raised_};
+    }
+
     /// Does nothing if reconfigured() has answered already, as it usually has.
     void ended(const public_key& key, const change_result& result) {
         // The leader's answer can arrive before its configuration. reconfigured() then answers a moment later.
@@ -93,6 +137,8 @@ private:
     Member& member_;
     invitations given_;
     thin::map<public_key, answer_handler> waiting_;  ///< at most one for each invitation
+    time_point raise_again_at_{};
+    std::string not_raised_;  ///< why the last attempt to raise the format has failed
 };
 
 }  // namespace lockstep

@@ -45,10 +45,15 @@ public:
     std::uint64_t change(const member_change& wanted, duration timeout, unique_function<void(change_result)> done) {
         std::string refusal = why_invalid(wanted);
         if (refusal.empty()) return request(request_for(wanted), timeout, std::move(done));
-        rt_.post(alive_.guard([done = std::move(done), refusal = std::move(refusal)] {
-            done({change_result::what::refused, refusal});
-        }));
-        return 0;
+        return end_soon({change_result::what::refused, std::move(refusal)}, std::move(done));
+    }
+    bool has_raised_format() const {
+        return member_.members().known().committed().value.log_format >= shapes_log_format;
+    }
+    /// Like change(). Makes the cluster use shapes_log_format, once a majority and every reachable member read it.
+    std::uint64_t raise_format(duration timeout, unique_function<void(change_result)> done) {
+        if (has_raised_format()) return end_soon({change_result::what::done, {}}, std::move(done));
+        return request({.kind = change_request::what::raise_format}, timeout, std::move(done));
     }
     /// Stops asking for a change. One that has begun goes on. `done` is not called, unless the change has just ended.
     void give_up(std::uint64_t number) { requests_.give_up(number); }
@@ -63,10 +68,13 @@ public:
     }
 
     std::uint64_t request(change_request wanted, duration timeout, unique_function<void(change_result)> done) {
+        if (wanted.raises_format() && member_.options().log_format < shapes_log_format)
+            return end_soon({change_result::what::waiting, node_text(member_.id()) + " to be upgraded"},
+                            std::move(done));
         const std::uint64_t number = rt_.random();
         wanted.id = number;
         auto later = [this, done = std::move(done)](change_result outcome) mutable {
-            rt_.post(alive_.guard([done = std::move(done), outcome = std::move(outcome)] { done(outcome); }));
+            end_soon(std::move(outcome), std::move(done));
         };
         requests_.add(std::move(wanted), rt_.now(), timeout, std::move(later));
         return number;
@@ -88,7 +96,7 @@ public:
             requests_.handle(*answer);
         } else if (const auto* query = std::get_if<readiness_query>(&body)) {
             readiness_report mine = member_.readiness(*query);
-            mine.leader_address = member_.members().known().address_of(from);
+            if (member_.kind() != member_kind::reader) mine.leader_address = member_.members().known().address_of(from);
             tell(from, std::move(mine));
         } else if (const auto* report = std::get_if<readiness_report>(&body)) {
             desk_.handle(from, *report);
@@ -101,7 +109,8 @@ public:
             send(encode_member_message(group, a));
         };
         const auto request = decode_member_message<join_request>(bytes);
-        if (request) inviter_.handle(key, *request, std::move(answer), rt_.now());
+        if (request && member_.kind() == member_kind::data)
+            inviter_.handle(key, *request, std::move(answer), rt_.now());
         else answer({join_verdict::unknown});
     }
 
@@ -117,8 +126,16 @@ public:
     }
 
 private:
+    /// Returns a number that give_up() ignores.
+    std::uint64_t end_soon(change_result outcome, unique_function<void(change_result)> done) {
+        rt_.post(alive_.guard([done = std::move(done), outcome = std::move(outcome)] { done(outcome); }));
+        return 0;
+    }
+
     /// The refusals that need no leader.
-    static std::string why_invalid(const member_change& wanted) {
+    std::string why_invalid(const member_change& wanted) const {
+        const bool leaves = wanted.kind == member_change::what::remove && wanted.node == member_.id();
+        if (member_.kind() != member_kind::data && !leaves) return refusal_of(member_.kind());
         const bool replaces = wanted.kind == member_change::what::replace;
         if (!replaces && wanted.kind != member_change::what::add) return {};
         if (wanted.node == no_node || (replaces && wanted.replaces == no_node)) return "0 is no node id";

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/thin_map.hpp>
+#include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
 
 #include <algorithm>
@@ -19,6 +20,7 @@ struct member_progress {
     readiness_report report{};  ///< for the present configuration
     bool stored = false;        ///< the entry of the present configuration is on its disk
     std::optional<member_standing> standing{};  ///< empty for a member of an earlier release
+    duration silent_for{};                      ///< set for a reader that does not answer
 
     bool disk_hangs() const { return standing && standing->disk_hangs; }
 };

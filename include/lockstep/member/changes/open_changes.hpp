@@ -6,7 +6,9 @@
 #include <lockstep/base/time.hpp>
 #include <lockstep/base/unique_function.hpp>
 #include <lockstep/codec/member_messages.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/member_change.hpp>
+#include <lockstep/member/node_names.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -82,6 +84,7 @@ private:
         const node_id leader = member_.leader();
         if (leader == no_node || !member_.members().reads_configurations(leader)) return;
         change_request& request = open.request;
+        if (request.raises_format() && !member_.members().reads(leader, shapes_log_format)) return;
         if (request.kind == change_request::what::add)
             request.seen = member_.members().known().committed().value.highest;
         else if (request.seen == no_node) request.seen = leader;
@@ -92,6 +95,8 @@ private:
     std::string waiting_for(const open_change& open) const {
         const node_id leader = member_.leader();
         if (leader == no_node) return "a leader";
+        if (open.request.raises_format() && !member_.members().reads(leader, shapes_log_format))
+            return node_text(leader) + " to be upgraded";
         if (!member_.members().reads_configurations(leader)) return "the leader to be upgraded";
         return open.waits_for.empty() ? "an answer from the leader" : open.waits_for;
     }

@@ -112,6 +112,9 @@ private:
 
     void scanned() {
         if (!is_leaving_cluster()) return ready_();
+        if (const std::string why = refusal_of(describe_cluster().known.own_kind()); !why.empty())
+            return member_.refuse_start(
+                {errc::invalid_argument, why + ", and founds no cluster", start_option::found_anew});
         if (!with_.may_leave) return leave_cluster();
         with_.may_leave(describe_cluster(), alive_.guard([this](start_result why) {
             if (why.code) member_.refuse_start(std::move(why));

@@ -95,7 +95,7 @@ public:
     }
     bool is_open() const noexcept { return formation_.has_value(); }
     const roster& known() const noexcept { return known_; }
-    /// The other members.
+    /// The peers of all kinds.
     std::set<node_id> peers() const {
         std::set<node_id> nodes;
         for (const peer_address& peer : known_.peers()) nodes.insert(peer.node);
@@ -177,10 +177,11 @@ public:
                ". If a log was lost, form a new cluster from the directories instead";
     }
 
-    /// The newest log format that every member can read. `own` is the newest that this node can read. A peer that has
+    /// The newest log format that the cluster uses. `own` is the newest that this node can read. A peer that has
     /// not connected since this node started counts as reading only the first format.
     std::uint8_t log_format(std::uint8_t own) const {
-        if (known_.has_changed() || known_.is_keyed()) return std::min(own, members_log_format);
+        own = std::min(own, known_.committed().value.log_format);
+        if (known_.has_changed() || known_.is_keyed()) return own;
         for (const node_id peer : peers_) {
             const auto said = log_formats_.find(peer);
             own = std::min(own, said == log_formats_.end() ? first_log_format : said->second);
@@ -194,17 +195,19 @@ public:
             peers(), [&](node_id peer) { return log_formats_.contains(peer) && log_formats_.at(peer) >= format; });
     }
 
-    /// Whether a node's program knows configurations. Assumed of this node, and once older programs are refused.
-    bool reads_configurations(node_id node) const {
-        if (node == self_ || known_.has_changed() || known_.is_keyed()) return true;
-        return log_formats_.contains(node) && log_formats_.at(node) >= members_log_format;
+    /// Whether a node's program reads this log format. Assumed of this node, and once older programs are refused.
+    bool reads(node_id node, std::uint8_t format) const {
+        const bool refuses_older = known_.has_changed() || known_.is_keyed();
+        if (node == self_ || (refuses_older && known_.committed().value.log_format >= format)) return true;
+        return log_formats_.contains(node) && log_formats_.at(node) >= format;
     }
-    /// What the first configuration entry waits for, or an empty string. Members that are down do not count, so that a
+    bool reads_configurations(node_id node) const { return reads(node, members_log_format); }
+    /// What the first entry of a format waits for, or an empty string. Members that are down do not count, so that a
     /// machine that died before the upgrade can be removed.
-    std::string waits_for_upgrade(const std::set<node_id>& reachable) const {
+    std::string waits_for_upgrade(const std::set<node_id>& reachable, std::uint8_t format = members_log_format) const {
         std::set<node_id> older;
         for (const node_id node : reachable)
-            if (!reads_configurations(node)) older.insert(node);
+            if (!reads(node, format)) older.insert(node);
         if (!older.empty()) return nodes_text(older) + " to be upgraded";
         return is_quorum(reachable) ? "" : "a majority of the voters";
     }
@@ -234,9 +237,9 @@ public:
         for (const auto& [peer, disk] : disks_) callbacks_.tell({peer, counts(peer), false, disk});
     }
     /// Call when the configurations of the consensus core have changed.
-    void reconfigured(const raft::configuration_at& committed, std::vector<raft::configuration_at> logged) {
+    void reconfigured(const raft::configuration_at& committed, const std::vector<raft::configuration_at>& logged) {
         const bool is_newer = known_.learn(committed);
-        known_.set_logged(std::move(logged));
+        known_.set_logged(logged);
         callbacks_.changed(is_newer);
     }
     /// Sends the committed configuration to a peer, which may have been away when it was made.

@@ -41,6 +41,7 @@ inline raft::configuration sole_configuration(const peer_address& self, disk_id 
     raft::member_record& own = c.members[self.node];
     for (const auto& [index, earlier] : former) {
         c.highest = std::max(c.highest, earlier.highest);
+        c.log_format = std::max(c.log_format, earlier.log_format);
         const auto listed = earlier.members.find(self.node);
         if (listed != earlier.members.end() && !listed->second.address.empty()) own.address = listed->second.address;
     }

@@ -103,6 +103,11 @@ inline start_result keyless_failure(node_id self) {
                                                     " has lost its key: it stops, and keeps its files");
 }
 
+inline start_result no_reader_failure(const std::string& state) {
+    return {errc::invalid_argument,
+            state + " is not the state of a reader. Only a new node becomes one, with an invitation for a reader"};
+}
+
 /// What a node brings to its cluster.
 struct member_means {
     bool listens = false;
@@ -120,6 +125,7 @@ inline start_result check_roster(const roster& known, const member_means& means,
     if (known.waits_to_be_added() && !means.can_change_members)
         return {errc::unsupported, "the founders omit this node, and its transport has fixed peers",
                 start_option::peers};
+    if (known.own_kind() == member_kind::reader) return {};
     if (!means.listens && (!known.peers().empty() || known.waits_to_be_added()))
         return {errc::address_invalid, "a node with peers needs an address to listen on", start_option::listen};
     return {};

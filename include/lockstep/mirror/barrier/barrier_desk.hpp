@@ -52,7 +52,10 @@ struct gathering {
     std::set<node_id> answered;
     std::map<node_id, std::string> unwritable;
     time_point expires;
-    std::optional<std::string> told{};  ///< the text of the last answer to the origin's latest request
+    std::optional<std::string> told{};         ///< the text of the last answer to the origin's latest request
+    std::optional<std::set<node_id>> asked{};  ///< if set, only these nodes count
+
+    bool counts(node_id node) const { return !asked || asked->contains(node); }
 };
 
 /// The barriers that the leader works on. A waiting node repeats its request; after `silence_max` without a request, its
@@ -64,16 +67,18 @@ public:
 
     /// Call when node `origin` requests its barrier `id`, for the first time or again. Returns the leader's own number
     /// for this barrier, for use in queries to the other nodes.
-    std::uint64_t ask(node_id origin, std::uint64_t id, log_index index, time_point now) {
+    std::uint64_t ask(node_id origin, std::uint64_t id, log_index index, time_point now,
+                      const std::optional<std::set<node_id>>& asked = {}) {
         const time_point expires = now + silence_max;
         for (auto& [number, open] : open_)
             if (open.origin == origin && open.id == id && open.index == index) {
                 open.expires = expires;
                 open.told.reset();
+                open.asked = asked;
                 return number;
             }
         if (open_.size() >= gatherings_max) open_.erase(open_.begin());
-        open_.emplace(++last_, gathering{origin, id, index, {}, {}, expires});
+        open_.emplace(++last_, gathering{origin, id, index, {}, {}, expires, {}, asked});
         return last_;
     }
 
@@ -81,7 +86,7 @@ public:
     /// `unwritable` may list paths that the node cannot write.
     void report(node_id from, std::uint64_t number, log_index synced, const std::string& unwritable) {
         auto at = open_.find(number);
-        if (at == open_.end()) return;
+        if (at == open_.end() || !at->second.counts(from)) return;
         if (synced >= at->second.index) {
             at->second.answered.insert(from);
             at->second.unwritable.erase(from);
@@ -131,6 +136,7 @@ private:
         };
         for (node_id node : reachable) {
             if (open.answered.contains(node) || open.unwritable.contains(node)) continue;
+            if (!open.counts(node)) continue;
             if (joining.contains(node) && node != open.origin) continue;
             said.what = barrier_state::waits;
             add(node, "is not in sync yet");

@@ -8,6 +8,8 @@
 //
 // The result names the nodes that the leader did not wait for. A barrier for all members repeats its query until there
 // are none. If the leader's answer does not list the nodes, this node asks them itself.
+//
+// A reader has no edits for other nodes. It takes the place of the leader in its own barriers, and asks only itself.
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
@@ -89,7 +91,7 @@ public:
         member_.turn_soon();
     }
     void handle(node_id from, const barrier_query& q) {
-        if (member_.is_leader()) ask_all(from, q.id, q.index);
+        if (member_.is_leader()) ask_all(from, q);
     }
     void handle(node_id, const barrier_verdict& v) { answered(v.id, v.state, v.missing, {}); }
     void handle(node_id, const barrier_answer& a) {
@@ -112,7 +114,7 @@ public:
             turn(at, now);
             at = next;
         }
-        if (!member_.is_leader()) return desk_.clear();
+        if (!keeps_desk() || desk_.empty()) return desk_.clear();
         for (const auto& verdict : desk_.verdicts(member_.reachable(), now, member_.members().joining())) {
             if (verdict.origin == member_.id()) answered(verdict.id, verdict.what, verdict.missing, verdict.waited_for);
             else answer(verdict);
@@ -170,6 +172,15 @@ private:
 
     void send(node_id to, const envelope_body& message) { member_.send(to, message, channel::urgent); }
 
+    bool keeps_desk() const { return member_.is_leader() || member_.kind() == member_kind::reader; }
+    std::set<node_id> peers_in(barrier_scope scope) const {
+        if (member_.kind() == member_kind::reader && !has_all_members(scope)) return {};
+        std::set<node_id> nodes = member_.peers();
+        if (has_readers(scope))
+            for (const node_id reader : member_.peers_of(member_kind::reader)) nodes.insert(reader);
+        return nodes;
+    }
+
     /// What this node waits for, for the status of other nodes. Includes an unreadable file: it may hold an edit, and
     /// nothing else would tell them so.
     std::string obstacle() {
@@ -226,6 +237,7 @@ private:
 
     void turn(open_map::iterator at, time_point now) {
         auto& open = at->second;
+        if (auto why = refusal_of(member_.kind(), open.scope); !why.empty()) return finish(at, {false, std::move(why)});
         if (can_conclude(open, now)) return conclude(at);
         if (open.answer) open.missing = unconfirmed_text(open.answer->unconfirmed);
         if (*open.deadline <= now) {
@@ -237,8 +249,10 @@ private:
             open.ask_at = now + retry_;
             if (open.answer) ask_directly(at);
             const node_id leader = member_.leader();
-            if (member_.is_leader()) ask_all(member_.id(), at->first, *open.index);
-            else if (leader != no_node) send(leader, barrier_query{at->first, *open.index});
+            const bool with_readers = has_readers(open.scope) && !member_.peers_of(member_kind::reader).empty();
+            const barrier_query query{at->first, *open.index, with_readers};
+            if (keeps_desk()) ask_all(member_.id(), query);
+            else if (leader != no_node) send(leader, query);
             else open.missing = "there is no leader";
         } else if (open.begun && !open.index && open.ask_at != time_point{} && open.ask_at <= now) {
             open.ask_at = {};
@@ -258,12 +272,12 @@ private:
         }
         const time_point now = rt_.now();
         if (!waited_for.empty()) {
-            open.answer = final_answer{what, missing, member_.peers(), now};
+            open.answer = final_answer{what, missing, peers_in(open.scope), now};
             open.answer->unconfirmed.insert(member_.id());
             for (node_id node : waited_for) open.answer->unconfirmed.erase(node);
         } else if (!open.answer || open.answer->what != what) {
             open.answer =
-                final_answer{what, missing, member_.peers(), now + direct_answers_wait + longest_round_trip()};
+                final_answer{what, missing, peers_in(open.scope), now + direct_answers_wait + longest_round_trip()};
             ask_directly(at);
         }
         if (can_conclude(open, now)) conclude(at);
@@ -293,7 +307,7 @@ private:
     static bool can_conclude(const open_barrier& open, time_point now) {
         if (!open.answer) return false;
         if (open.answer->unconfirmed.empty()) return true;
-        return open.scope == barrier_scope::reachable_nodes && std::min(open.answer->wait_until, *open.deadline) <= now;
+        return !has_all_members(open.scope) && std::min(open.answer->wait_until, *open.deadline) <= now;
     }
 
     void conclude(open_map::iterator at) {
@@ -332,11 +346,14 @@ private:
             alive_.guard([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); }));
     }
 
-    void ask_all(node_id origin, std::uint64_t id, log_index index) {
-        const std::uint64_t number = desk_.ask(origin, id, index, rt_.now());
+    void ask_all(node_id origin, const barrier_query& query) {
+        const log_index index = query.index;
+        std::set<node_id> asked = peers_in(scope_with(/*all_members=*/false, query.with_readers));
+        asked.insert(member_.id());
+        const std::uint64_t number = desk_.ask(origin, query.id, index, rt_.now(), asked);
         const auto& open = desk_.open().at(number);
-        for (node_id peer : member_.peers())
-            if (!open.answered.contains(peer)) send(peer, synced_query{number, index});
+        for (node_id peer : asked)
+            if (peer != member_.id() && !open.answered.contains(peer)) send(peer, synced_query{number, index});
         if (can_report(index)) report(member_.id(), number, index);
         member_.turn_soon();
     }

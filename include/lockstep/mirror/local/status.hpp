@@ -2,6 +2,7 @@
 #pragma once
 
 #include <lockstep/base/ids.hpp>
+#include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/sha256.hpp>
 #include <lockstep/base/time.hpp>
 
@@ -124,8 +125,25 @@ enum class removal_choice : std::uint8_t {
 /// The nodes that a barrier waits for.
 enum class barrier_scope : std::uint8_t {
     reachable_nodes,  ///< those that the leader has heard from within the last election timeout
-    all_members,
+    all_members,      ///< without the readers
+    reachable_nodes_and_readers,
+    all_members_and_readers,
 };
+
+constexpr bool has_all_members(barrier_scope scope) noexcept {
+    return scope == barrier_scope::all_members || scope == barrier_scope::all_members_and_readers;
+}
+constexpr bool has_readers(barrier_scope scope) noexcept { return scope >= barrier_scope::reachable_nodes_and_readers; }
+constexpr barrier_scope scope_with(bool all_members, bool readers) noexcept {
+    if (readers)
+        return all_members ? barrier_scope::all_members_and_readers : barrier_scope::reachable_nodes_and_readers;
+    return all_members ? barrier_scope::all_members : barrier_scope::reachable_nodes;
+}
+
+/// Why a node of this kind has no such barrier. Empty if it has. A reader has no link to other readers.
+inline std::string refusal_of(member_kind kind, barrier_scope scope) {
+    return kind == member_kind::witness || has_readers(scope) ? refusal_of(kind) : std::string();
+}
 
 /// Why a barrier failed. Every reason except `late` needs a user to act, and is reported only after all other edits are
 /// on every reachable node.

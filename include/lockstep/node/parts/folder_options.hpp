@@ -26,6 +26,8 @@ inline member_options member_options_of(const node_options& o) {
     m.turn_interval = o.formation_interval;
     m.digest_interval = o.digest_interval;
     m.names = o.names;
+    m.takes_all_kinds = true;
+    m.reader = o.reader;
     m.disk_lanes.insert(m.disk_lanes.end(), {lane::scan, lane::large});
     return m;
 }

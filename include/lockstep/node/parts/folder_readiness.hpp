@@ -24,8 +24,8 @@ public:
         readiness_report report{query.index};
         report.has_room = !node.disk_trouble();
         // A path that only a user can make writable must not keep a node from voting: its content is in the store.
-        report.in_sync = mirror && (node.synced_index() >= query.index ||
-                                    (report.has_room && !node.finally_unwritable_at(query.index).empty()));
+        report.in_sync = node.works() && (node.synced_index() >= query.index ||
+                                          (report.has_room && !node.finally_unwritable_at(query.index).empty()));
         report.audited = query.audit && tree.audit(query.index);
         report.flushed = flushed_ >= query.index;
         return report;

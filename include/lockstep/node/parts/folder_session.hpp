@@ -3,6 +3,7 @@
 #pragma once
 
 #include <lockstep/base/lifetime.hpp>
+#include <lockstep/base/member_kind.hpp>
 #include <lockstep/base/probe.hpp>
 #include <lockstep/codec/command.hpp>
 #include <lockstep/codec/node_messages.hpp>
@@ -48,6 +49,8 @@ public:
 
     /// The id of the session. Its number is 0 until the session is proposed.
     session_id id() const noexcept { return id_; }
+    /// Whether this node is a reader or a witness, and has caught up. Its number is only its own: it proposes nothing.
+    bool is_ready_without_session() const { return id_.number != 0 && member_.kind() != member_kind::data; }
     const duration_histogram& commit_durations() const noexcept { return timer_.durations(); }
 
     /// Takes a command of the log at the start. Without a leader, none of them is applied.
@@ -80,6 +83,7 @@ public:
 
     /// Proposes a command. Commands of one turn of the loop are sent together, in order.
     void submit(folder::command command) {
+        if (member_.kind() != member_kind::data) return;
         if (options_.stamps) command.stamp_ms = fs_.clock_ns() / 1'000'000;
         timer_.proposed(command.sequence, rt_.now());
         if (!outbox_.add(command.sequence, encode_command(command), rt_.now())) return;
@@ -149,6 +153,7 @@ private:
     /// Opens the session. From then on, the cluster rejects commands of all earlier sessions of this node.
     void open(std::uint64_t number) {
         id_ = {member_.id(), number};
+        if (member_.kind() != member_kind::data) return member_.turn_soon();
         folder::command command;
         command.session = id_;
         command.what = folder::operation::open_session;

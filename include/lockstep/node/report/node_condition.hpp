@@ -24,6 +24,7 @@ enum class folder_phase : std::uint8_t {
     starting,     ///< until this run's session is open; there is no mirror
     recovering,   ///< the mirror exists and collects hints, while recovery examines the directory
     replicating,  ///< the mirror scans and writes the directory
+    witnessing,   ///< in place of the last two: a witness has no mirror
 };
 
 /// A view of the parts of a node. Lifetime: the parts must outlive the view.
@@ -39,6 +40,9 @@ struct node_condition {
     /// Null until the node replicates.
     Mirror* mirror() const { return phase == folder_phase::replicating ? owned_mirror.get() : nullptr; }
 
+    /// Whether the start is over.
+    bool works() const { return phase >= folder_phase::replicating; }
+
     node_state state() const {
         if (member.stopped()) return node_state::stopped;
         if (member.disk().hangs()) return node_state::disk_failing;
@@ -48,8 +52,8 @@ struct node_condition {
             return why == errc::no_space              ? node_state::disk_full
                    : why == errc::too_many_open_files ? node_state::too_many_open_files
                                                       : node_state::disk_failing;
-        if (!mirror()) return recovery.error() ? node_state::root_missing : node_state::starting;
-        if (mirror()->root_missing()) return node_state::root_missing;
+        if (!works()) return recovery.error() ? node_state::root_missing : node_state::starting;
+        if (mirror() && mirror()->root_missing()) return node_state::root_missing;
         return member.members().follows_only() ? node_state::following : node_state::ready;
     }
 
@@ -73,9 +77,9 @@ struct node_condition {
         if (const error_code why = disk_trouble()) return "the disk of " + options.directory + ": " + why.message();
         if (tree.is_catching_up()) return "a snapshot from another node";
         if (auto why = member.without_majority(); !why.empty()) return why;
-        if (!mirror())
+        if (!works())
             return member.leader() == no_node ? "a leader" : "the entries that were committed before it started";
-        if (mirror()->root_missing()) return "its directory, which is gone";
+        if (mirror() && mirror()->root_missing()) return "its directory, which is gone";
         return {};
     }
 
@@ -87,8 +91,8 @@ struct node_condition {
 
     /// The log index up to which all edits have been written to this node's directory.
     log_index synced_index() const {
-        if (!mirror()) return {};
         const log_index applied = member.applied_index();
+        if (!mirror()) return works() ? applied : log_index{};
         const auto first = mirror()->first_behind();
         return first && *first <= applied ? *first - 1 : applied;
     }

@@ -22,6 +22,7 @@ peer_status status_of_peer(const Member& member, const peer_address& peer, const
     const auto& transport = member.transport();
     peer_status s;
     s.id = peer.node;
+    s.kind = member.kind_of(peer.node);
     s.address = peer.address;
     s.connected = transport.is_connected(peer.node, channel::control);
     s.queued_bytes =
@@ -44,6 +45,7 @@ template <class Member>
 node_status status_of_member(const Member& member, const peer_disks& disks, time_point now) {
     node_status s;
     s.id = member.id();
+    s.kind = member.kind();
     s.role = role_text(member.core());
     if (member.core()) s.term = member.core()->current_term();
     s.leader = member.leader();

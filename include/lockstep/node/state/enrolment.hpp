@@ -84,14 +84,17 @@ private:
             return {errc::invalid_argument, "a node that founds a cluster anew takes no invitation",
                     start_option::found_anew};
         if (files_->identity() || invitation_) return {};
+        if (options.reader && !files_->held().members) return no_reader_failure(options.directory);
         if (!options.found_anew.empty()) return check_new_state<typename P::byte_streams>(options);
         if (options.founders.empty()) return {};
         return {errc::invalid_argument, "a new node with a list of founders needs an id", start_option::peers};
     }
 
+    bool can_join() const { return member_.options().reader || !member_.own_address().empty(); }
+
     start_result check_addresses() {
         const option_names& names = member_.options().names;
-        if (invitation_ && member_.own_address().empty())
+        if (invitation_ && !can_join())
             return {errc::invalid_argument,
                     "a node that joins needs an address that the others can reach. Give " + names.listen +
                         ", and also " + names.advertise + " if it listens on all addresses",
@@ -149,7 +152,7 @@ private:
         if (!members || !key) return refuse_state(explain(join_answer{join_verdict::has_cluster}));
         for (const auto& [node, record] : members->value.members)
             if (hash_of(record.key) == invitation_->inviter) return start();
-        if (member_.own_address().empty()) return start();
+        if (!can_join()) return start();
         key_ = streams_.set_key(*key);
         ask([this, start, stored = *members](const result<join_answer>& answer) {
             if (answer && answer->verdict == join_verdict::has_cluster) return refuse_state(explain(answer));
@@ -162,7 +165,8 @@ private:
     }
 
     void ask(unique_function<void(result<join_answer>)> answered) {
-        const join_request request{invitation_->secret, member_.own_address(), files_->identity().has_value()};
+        const join_request request{invitation_->secret, member_.own_address(), files_->identity().has_value(),
+                                   member_.options().reader};
         member_.ask_to_join(*invitation_, request,
                             alive_.guard([this, answered = std::move(answered)](result<join_answer> answer) {
                                 const bool lacks_key = answer && answer->verdict == join_verdict::admitted &&

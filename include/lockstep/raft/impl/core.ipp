@@ -115,9 +115,8 @@ LOCKSTEP_DECL bool core::follow_sender(const message& m) {
 }
 
 LOCKSTEP_DECL progress* core::find_peer(node_id id) {
-    for (auto& p : peers_)
-        if (p.id == id) return &p;
-    return nullptr;
+    const auto at = std::ranges::lower_bound(peers_, id, {}, &progress::id);
+    return at != peers_.end() && at->id == id ? &*at : nullptr;
 }
 
 LOCKSTEP_DECL void core::send(node_id to, message_body body) {
@@ -143,7 +142,9 @@ LOCKSTEP_DECL void core::on(const input::persisted& p) {
 LOCKSTEP_DECL void core::forget_delivered() {
     log_index delivered = std::min(handed_out_, writes_.durable());
     if (role_ == role::leader)
-        for (const progress& p : peers_) delivered = std::min(delivered, p.match);
+        for (const progress& p : peers_)
+            if (p.kind != member_kind::reader || p.state == progress_state::replicate)
+                delivered = std::min(delivered, p.match);
     log_.trim(delivered_bytes_max, delivered);
 }
 

@@ -121,6 +121,7 @@ LOCKSTEP_DECL void core::become_leader() {
     uncommitted_.clear();
     for (auto& p : peers_) p.reset(log_.last_index(), now_);
     round_times_.clear();
+    relies_on_witness_ = false;
     term_begin_ = log_.last_index() + 1;
     log_.append({term_begin_, hard_.term, entry_kind::empty, {}});
     heartbeat_deadline_ = now_ + options_.heartbeat_interval;

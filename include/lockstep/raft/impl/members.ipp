@@ -50,6 +50,7 @@ LOCKSTEP_DECL void core::adopt_configuration() {
         peers.push_back(known != nullptr ? std::move(*known) : progress(id));
         if (known == nullptr) peers.back().reset(log_.last_index(), now_);
         peers.back().counts = newest.is_voter(id, disk_of(id));
+        peers.back().kind = member.second.kind;
     }
     peers_ = std::move(peers);
     out_.reconfigured = true;
@@ -102,6 +103,7 @@ LOCKSTEP_DECL bool core::is_only_voter() const {
 /// A node that the newest configuration demotes may be the only one that has this entry. The others then need it as
 /// their leader until the entry is committed (Ongaro 4.2.2).
 LOCKSTEP_DECL bool core::may_stand() const {
+    if (configuration().value.is_of_kind(self_, member_kind::witness)) return false;
     if (votes_) return true;
     const log_index newest = configuration().index;
     return newest > commit_ && configurations_.at(newest - 1).value.is_voter(self_, disk_);
@@ -150,10 +152,8 @@ LOCKSTEP_DECL void core::write_configuration(const raft::configuration& c) {
 /// to stand at once, which spares the cluster an election timeout.
 LOCKSTEP_DECL void core::step_down_if_demoted() {
     if (votes_ || commit_ < configuration().index) return;
-    const auto by_log = [](const progress& a, const progress& b) {
-        return std::pair(a.counts, a.match) < std::pair(b.counts, b.match);
-    };
-    send(std::max_element(peers_.begin(), peers_.end(), by_log)->id, timeout_now{});
+    const auto fitness = [](const progress& p) { return std::pair(p.counts && p.kind == member_kind::data, p.match); };
+    send(std::ranges::max_element(peers_, {}, fitness)->id, timeout_now{});
     become_follower(hard_.term, no_node);
 }
 

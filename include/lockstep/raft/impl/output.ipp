@@ -13,7 +13,7 @@ LOCKSTEP_DECL output core::take_output(commit_notices notices) {
     fetch_needs_.clear();
     if (role_ == role::leader) {
         end_joint_configuration();
-        if (leader_reads_.wants_round()) start_round();
+        if (leader_reads_.wants_round()) start_round(/*with_readers=*/false);
         const bool hold = may_hold(notices);
         for (auto& p : peers_) {
             replicate_to(p);
@@ -110,7 +110,8 @@ LOCKSTEP_DECL void core::form_fetch() {
     fetched_for_ = next->peer;
     const log_index to = std::min(writes_.durable(), next->from + options_.append_entries_max - 1);
     LOCKSTEP_ASSERT(next->from <= to);
-    fetching_ = fetch_request{next->from, to, options_.append_bytes_max};
+    const progress* const peer = find_peer(next->peer);
+    fetching_ = fetch_request{next->from, to, peer ? peer->append_bytes_max(options_) : options_.append_bytes_max};
     out_.fetch = fetching_;
 }
 

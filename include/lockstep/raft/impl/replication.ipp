@@ -170,15 +170,27 @@ LOCKSTEP_DECL void core::count_replicas() {
     release_reads();
 }
 
-LOCKSTEP_DECL void core::start_round() {
+LOCKSTEP_DECL void core::start_round(bool with_readers) {
     ++round_;
     leader_reads_.round_began(round_);
     if (options_.lease_drift_ppm != 0) round_times_.began(round_, now_, options_.heartbeat_interval / 4);
     for (auto& p : peers_) {
+        if (p.kind == member_kind::reader && !with_readers) continue;
         p.commit_told = std::min(commit_, p.match);
         send(p.id, heartbeat{p.commit_told, round_});
     }
     release_reads();
+}
+
+LOCKSTEP_DECL void core::on(const input::rely_on_witness& r) { relies_on_witness_ = r.relies; }
+
+/// The last entry that the peer may get now. Readers wait for the commit, so that they do not delay it.
+///
+/// A witness is never ahead of the leader's disk. After a restart, it would refuse to elect the only data voter.
+LOCKSTEP_DECL log_index core::last_for(const progress& p) const {
+    if (p.kind == member_kind::data) return log_.last_index();
+    if (p.kind == member_kind::reader) return commit_;
+    return relies_on_witness_ ? writes_.durable() : std::min(commit_, writes_.durable());
 }
 
 LOCKSTEP_DECL void core::replicate_to(progress& p) {
@@ -189,7 +201,7 @@ LOCKSTEP_DECL void core::replicate_to(progress& p) {
     } else if (p.state == progress_state::probe) {
         if (!p.paused) send_append(p);
     } else {
-        while (p.next <= log_.last_index() && p.may_send(options_))
+        while (p.next <= last_for(p) && p.may_send(options_))
             if (!send_append(p)) break;
     }
 }
@@ -216,10 +228,13 @@ LOCKSTEP_DECL void core::tell_commit(progress& p, bool hold) {
 /// Sends the entries from p.next on. Returns false if they must first be read back from storage.
 LOCKSTEP_DECL bool core::send_append(progress& p) {
     append_request a{p.next - 1, *log_.term_at(p.next - 1), commit_, {}};
-    const bool wants_entries = !p.only_ask && p.next <= log_.last_index();
+    const bool wants_entries = !p.only_ask && p.next <= last_for(p);
     std::size_t bytes = 0;
     if (wants_entries) {
-        a.entries = log_.slice(p.next, log_.last_index(), options_.append_bytes_max, options_.append_entries_max);
+        a.entries = log_.slice(p.next, last_for(p), p.append_bytes_max(options_), options_.append_entries_max);
+        if (p.kind == member_kind::witness)
+            for (entry& e : a.entries)
+                if (e.kind == entry_kind::command) e = {e.index, e.term, entry_kind::empty, {}};
         for (const entry& e : a.entries) bytes += weight(e);
         if (a.entries.empty()) {
             need_fetch(p.id, p.next);

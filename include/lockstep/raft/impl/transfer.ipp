@@ -13,7 +13,7 @@ namespace lockstep::raft {
 LOCKSTEP_DECL void core::on(const input::transfer_leadership& t) {
     const progress* const target = find_peer(t.to);
     if (role_ != role::leader || transfer_ || target == nullptr) return;
-    if (!target->counts || !voters_.incoming.contains(t.to)) return;
+    if (!target->counts || target->kind != member_kind::data || !voters_.incoming.contains(t.to)) return;
     transfer_ = leadership_transfer{.to = t.to, .deadline = now_ + timeout_min(options_, round_trip_)};
     // The voters will break their promises for the target. Its election can start at any later time of this term,
     // because timeout_now may be delayed.
@@ -49,7 +49,7 @@ LOCKSTEP_DECL void core::end_transfer() {
 // ---- on the target
 
 LOCKSTEP_DECL void core::handle(const message& m, const timeout_now&) {
-    if (!follow_sender(m) || !votes_) return;
+    if (!follow_sender(m) || !votes_ || !may_stand()) return;
     set_leader(no_node);
     fail_reads();
     become_candidate(/*transfer=*/true);

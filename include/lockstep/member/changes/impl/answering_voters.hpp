@@ -29,4 +29,10 @@ inline std::vector<node_id> unproven(const raft::voter_set& voters, progress_map
     return absent(voters, progress);
 }
 
+/// Beside a single data voter, the witness would only be one more machine that must not fail.
+inline void drop_idle_witness(const raft::configuration& c, raft::voter_set& voters) {
+    if (c.count(member_kind::data, voters) >= 2) return;
+    std::erase_if(voters, [&](const auto& voter) { return c.is_of_kind(voter.first, member_kind::witness); });
+}
+
 }  // namespace lockstep::detail

@@ -2,6 +2,7 @@
 
 #include <lockstep/member/changes/grant.hpp>
 
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/changes/impl/answering_voters.hpp>
 #include <lockstep/member/node_names.hpp>
 
@@ -20,10 +21,45 @@ inline bool answers(node_id node, const progress_map& progress) {
     return progress.contains(node) && progress.at(node).answers;
 }
 
+inline raft::configuration raised(raft::configuration c) {
+    c.log_format = std::max(c.log_format, shapes_log_format);
+    return c;
+}
+
+/// A replacement has the kind of the old member. It stays a learner like that member even if that is removed first.
+inline raft::member_record record_for(const raft::configuration& c, node_id replaces, const change_request& request) {
+    raft::member_record added{request.address, c.keyed ? request.key : public_key{}, /*joining=*/true, replaces};
+    const raft::member_record* const old = replaces == no_node ? nullptr : &c.members.at(replaces);
+    added.kind = old ? old->kind : kind_for(request.role);
+    const bool is_learner = request.role == newcomer_role::learner || (old && old->goal == raft::member_goal::learner);
+    if (is_learner || added.kind == member_kind::reader) added.goal = raft::member_goal::learner;
+    if (added.kind == member_kind::reader) added.address.clear();
+    return added;
+}
+
+inline granted_request admit_reader(raft::configuration c, node_id id, const raft::member_record& added,
+                                    const progress_map& progress) {
+    if (c.count(member_kind::reader, c.members) >= raft::readers_max) {
+        std::pair longest(reader_silence_max, no_node);
+        for (const auto& [node, p] : progress)
+            if (c.is_of_kind(node, member_kind::reader)) longest = std::max(longest, std::pair(p.silent_for, node));
+        if (c.members.erase(added.replaces == no_node ? longest.second : added.replaces) == 0)
+            return refuse_request("a cluster has at most " + std::to_string(raft::readers_max) + " readers");
+    }
+    c.members[id] = added;
+    c.highest = id;
+    return {std::move(c), {}};
+}
+
 /// Adds a learner that is `joining`.
 inline granted_request admit(raft::configuration c, node_id id, node_id replaces, const change_request& request,
                              const progress_map& progress) {
-    if (c.members.size() >= raft::members_max)
+    const raft::member_record added = record_for(c, replaces, request);
+    if (added.kind == member_kind::reader) return admit_reader(std::move(c), id, added, progress);
+    if (request.role == newcomer_role::reader) return refuse_request(node_text(replaces) + " is no reader");
+    if (auto why = why_no_witness(c, replaces); added.kind == member_kind::witness && !why.empty())
+        return refuse_request(std::move(why));
+    if (c.members.size() - c.count(member_kind::reader, c.members) >= raft::members_max)
         return refuse_request("a cluster has at most " + std::to_string(raft::members_max) + " members");
     // The address of a member that does not answer may be reused: its machine was probably set up again. Without keys,
     // the request must name that member, since it would look like a mistake to all others when it came back.
@@ -34,8 +70,7 @@ inline granted_request admit(raft::configuration c, node_id id, node_id replaces
         if (node == replaces) return delay_request(node_text(node) + " to stop using " + request.address);
         return refuse_request(request.address + " is the address of " + node_text(node));
     }
-    c.members[id] = {request.address, c.keyed ? request.key : public_key{}, /*joining=*/true, replaces,
-                     raft::member_goal::automatic};
+    c.members[id] = added;
     c.highest = id;
     return {std::move(c), {}};
 }
@@ -48,10 +83,11 @@ inline granted_request grant_add(const raft::configuration& c, const change_requ
                                  const progress_map& progress) {
     if (!c.keyed) return refuse_request("this cluster has no keys");
     if (owner_of(c, request.key) != no_node || request.seen != c.highest) return {};
-    if (request.key.empty() || !has_address(request))
+    if (request.key.empty() || (!has_address(request) && request.role != newcomer_role::reader))
         return refuse_request("the new node has no valid key and address");
     node_id id = c.highest;
-    return admit(c, ++id, c.members.contains(request.node) ? request.node : no_node, request, progress);
+    return admit(request.raises_format() ? raised(c) : c, ++id,
+                 c.members.contains(request.node) ? request.node : no_node, request, progress);
 }
 
 /// A request for a newcomer that is listed already. Usually it is a repetition.
@@ -93,7 +129,9 @@ inline granted_request take_vote(raft::configuration c, node_id node, raft::memb
     if (!c.voters.contains(node)) return {std::move(c), {}};
     raft::voter_set staying = c.voters;
     std::erase_if(staying, [&](const auto& voter) { return !will_vote(c, voter.first); });
-    if (staying.empty()) return refuse_request(node_text(node) + " is the last voter");
+    drop_idle_witness(c, staying);
+    if (staying.empty())
+        return refuse_request(node_text(node) + " is the last voter" + (c.has_voting_witness() ? " with data" : ""));
     if (!has_majority(c.voters, progress)) return delay_request("a majority of the voters");
     if (!has_majority(staying, progress))
         return refuse_request("without " + node_text(node) + ", the voters would need " +
@@ -107,7 +145,8 @@ inline granted_request grant_remove(raft::configuration c, const change_request&
         if (is_fulfilled(c, request)) return {};
         return refuse_request(node_text(request.node) + " is not a member");
     }
-    if (!request.force || c.is_voter(request.node))
+    const bool may_hold_data = !request.force && !c.is_of_kind(request.node, member_kind::reader);
+    if (may_hold_data || c.is_voter(request.node))
         return take_vote(std::move(c), request.node, raft::member_goal::gone, progress);
     c.members.erase(request.node);
     return {std::move(c), {}};
@@ -132,6 +171,10 @@ inline granted_request grant_role(const raft::configuration& c, const change_req
     const std::string who = node_text(request.node);
     if (!c.members.contains(request.node)) return refuse_request(who + " is not a member");
     const raft::member_record& member = c.members.at(request.node);
+    if (member.kind == member_kind::reader) return refuse_request(who + " is a reader");
+    if (member.kind == member_kind::witness && request.kind == change_request::what::promote &&
+        c.count(member_kind::data, c.members) < 2)
+        return refuse_request(who + " is a witness, and votes only beside two voters with data");
     if (member.goal == raft::member_goal::gone) return refuse_request(who + " is being removed");
     if (member.replaces != no_node) return refuse_request(who + " is still replacing " + node_text(member.replaces));
     if (request.kind == change_request::what::promote) return give_vote(c, request.node, progress);
@@ -173,6 +216,8 @@ LOCKSTEP_DECL granted_request grant(const raft::configuration& present, const ch
         case change_request::what::demote: return detail::grant_role(present, request, progress);
         case change_request::what::secure:
             return present.keyed ? detail::await_encryption(progress) : detail::grant_keys(present, progress);
+        case change_request::what::raise_format:
+            return is_fulfilled(present, request) ? granted_request{} : granted_request{detail::raised(present), {}};
         case change_request::what::transfer: break;
     }
     return {};
@@ -180,6 +225,7 @@ LOCKSTEP_DECL granted_request grant(const raft::configuration& present, const ch
 
 LOCKSTEP_DECL bool is_fulfilled(const raft::configuration& committed, const change_request& request) {
     if (request.kind == change_request::what::secure) return committed.keyed;
+    if (request.kind == change_request::what::raise_format) return committed.log_format >= shapes_log_format;
     if (request.kind == change_request::what::add) return owner_of(committed, request.key) != no_node;
     if (request.kind == change_request::what::remove)
         return request.node != no_node && committed.has_removed(request.node);
@@ -191,7 +237,15 @@ LOCKSTEP_DECL bool is_fulfilled(const raft::configuration& committed, const chan
     if (request.kind == change_request::what::promote)
         return member.goal == raft::member_goal::automatic && committed.voters.contains(request.node) &&
                !committed.is_joint();
-    return member.goal == raft::member_goal::learner && !committed.is_voter(request.node);
+    return member.kind != member_kind::reader && member.goal == raft::member_goal::learner &&
+           !committed.is_voter(request.node);
+}
+
+LOCKSTEP_DECL std::string why_no_witness(const raft::configuration& c, node_id replaced) {
+    for (const auto& [node, member] : c.members)
+        if (member.kind == member_kind::witness && node != replaced && member.goal != raft::member_goal::gone)
+            return "a cluster has at most one witness, and " + node_text(node) + " is one";
+    return {};
 }
 
 LOCKSTEP_DECL node_id owner_of(const raft::configuration& c, const public_key& key) {

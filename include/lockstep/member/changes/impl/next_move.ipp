@@ -51,6 +51,12 @@ private:
         return next_.members.at(node).goal == raft::member_goal::voter && !next_.voters.contains(node);
     }
 
+    /// A reader holds back no other change, and its machine may have been thrown away.
+    void wait_for(node_id node, const char* what) {
+        if (!present_.is_of_kind(node, member_kind::reader)) waits_.push_back(node_text(node) + what);
+        else if (of(node).answers) waits_.insert(waits_.begin(), node_text(node) + what);
+    }
+
     /// Whether a learner could vote without holding up commits.
     bool is_ready(node_id node) {
         const member_progress& p = of(node);
@@ -59,7 +65,7 @@ private:
                                   : !p.follows || !p.report.in_sync   ? " to catch up"
                                   : !p.report.has_room                ? " to have free disk space"
                                                                       : nullptr;
-        if (lacks) waits_.push_back(node_text(node) + lacks);
+        if (lacks) wait_for(node, lacks);
         return !lacks;
     }
 
@@ -70,7 +76,7 @@ private:
             // The goal ends with the promotion. Otherwise a later loss of the disk would change the voters unasked.
             if (member.goal == raft::member_goal::voter && present_.is_voter(node, of(node).disk))
                 member.goal = raft::member_goal::automatic;
-            if (member.joining && !is_leaving(node)) waits_.push_back(node_text(node) + " to complete its first copy");
+            if (member.joining && !is_leaving(node)) wait_for(node, " to complete its first copy");
         }
     }
 
@@ -79,6 +85,7 @@ private:
         replace();
         promote();
         fill_up();
+        drop_idle_witness(next_, next_.voters);
         if (next_.voters == present_.voters) return;
         // A joint entry cannot be taken back, so it is not written unless it can commit.
         std::string lacks = lacks_for_commit(present_.voters);
@@ -122,6 +129,9 @@ private:
             if (!next_.voters.contains(node) && member.goal == raft::member_goal::automatic &&
                 member.replaces == no_node)
                 learners.push_back(node);
+        const auto witness = std::ranges::find(learners, member_kind::witness,
+                                               [this](node_id node) { return next_.members.at(node).kind; });
+        if (witness != learners.end()) std::rotate(witness, witness + 1, learners.end());  // data members come first
         // A learner that was asked to vote keeps its place, so that the number is still odd after its promotion.
         const auto promised =
             std::ranges::count_if(next_.members, [this](const auto& member) { return awaits_promotion(member.first); });
@@ -160,12 +170,17 @@ private:
     }
 
     void drop() {
+        std::erase_if(next_.members, [this](const auto& member) {
+            return member.second.kind != member_kind::data && is_leaving(member.first) &&
+                   !present_.is_voter(member.first);
+        });
         if (!awaits_drop(present_)) return;
         // A match index proves nothing about contents: a full disk lets entries pass without their chunks.
         std::vector<node_id> unaudited;
         for (const auto& [node, disk] : present_.voters)
-            if (of(node).disk != disk || !of(node).report.audited) unaudited.push_back(node);
-        if (2 * unaudited.size() >= present_.voters.size())
+            if (present_.is_of_kind(node, member_kind::data) && (of(node).disk != disk || !of(node).report.audited))
+                unaudited.push_back(node);
+        if (2 * (unaudited.size() + present_.count(member_kind::witness, present_.voters)) >= present_.voters.size())
             return waits_.push_back(nodes_text(unaudited) + " to hold every content");
         for (const auto& [node, member] : present_.members) {
             if (member.goal != raft::member_goal::gone || present_.is_voter(node)) continue;
