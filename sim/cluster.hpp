@@ -62,6 +62,10 @@ public:
         faults_->set_election_timers([this](const machine& m) { return election_timer(m); });
         faults_->set_next_leader([this] { return would_lead(); });
         leave_some_out();
+        for (const auto& m : machines_) {
+            census_.plan_role(m->id(), role_of(what_.tuned, m->id()));
+            if (census_.kind_of(m->id()) == member_kind::witness) consensus_.is_witness(m->id());
+        }
         consensus_.seen().add(idle_);
         if (is_only_slow(what_)) consensus_.seen().add(steady_);
         faults_->disks().set_founded([this] { return consensus_.record().committed().index != log_index{}; });
@@ -167,6 +171,7 @@ protected:
     const census& members() const noexcept { return census_; }
     /// `w` must outlive the run.
     void add_onlooker(onlooker& w) { consensus_.seen().add(w); }
+    void overlook(const shared_bytes& forged) { consensus_.seen().overlook(forged); }
     /// Sets the observers of sent and received messages other than Raft messages.
     void watch_messages(observations::other_function said, observations::other_function heard) {
         consensus_.seen().on_other_said = std::move(said);

@@ -55,6 +55,10 @@ void for_each_feature(const tunables& t, F f) {
     f("purges", on(t.erases));
     f("ignore-rules", on(t.ignores));
     f("feed", on(t.feed && t.node.history.enabled));
+    f("learners", t.learners);
+    f("readers", t.readers);
+    f("witness", t.witnesses);
+    f("lies", on(t.lies));
     f("upgrades", on(t.upgraded_max != duration::zero()));
 }
 

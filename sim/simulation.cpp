@@ -20,6 +20,7 @@
 #include <sim/folder_program.hpp>
 #include <sim/folder_status.hpp>
 #include <sim/members/administrator.hpp>
+#include <sim/members/lying_readers.hpp>
 #include <sim/replicated/consensus.hpp>
 #include <sim/user_machine/word_lists.hpp>
 #include <sim/workload/lost_state.hpp>
@@ -41,7 +42,7 @@ public:
                    [this](node_id id) -> const node_type* { return node_of(*machines()[id.value - 1]); }) {
         std::map<node_id, const sim_disk*> disks;
         for (auto& m : machines()) {
-            disks.emplace(m->id(), &m->disk());
+            if (has_files(m->id())) disks.emplace(m->id(), &m->disk());
             if (m->id().value <= what.tuned.mounts) add_mounts(*m);
             m->disk().ignore_rename_flags(m->id().value <= what.tuned.unsafe_disks);
             upgrades_[m->id()] = w_.now() + time_to_upgrade(m->id());
@@ -51,14 +52,20 @@ public:
                 [this, id = m->id()](duration timeout, auto done) { ask_barrier(id, timeout, std::move(done)); }));
             m->set_state(state_path());
             if (what.tuned.state_apart) make_state_directory(m->disk());
-            if (what.tuned.ignores) add_private_user(*m, *users_.back());
-            if (what.tuned.feed && what.tuned.node.history.enabled) add_feed_client(m->id(), *users_.back());
+            if (!has_users(m->id())) users_.back()->leave();
+            if (has_users(m->id()) && what.tuned.ignores) add_private_user(*m, *users_.back());
+            if (has_users(m->id()) && what.tuned.feed && what.tuned.node.history.enabled)
+                add_feed_client(m->id(), *users_.back());
             folders_.watch(*m, [this, id = m->id()](const std::string& path) { disk_changed(id, path); });
         }
         faults_->disks().set_wiping([this](machine& m) { return wiping(m); });
         watch_logs(state_path());
-        watch_messages([this](node_id from, node_id to, const envelope_body& m) { folders_.said(from, to, m); },
-                       [this](node_id from, node_id to, const envelope_body& m) { folders_.heard(from, to, m); });
+        watch_messages(
+            [this](node_id from, node_id to, const envelope_body& m) {
+                folders_.said(from, to, m);
+                roles_.said_other(from, to, m);
+            },
+            [this](node_id from, node_id to, const envelope_body& m) { folders_.heard(from, to, m); });
         log_files_ = std::make_unique<log_file_checker>(disks, root_path);
         trees_ = std::make_unique<trees_equal>(std::move(disks), root_path,
                                                what.tuned.coarse_disks == 0 ? 1 : what.tuned.stamp_grain.count());
@@ -92,6 +99,7 @@ public:
         faults_->set_copies(
             [this](machine& m, bool is_clone) { return copies_.start(m, options_of(m.id()), is_clone); });
         rollbacks_.on_unaware = [this](node_id id) { runs_rolled_back(id); };
+        add_onlooker(roles_);
         add_checker(rollbacks_);
         add_checker(copies_);
         add_checker(*trees_);
@@ -101,6 +109,8 @@ public:
     }
 
 private:
+    bool has_users(node_id id) const { return members().has_data(id); }
+    bool has_files(node_id id) const { return members().kind_of(id) != member_kind::witness; }
     std::string state_path() const {
         return what_.tuned.state_apart ? "/state" : std::string(root_path) + "/.lockstep";
     }
@@ -138,13 +148,17 @@ private:
     const node_type* newest() const {
         for (const auto& m : machines()) {
             const node_type* node = node_of(*m);
-            if (node && node->core() && node->core()->applied_index() >= record().committed().index) return node;
+            if (node && has_files(m->id()) && node->core() &&
+                node->core()->applied_index() >= record().committed().index)
+                return node;
         }
         return nullptr;
     }
 
     duration time_to_upgrade(node_id id) const {
         const duration last = std::min(what_.tuned.upgraded_max, what_.faulty);
+        for (node_id earlier(1); earlier <= id; ++earlier)  // no older program joins once the format is raised
+            if (members().role_of(earlier) != newcomer_role::member) return {};
         random_generator random = w_.fork("upgrade", id.value);
         return last == duration::zero() ? last : draw(random, duration(1), last);
     }
@@ -213,11 +227,15 @@ private:
         begin_upgrades();
         look_after_held();
         if (what_.tuned.node.history.enabled) past_.start();
-        for (auto& u : users_) u->asker.start();
-        for (auto& u : users_) u->user.start(what_.edits);
-        for (auto& u : users_)
+        if (what_.tuned.lies) liars_.start();
+        std::vector<machine_users*> active;
+        for (const auto& m : machines())
+            if (has_users(m->id())) active.push_back(users_[m->id().value - 1].get());
+        for (auto* u : active) u->asker.start();
+        for (auto* u : active) u->user.start(what_.edits);
+        for (auto* u : active)
             if (u->log) u->log->start();
-        for (auto& u : users_) {
+        for (auto* u : active) {
             if (u->saves) u->saves->start();
             if (u->privately) u->privately->start();
             if (u->feed) u->feed->start();
@@ -238,7 +256,7 @@ private:
             const node_id id = machines()[i]->id();
             planned_edit last{{}, id, ~std::uint64_t{0}, 0, {}};
             last.what = {edit_verb::write, "last of " + std::to_string(id.value), {}, 100};
-            if (takes_part(id)) users_[i]->user.start({last});
+            if (takes_part(id) && has_users(id)) users_[i]->user.start({last});
         }
     }
 
@@ -252,7 +270,7 @@ private:
         }
         if (what_.tuned.history_bytes_max != 0) o.history.bytes_max = what_.tuned.history_bytes_max;
         if (what_.tuned.polling) o.watcher = watcher_choice::polling;
-        if (w_.now() < upgrades_.at(id)) o.log_format = first_log_format;
+        if (w_.now() < upgrades_.at(id)) o.log_format = what_.keys ? members_log_format : first_log_format;
         o.listen = address_of(id.value);
         o.peers = peers_of(id.value);
         admin_.configure(o);
@@ -274,6 +292,7 @@ private:
         };
         p->node.on_applied = [this, id](const raft::entry& e, const folder::tree& tree) {
             applied(id, e, tree.digest());
+            if (!has_files(id)) return;
             folders_.applied(id, e, tree);
             if (what_.tuned.node.history.enabled) {
                 past_.applied(id, e.index, tree);
@@ -365,7 +384,7 @@ private:
 
     history::reader* history_of(node_id id) const {
         folder_program* p = program_of(id);
-        return p && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
+        return p && has_files(id) && p->core() && !p->node.failed() ? &p->node.history() : nullptr;
     }
 
     std::vector<content_view> content_views() {
@@ -397,7 +416,7 @@ private:
     std::string difference() const {
         std::set<node_id> present;
         for (const auto& m : machines())
-            if (takes_part(m->id())) present.insert(m->id());
+            if (takes_part(m->id()) && has_files(m->id())) present.insert(m->id());
         std::string what = trees_->difference(present);
         return what.empty() ? trees_->temporary_name(present) : what;
     }
@@ -471,7 +490,7 @@ private:
             return "a transfer is in progress";
         for (std::size_t i = 0; i < machines().size(); ++i) {
             const node_id id = machines()[i]->id();
-            if (!takes_part(id)) continue;
+            if (!takes_part(id) || !has_users(id)) continue;
             if (!users_[i]->user.idle()) return "a user is not done";
             if (!users_[i]->racer.idle()) return "a racing user is not done";
             // The nodes have settled with the rule. Without it, their directories must become equal.
@@ -542,7 +561,7 @@ private:
 
     time_point workload_ended_;
 
-    /// Upgrade time of each node; a process started earlier reads only the first log format.
+    /// Upgrade time of each node; a process started earlier reads only an older log format.
     std::map<node_id, time_point> upgrades_;
     std::map<node_id, time_point> looked_;  ///< when each node was last seen without pending hints
     edit_history history_;
@@ -575,6 +594,12 @@ private:
     std::vector<std::unique_ptr<machine_users>> users_;  ///< one per machine
     final_tree final_{machines(), users_, members(), faults_->atlas(), root_path, history_};
     site site_{w_, members(), machines(), [this](node_id id) { return node_of(*machines()[id.value - 1]); }};
+    lying_readers liars_{site_, [this](const shared_bytes& frame) { overlook(frame); }};
+    member_roles roles_{w_, members(), [this](node_id id) {
+                            const raft::core& core = *program_of(id)->core();
+                            return core.relies_on_witness() ||
+                                   core.state_role() != raft::role::leader;  // it may just have stepped down
+                        }};
     administrator admin_{site_, *faults_, what_};
     rollback_guard rollbacks_{site_, faults_->atlas(), restores_};
     started_copies copies_{site_, network_};

@@ -47,7 +47,7 @@ struct tunables {
     /// Odds that a file refuses leases, so that nodes cannot detect its writers; 0: never.
     std::uint64_t leases_refused_one_in = 0;
     policy_options policies;  ///< log and watcher options of every node
-    /// Nodes start as release 0.1 and are upgraded one by one within this time; 0: no upgrades.
+    /// Nodes start as release 0.1, or with keys as 0.2, and are upgraded one by one within this time; 0: no upgrades.
     duration upgraded_max{};
     replicated_options members;                ///< options of a replicated state machine that `node` does not cover
     duration stamp_grain{1};                   ///< timestamp resolution on `coarse_disks`
@@ -68,7 +68,20 @@ struct tunables {
     std::uint64_t machine_flaw = 0;  ///< a sim::machine_flaw, for the built-in machine
     bool machine_has_time = false;   ///< the built-in machine has timers
     bool machine_on_disk = false;    ///< the built-in machine is on disk, and takes no flaw
+    /// With keys: the machines that are invited with these roles. Each decimal digit is the number of one.
+    std::uint64_t learners = 0, readers = 0, witnesses = 0;
+    bool lies = false;  ///< readers send every kind of message
 };
+
+inline newcomer_role role_of(const tunables& t, node_id machine) {
+    const auto lists = [machine](std::uint64_t digits) {
+        while (digits != 0 && digits % 10 != machine.value) digits /= 10;
+        return digits != 0 && machine.value != 1;  // the founder has no invitation
+    };
+    if (lists(t.witnesses)) return newcomer_role::witness;
+    if (lists(t.readers)) return newcomer_role::reader;
+    return lists(t.learners) ? newcomer_role::learner : newcomer_role::member;
+}
 
 /// Calls f(name, value, low, high) for each tunable, in a fixed order. `T` is tunables or const tunables. Values are
 /// unsigned numbers, durations or bools.
@@ -250,6 +263,10 @@ void for_each_tunable(T& t, F f) {
     number("machine-flaw", t.machine_flaw, 0, static_cast<std::uint64_t>(machine_flaw::last));
     flag("machine-has-time", t.machine_has_time);
     flag("machine-on-disk", t.machine_on_disk);
+    number("learners", t.learners, 0, 98'765'432);
+    number("readers", t.readers, 0, 98'765'432);
+    number("witnesses", t.witnesses, 0, 98'765'432);
+    flag("lies", t.lies);
 }
 
 /// Disables random faults.

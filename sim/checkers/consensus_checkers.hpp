@@ -72,6 +72,10 @@ public:
 
     observations& seen() noexcept { return seen_; }
     const raft_record& record() const noexcept { return seen_.record(); }
+    void is_witness(node_id id) {
+        seen_.blanks().add_witness(id);
+        state_machine_safety_.leave_out(id);
+    }
     void runs_rolled_back(node_id id) { vote_durability_.runs_rolled_back(id); }
 
     /// Call before the machine first starts. `state` is the directory that holds the node's log and snapshot, if any.

@@ -2,6 +2,7 @@
 // completely in the chunk store. A damaged disk counts as a holder, since it may have lost the content.
 // The rest of the majority must still have it. After a change of the voters, a majority of the earlier voters is
 // enough until a member is dropped: a demoted member still serves its chunks.
+// A witness may stand in for one holder.
 // Source: docs/decisions/0015 and 0016.
 #pragma once
 
@@ -66,7 +67,10 @@ private:
 
     void configured(const raft::configuration& c) {
         if (std::erase_if(members_, [&](node_id id) { return !c.members.contains(id); }) != 0) voter_sets_.clear();
-        for (const auto& [id, member] : c.members) members_.insert(id);
+        for (const auto& [id, member] : c.members) {
+            if (member.kind == member_kind::data) members_.insert(id);
+            if (member.kind == member_kind::witness) witnesses_.insert(id);
+        }
         std::set<node_id> voters;
         for (const auto& [id, disk] : c.voters) voters.insert(id);
         voter_sets_.insert(std::move(voters));
@@ -83,7 +87,7 @@ private:
                 for (const content_view& v : views) {
                     if (!set.empty() && !set.contains(v.node)) continue;
                     ++voters;
-                    holders += v.damaged || holds(v, e);
+                    holders += v.damaged || witnesses_.contains(v.node) || holds(v, e);
                 }
                 if (2 * holders > voters) return;
             }
@@ -108,7 +112,8 @@ private:
 
     look look_;
     needed_chunks needed_;
-    std::set<node_id> members_;
+    std::set<node_id> members_;  ///< those with data
+    std::set<node_id> witnesses_;
     std::set<std::set<node_id>>
         voter_sets_;  ///< each set of voters since the last drop; an empty one means all machines
     folder::tree committed_;

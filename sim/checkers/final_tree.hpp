@@ -29,7 +29,9 @@ public:
     void at_end(world& w) override {
         for (const auto& m : machines_) excuse(*m);
         // Check the last member. The first ones may have case-insensitive disks, on which some file names differ.
-        const sim_disk& whole = disk_of(*members_.present().rbegin());
+        std::set<node_id> holders = members_.present();
+        std::erase_if(holders, [this](node_id id) { return !members_.has_data(id); });
+        const sim_disk& whole = disk_of(*holders.rbegin());
         nothing_lost(whole, root_, history_).at_end(w);
         users_modes(whole, root_, history_, [this] { return atlas_.damaged() != 0; }).at_end(w);
         successive_saves saves(whole, root_, [this](node_id id) {

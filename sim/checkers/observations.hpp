@@ -2,6 +2,7 @@
 // runs the cluster calls it, directly or through consensus_checkers.hpp.
 #pragma once
 
+#include <sim/checkers/blank_entries.hpp>
 #include <sim/checkers/onlooker.hpp>
 #include <sim/checkers/raft_record.hpp>
 
@@ -26,6 +27,9 @@ public:
     void add(onlooker& w) { onlookers_.push_back(&w); }
     const raft_record& record() const noexcept { return record_; }
 
+    blank_entries& blanks() noexcept { return blanks_; }
+    /// Hides a forged frame from the onlookers, which expect honest senders. They see what its receiver does.
+    void overlook(const shared_bytes& frame) { forged_.insert(checksum(frame.view())); }
     void set_new_disks(std::function<disk_id(node_id)> disk) { record_.set_new_disks(std::move(disk)); }
 
     /// Fails the run with a violation that the caller detected.
@@ -73,7 +77,8 @@ public:
 
     /// Onlookers do not see writes between a wipe and the next start: those come from an operator who
     /// restores a backup.
-    void persisted(node_id node, const durable_write& what) {
+    void persisted(node_id node, const durable_write& written) {
+        const durable_write what = blanks_.filled(node, written);
         const auto gone = record_.persisted(node, what);
         if (wiped_.contains(node)) return;
         const seen_write seen{node, record_.log(node), what, gone};
@@ -86,7 +91,7 @@ public:
     }
     void snapshot_kept(node_id node, log_position at) { record_.snapshot_kept(node, at); }
     void applied(node_id node, const raft::entry& e, std::uint64_t state) {
-        const seen_apply seen{node, e, mark_of(e), state};
+        const seen_apply seen{node, e, blanks_.filled(node, e.index, mark_of(e)), state};
         for (onlooker* w : onlookers_) w->applied(seen);
     }
     void installed(node_id node, log_position at, std::uint64_t state) {
@@ -97,6 +102,7 @@ private:
     using tell_message = void (onlooker::*)(const seen_message&);
 
     void tell(node_id from, node_id to, const shared_bytes& frame, tell_message how, const other_function& other) {
+        if (!forged_.empty() && forged_.contains(checksum(frame.view()))) return;
         const auto envelope = decode_envelope(frame);
         if (!envelope) return;
         if (const auto* m = std::get_if<raft::message>(&envelope->body)) tell(*m, how);
@@ -105,13 +111,15 @@ private:
     void tell(const raft::message& m, tell_message how) {
         marks_.clear();
         if (const auto* append = std::get_if<raft::append_request>(&m.body))
-            for (const raft::entry& e : append->entries) marks_.push_back(mark_of(e));
+            for (const raft::entry& e : append->entries) marks_.push_back(blanks_.filled(m.to, e.index, mark_of(e)));
         const seen_message seen{m, marks_};
         for (onlooker* w : onlookers_) (w->*how)(seen);
     }
 
     world& world_;
     raft_record record_;
+    blank_entries blanks_;
+    std::set<std::uint64_t> forged_;  ///< checksums of frames
     std::vector<onlooker*> onlookers_;
     std::vector<entry_mark> marks_;  ///< scratch
     std::set<node_id> wiped_;        ///< nodes that were wiped and not started since

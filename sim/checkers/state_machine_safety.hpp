@@ -5,6 +5,7 @@
 
 #include <sim/checkers/onlooker.hpp>
 
+#include <set>
 #include <vector>
 
 namespace lockstep::sim {
@@ -12,6 +13,9 @@ namespace lockstep::sim {
 class state_machine_safety final : public onlooker {
 public:
     explicit state_machine_safety(world& w) : onlooker(w) {}
+
+    /// For a witness, which has no state.
+    void leave_out(node_id node) { stateless_.insert(node); }
 
     void applied(const seen_apply& a) override {
         decided& d = at(a.entry.index);
@@ -34,11 +38,13 @@ private:
         return decided_[index.value];
     }
     void came_to(node_id node, decided& d, log_index index, std::uint64_t state) {
+        if (stateless_.contains(node)) return;
         if (!d.known) d.known = true, d.state = state;
         if (d.state != state) wrong(node, "reached a different state from other nodes", index);
     }
 
     std::vector<decided> decided_;  ///< by index
+    std::set<node_id> stateless_;
 };
 
 }  // namespace lockstep::sim

@@ -75,6 +75,7 @@ std::string command_of(const request& r) {
     text += " --timeouts " + std::to_string(r.within.timeouts);
     if (r.within.inflight != defaults.inflight) text += " --inflight " + std::to_string(r.within.inflight);
     if (r.within.unordered) text += " --unordered";
+    if (r.within.witness) text += " --witness";
     if (r.within.change) text += " --change " + text_of(*r.within.change);
     return text;
 }
@@ -88,6 +89,7 @@ std::string text_of_steps(const std::vector<action>& steps) {
 void print_bounds(const bounds& b) {
     std::printf("\nbuilt from %s: %zu nodes", version().c_str(), b.nodes);
     for (const named_bound& one : named_bounds) std::printf(", %s %" PRIu64, one.option + 2, b.*one.number);
+    if (b.witness) std::printf(", with a witness");
     if (b.change) std::printf(", change %s", text_of(*b.change).c_str());
     std::printf(", timeouts %" PRIu64 "; timers wait while a link holds %zu; messages %s\n", b.timeouts, b.inflight,
                 b.unordered ? "in any order" : "in order on each link");
@@ -166,6 +168,7 @@ std::string out_of_range(const request& r) {
         if (wanted < min || wanted > b.max)
             return std::string(b.option) + ": want " + std::to_string(min) + " to " + std::to_string(b.max);
     }
+    if (r.within.witness && r.within.nodes < 3) return "--witness: want at least 3 nodes";
     if (r.within.timeouts > each_max) return "--timeouts: want 0 to " + std::to_string(each_max);
     if (r.within.inflight == 0 || r.within.inflight > number_max)
         return "--inflight: want 1 to " + std::to_string(number_max);
@@ -188,6 +191,7 @@ int explore(int argc, char** argv) {
     app.add_option("--inflight", r.within.inflight, "suspend a node's timers while a link holds this many messages")
         ->capture_default_str();
     app.add_option("--change", r.change_text, "one change of members: the voters before and after it, such as 12:23");
+    app.add_flag("--witness", r.within.witness, "the last node is a witness")->excludes("--change");
     app.add_flag("--unordered", r.within.unordered, "allow unlimited reordering, and merge equal messages in flight");
     app.add_flag("--no-symmetry", r.all_names, "do not merge states that differ only in node ids");
     app.add_flag("--keep-dead", r.keep_dead, "keep messages that can no longer have an effect");

@@ -25,10 +25,12 @@ enum class action_kind : std::uint8_t {
     crash,          ///< a crash and restart; the pending write is lost
     crash_written,  ///< a crash and restart; the pending write is durable but was never acknowledged
     change,         ///< a leader begins the change of members
+    rely,           ///< a leader begins or ceases to rely on the witness
 };
 
-inline constexpr std::string_view action_names[] = {"timeout", "lapse",  "beat", "written", "propose",       "read",
-                                                    "deliver", "repeat", "drop", "crash",   "crash-written", "change"};
+inline constexpr std::string_view action_names[] = {"timeout",       "lapse",   "beat",   "written", "propose",
+                                                    "read",          "deliver", "repeat", "drop",    "crash",
+                                                    "crash-written", "change",  "rely"};
 
 struct action {
     action_kind kind = action_kind::time_out;

@@ -25,11 +25,12 @@ struct bounds {
     std::uint64_t timeouts = 2;    ///< election timeouts, and quorum timeouts of leaders
     /// Each leader that still has the founding configuration may begin this change. Without it, members are fixed.
     std::optional<member_change> change;
+    bool witness = false;  ///< the last node is a witness; not with `change`
     /// A node with this many messages on an outgoing link fires no timer and takes no proposal or read.
     std::size_t inflight = 2;
     bool unordered = false;   ///< allow unlimited reordering, and merge equal messages in flight
     bool forget_dead = true;  ///< discard messages that can no longer have an effect
-    bool symmetry = true;     ///< merge states that differ only in node ids; ignored with `change`
+    bool symmetry = true;     ///< merge states that differ only in node ids; ignored with `change` or `witness`
     /// When two paths give a node the same fingerprint, check that both copies behave the same in their next step.
     bool compare_twins = false;
     bool memory_of_steps = true;  ///< cache the core's result for each state and input

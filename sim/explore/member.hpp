@@ -43,7 +43,8 @@ enum class happening : std::uint8_t {
     crash_written,
     propose,
     read,
-    change
+    change,
+    rely
 };
 
 /// A node's outputs in one step.
@@ -86,7 +87,8 @@ inline std::uint64_t command_of(const raft::entry& e) {
 template <class Driver = faithful_driver>
 class member {
 public:
-    member(node_id self, const bounds& b) : nodes_(b.nodes), change_(b.change), core_(started(self, time_point{})) {
+    member(node_id self, const bounds& b)
+        : nodes_(b.nodes), change_(b.change), has_witness_(b.witness), core_(started(self, time_point{})) {
         doings nothing;
         pump(nothing);
     }
@@ -115,6 +117,7 @@ public:
                 break;
             case happening::propose: input(raft::input::propose{{command_bytes(what)}}); break;
             case happening::read: reading_ = what, input(raft::input::read_barrier{what}); break;
+            case happening::rely: input(raft::input::rely_on_witness{!core_.relies_on_witness()}); break;
             case happening::change:
                 input(raft::input::change_configuration{configuration_of(nodes_, change_->after)});
                 break;
@@ -157,9 +160,10 @@ private:
         for (const raft::entry& e : disk_.entries)
             if (s.runs.empty() || s.runs.back().term != e.term) s.runs.push_back({e.index, e.term});
         s.last_index = log_index(disk_.entries.size());
-        if (change_) {
+        if (change_ || has_witness_) {
             s.disk = disk_of(self);
-            s.configuration = raft::configuration_at{{}, founding_configuration(*change_)};
+            s.configuration = raft::configuration_at{
+                {}, change_ ? founding_configuration(*change_) : configuration_with_witness(nodes_)};
             for (const raft::entry& e : disk_.entries)
                 if (e.kind == raft::entry_kind::configuration)
                     s.later_configurations.push_back({e.index, configuration_in(e)});
@@ -255,6 +259,7 @@ private:
 
     std::size_t nodes_;
     std::optional<member_change> change_;
+    bool has_witness_;
     disk_image disk_;
     raft::core core_;
     std::optional<raft::persist_request> writing_;

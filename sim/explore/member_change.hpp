@@ -41,6 +41,13 @@ inline raft::configuration founding_configuration(const member_change& change) {
     return configuration_of(static_cast<std::size_t>(std::bit_width(change.before)), change.before);
 }
 
+inline raft::configuration configuration_with_witness(std::size_t members) {
+    raft::configuration c = configuration_of(members, nodes_up_to(members));
+    c.log_format = raft::unraised_log_format + 1;
+    c.members.at(c.highest).kind = member_kind::witness;
+    return c;
+}
+
 /// For example "12:23": the voters before and after the change, with one digit for each.
 inline std::string text_of(const member_change& change) {
     const auto digits = [](node_set set) {

@@ -21,6 +21,14 @@ struct cluster_view {
     std::array<const member_facts*, nodes_max> of{};
     const memory* known = nullptr;
     member_change voters;
+    bool has_witness = false;  ///< the last node is one
+
+    /// The disk of node `i`, counted from 0. A witness's blank entries stand for those of `full`.
+    packed_log disk_beside(std::size_t i, const packed_log& full) const {
+        packed_log disk = of[i]->disk;
+        if (has_witness && i + 1 == nodes) disk.commands = full.commands;
+        return disk;
+    }
 };
 
 /// Log matching (Raft, figure 3): where two logs have an entry of the same index and term, they are the same up to
@@ -33,7 +41,7 @@ inline bool logs_match(const packed_log& a, const packed_log& b) {
 inline bool log_matching(const cluster_view& v) {
     for (std::size_t i = 0; i < v.nodes; ++i)
         for (std::size_t j = 0; j < i; ++j)
-            if (!logs_match(v.of[i]->disk, v.of[j]->disk)) return false;
+            if (!logs_match(v.disk_beside(i, v.of[j]->disk), v.of[j]->disk)) return false;
     return true;
 }
 
@@ -51,7 +59,8 @@ inline bool leader_completeness(const cluster_view& v) {
 inline bool majority_has(const cluster_view& v, node_set voters, std::uint64_t entries) {
     int holders = 0;
     for (std::size_t i = 0; i < v.nodes; ++i)
-        holders += contains(voters, i + 1) && same_entries(v.of[i]->disk, v.known->committed, entries);
+        holders +=
+            contains(voters, i + 1) && same_entries(v.disk_beside(i, v.known->committed), v.known->committed, entries);
     return holders * 2 > std::popcount(voters);
 }
 
@@ -72,13 +81,25 @@ inline bool commits_agree(const cluster_view& v) {
     return true;
 }
 
+/// A witness holds no command, and never stands. It would elect some other node even if all of them crashed now
+/// (braft #321).
+inline const char* broken_by_witness(const cluster_view& v) {
+    const member_facts& witness = *v.of[v.nodes - 1];
+    if (witness.disk.commands != 0) return "the witness stores a command";
+    if (witness.role != raft::role::follower) return "the witness stands for election";
+    const auto end_of = [](const packed_log& log) { return std::pair(log.term_at(log.size), log.size); };
+    for (std::size_t i = 0; i + 1 < v.nodes; ++i)
+        if (end_of(v.of[i]->disk) >= end_of(witness.log)) return nullptr;
+    return "the witness is ahead of all other disks";
+}
+
 /// The name of the first property that does not hold, or nothing.
 inline const char* broken_property(const cluster_view& v) {
     if (!log_matching(v)) return "log matching: two disks have an entry in common, and differ before it";
     if (!committed_on_majority(v)) return "a committed entry is not durable on a majority of the nodes";
     if (!commits_agree(v)) return "a node's commit index covers an entry that was not committed";
     if (!leader_completeness(v)) return "leader completeness: a leader lacks a previously committed entry";
-    return nullptr;
+    return v.has_witness ? broken_by_witness(v) : nullptr;
 }
 
 }  // namespace lockstep::sim::explore

@@ -64,6 +64,7 @@ public:
             case action_kind::crash: h = happening::crash, --to.left.crashes; break;
             case action_kind::crash_written: h = happening::crash_written, --to.left.crashes; break;
             case action_kind::change: h = happening::change; break;
+            case action_kind::rely: h = happening::rely; break;
             case action_kind::propose:
                 h = happening::propose;
                 what = ++to.proposed;
@@ -113,6 +114,7 @@ public:
         v.nodes = bounds_.nodes;
         for (std::size_t i = 0; i < bounds_.nodes; ++i) v.of[i] = &nodes_.facts(s.members[i]);
         v.known = &s.known;
+        v.has_witness = bounds_.witness;
         v.voters = bounds_.change.value_or(member_change{nodes_up_to(v.nodes), nodes_up_to(v.nodes)});
         return broken_property(v);
     }
@@ -157,6 +159,7 @@ private:
         if (s.left.heartbeats != 0 && leads) can(action_kind::beat);
         if (s.proposed < bounds_.entries && leads) can(action_kind::propose);
         if (s.reads < bounds_.reads) can(action_kind::read);
+        if (bounds_.witness && leads) can(action_kind::rely);
         if (m.may_change) can(action_kind::change);
     }
 
@@ -179,7 +182,7 @@ private:
         const member_facts& f = nodes_.facts(done.member);
         if (!know_leaders(node, f, done, to)) return violation("election safety: two nodes lead one term", node);
         if (!know_commits(f, to)) return violation("a committed entry is not durable on a majority of the nodes", node);
-        if (!applies_committed(done, to))
+        if (!applies_committed(node, done, to))
             return violation("state-machine safety: an entry is applied that was not committed there", node);
         if (!acknowledges_what_agrees(node, done, to))
             return violation("an acknowledgement covers what the leader does not have", node);
@@ -251,9 +254,11 @@ private:
     }
 
     /// State-machine safety (Raft, figure 3).
-    bool applies_committed(const outcome& done, const cluster_state& to) const {
+    bool applies_committed(std::uint8_t node, const outcome& done, const cluster_state& to) const {
+        const bool is_witness = bounds_.witness && node == bounds_.nodes;
         for (const applied_entry& e : nodes_.applied(done))
-            if (to.known.committed.term_at(e.index) != e.term || to.known.committed.command_at(e.index) != e.command)
+            if (to.known.committed.term_at(e.index) != e.term ||
+                (!is_witness && to.known.committed.command_at(e.index) != e.command))
                 return false;
         return true;
     }

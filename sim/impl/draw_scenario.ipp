@@ -1,6 +1,7 @@
 #pragma once
 
 #include <sim/faults/draw_changes.hpp>
+#include <sim/faults/draw_roles.hpp>
 #include <sim/faults/slow_links.hpp>
 #include <sim/scenario.hpp>
 #include <sim/user_machine/draw_machine_changes.hpp>
@@ -97,6 +98,10 @@ inline bool is_drawn_apart(std::string_view name) {
                                           "machine-flaw",
                                           "machine-has-time",
                                           "machine-on-disk",
+                                          "learners",
+                                          "readers",
+                                          "witnesses",
+                                          "lies",
                                           "history",
                                           "history-segment",
                                           "erases",
@@ -380,6 +385,7 @@ inline std::optional<drawn_changes> draw_members(const world& w, const drawing& 
     if (s.keys) s.tuned.node.invitation_lifetime = std::chrono::seconds(random.between(2, 10));
     drawn_changes changes = change_drawer(w, s.nodes, s.keys, s.faulty).draw();
     s.nodes = changes.machines;
+    if (s.keys) draw_roles(w, changes.faults, s.tuned);
     return changes;
 }
 
@@ -440,7 +446,6 @@ LOCKSTEP_DECL scenario draw_scenario(std::uint64_t seed, const drawing& how) {
     detail::draw_passes(w, how, s.tuned);
     detail::draw_limits(w, s.tuned);
     detail::draw_history(w, how, s.tuned);
-    if (s.keys) s.tuned.upgraded_max = duration::zero();  // the released programs have no keys
     make_legal(s.tuned);
     if (how.swarm && how.workload == workload_kind::folder) detail::draw_copies(w, s.tuned, rates);
     s.tuned.user.pause_max =

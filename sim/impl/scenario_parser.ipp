@@ -210,6 +210,8 @@ private:
         });
         if (!known) return "unknown setting \"" + std::string(name) + "\"";
         if (!wanted.empty()) return "set " + std::string(name) + " " + std::string(value) + ": want " + wanted;
+        if (name == "learners" || name == "readers" || name == "witnesses")
+            check_later([this]() -> std::string { return out_.what.keys ? "" : "roles need the line \"keys\""; });
         return rest();
     }
 

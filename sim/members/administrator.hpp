@@ -50,6 +50,8 @@ public:
         if (!keys_) return;
         if (const auto join = site_.join_options.find(options.id); join != site_.join_options.end())
             options.join = join->second;
+        options.reader = members_.kind_of(options.id) == member_kind::reader;
+        if (options.reader) options.listen.clear();
         options.id = no_node;
         options.peers.clear();
     }
@@ -109,11 +111,11 @@ private:
         if (!std::exchange(is_looking_, true)) world_.schedule({}, trace_kind::user, nullptr, 0, [this] { look(); });
         switch (f.kind) {
             case fault_kind::invite:
-                if (!has_spare()) return false;
+                if (!has_spare_for(no_node)) return false;
                 add(id, no_node);
                 return true;
             case fault_kind::replace:
-                if (!has_spare() || !ask_to_leave(id)) return false;
+                if (!has_spare_for(id) || !ask_to_leave(id)) return false;
                 add(no_node, id);
                 return true;
             case fault_kind::promote: return change_role(member_change::what::promote, id);
@@ -156,7 +158,7 @@ private:
         if (stranded.empty()) return;
         const node_id id = *stranded.begin();
         for (const node_id inviter : members_.present()) {
-            if (!members_.knows_members(inviter) || !site_.node_at(inviter)) continue;
+            if (!members_.knows_members(inviter) || !site_.node_at(inviter) || !members_.has_data(inviter)) continue;
             site_.join_options[id] = site_.invite(inviter).text;
             site_.at(id).crash(crash_kind::process);
             return site_.start(id);
@@ -180,7 +182,17 @@ private:
         joins_.admitted();
     }
 
-    bool has_spare() const { return keys_ ? joins_.has_spare() : named_.has_spare(); }
+    /// A replacement has the role of the old member, and only a replacement can be a second witness.
+    bool has_spare_for(node_id replaced) const {
+        if (!keys_) return named_.has_spare();
+        if (!joins_.has_spare()) return false;
+        const newcomer_role role = members_.role_of(joins_.next_spare());
+        if (replaced != no_node) return role == members_.role_of(replaced);
+        for (node_id id(1); id < joins_.next_spare(); ++id)
+            if (role == newcomer_role::witness && members_.role_of(id) == role && !members_.is_removed(id))
+                return false;
+        return true;
+    }
     void add(node_id inviter, node_id replaces) {
         if (keys_) joins_.add(inviter, replaces);
         else named_.add(replaces);
@@ -208,7 +220,7 @@ private:
     /// The last voter cannot be removed.
     bool has_another_voter(node_id id) const {
         return std::ranges::any_of(members_.committed().voters, [&](const auto& voter) {
-            return voter.first != id && !members_.is_leaving(voter.first);
+            return voter.first != id && members_.has_data(voter.first) && !members_.is_leaving(voter.first);
         });
     }
 
@@ -258,7 +270,7 @@ private:
         else m.kill_disk();
         auto notice = [this, &m, replaces = f.by == 1] {
             m.crash(crash_kind::power);
-            if (replaces && has_spare()) add(no_node, m.id());
+            if (replaces && has_spare_for(m.id())) add(no_node, m.id());
             else removals_.add(m.id());
         };
         world_.after(std::min(f.lasts, left - duration(1)), trace_kind::fault, nullptr, id.value, notice);
@@ -277,8 +289,9 @@ private:
 
     /// Whether a running node lists a present member, which can tell it of its removal.
     bool knows_a_member(node_id id) const {
-        return site_.node_at(id) &&
-               std::ranges::any_of(members_.present(), [&](node_id member) { return site_.lists(id, member); });
+        return site_.node_at(id) && std::ranges::any_of(members_.present(), [&](node_id member) {
+                   return members_.has_data(member) && site_.lists(id, member);
+               });
     }
 
     void depart(node_id id) {

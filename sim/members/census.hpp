@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,6 +21,8 @@ public:
     census(const raft_record& record, const std::vector<node_id>& founders)
         : record_(record), joined_(founders.begin(), founders.end()) {}
 
+    /// The machine joins with this role, if it ever does.
+    void plan_role(node_id id, newcomer_role role) { roles_[id] = role; }
     /// A newcomer has stored its id, or has started with one.
     void joined(node_id id) { joined_.insert(id); }
     /// The member will never run again with its key.
@@ -35,7 +38,13 @@ public:
     bool has_joined(node_id id) const { return joined_.contains(id); }
     bool is_lost(node_id id) const { return lost_.contains(id); }
     bool is_leaving(node_id id) const { return leaving_.contains(id); }
-    bool may_lose_vote(node_id id) const { return is_leaving(id) || recast_.contains(id); }
+    bool may_lose_vote(node_id id) const {
+        return is_leaving(id) || was_asked_for_role(id) || kind_of(id) == member_kind::witness;
+    }
+    bool was_asked_for_role(node_id id) const { return recast_.contains(id); }
+    newcomer_role role_of(node_id id) const { return roles_.contains(id) ? roles_.at(id) : newcomer_role::member; }
+    member_kind kind_of(node_id id) const { return kind_for(role_of(id)); }
+    bool has_data(node_id id) const { return kind_of(id) == member_kind::data; }
     bool is_removed(node_id id) const { return committed().has_removed(id); }
     /// Whether the machine is a member that can run. Its directory must equal those of the others in the end.
     bool is_present(node_id id) const { return has_joined(id) && !is_lost(id) && !is_removed(id); }
@@ -49,7 +58,7 @@ public:
         return record_.configuration_of(id).index >= record_.committed_configuration().index;
     }
 
-    /// Nobody is demoted unasked, but any learner may be promoted.
+    /// Nobody is demoted unasked, but any learner may be promoted. A witness is never steady: it holds no content.
     voter_bounds voters() const {
         const raft::configuration& now = committed();
         voter_bounds bounds;
@@ -68,6 +77,7 @@ private:
     std::set<node_id> lost_;
     std::set<node_id> leaving_;
     std::set<node_id> recast_;
+    std::map<node_id, newcomer_role> roles_;
 };
 
 }  // namespace lockstep::sim

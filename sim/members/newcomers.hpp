@@ -17,6 +17,7 @@ public:
     newcomers(site& s, std::uint64_t founders) : site_(s), last_(founders) {}
 
     bool has_spare() const { return last_.value < site_.machines().size(); }
+    node_id next_spare() const { return node_id(last_.value + 1); }
     /// Queues the next spare machine. `inviter` and `replaces` may be no_node. Precondition: has_spare().
     void add(node_id inviter, node_id replaces) {
         ++last_.value;
@@ -71,8 +72,10 @@ private:
     bool invite(join& next) {
         // If an earlier attempt added the newcomer, the replacement is already under way.
         const bool is_listed = site_.members().committed().members.contains(next.id);
+        const bool has_role = !is_listed && next.replaces == no_node;
         const issued_invitation issued =
-            site_.invite(std::exchange(next.inviter, {}), is_listed ? no_node : next.replaces);
+            site_.invite(std::exchange(next.inviter, {}), is_listed ? no_node : next.replaces,
+                         has_role ? site_.members().role_of(next.id) : newcomer_role::member);
         if (!issued.text.empty()) site_.join_options[next.id] = issued.text;
         return !issued.text.empty();
     }

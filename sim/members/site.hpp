@@ -55,7 +55,7 @@ public:
     node_id some_member(node_id wanted = no_node) {
         std::vector<node_id> running;
         for (const node_id id : census_.present()) {
-            if (!node_at(id)) continue;
+            if (!node_at(id) || !census_.has_data(id)) continue;
             if (id == wanted) return id;
             running.push_back(id);
         }
@@ -63,10 +63,10 @@ public:
     }
 
     /// The text is empty if no member gives an invitation now.
-    issued_invitation invite(node_id wanted, node_id replaces = no_node) {
+    issued_invitation invite(node_id wanted, node_id replaces = no_node, newcomer_role role = newcomer_role::member) {
         const node_id id = some_member(wanted);
         if (id == no_node) return {};
-        invite_result answer = node_at(id)->invite(replaces);
+        invite_result answer = node_at(id)->invite(replaces, role);
         if (answer.invitation.empty()) last_refusal = std::move(answer.refusal);
         return {std::move(answer.invitation), id, at(id).starts(), at(id).clock().now()};
     }

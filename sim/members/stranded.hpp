@@ -16,7 +16,11 @@ std::set<node_id> stranded_members(const census& members, F knows) {
     const std::set<node_id> present = members.present();
     std::set<node_id> stranded = present;
     const auto gets_news = [&](node_id id) {
-        const auto tells = [&](node_id other) { return !stranded.contains(other) && knows(id, other); };
+        const auto tells = [&](node_id other) {
+            const bool speaks =
+                members.has_data(other) || (members.kind_of(other) == member_kind::witness && members.has_data(id));
+            return speaks && !stranded.contains(other) && knows(id, other);
+        };
         return members.knows_members(id) || std::ranges::any_of(present, tells);
     };
     while (std::erase_if(stranded, gets_news) != 0) continue;

@@ -38,6 +38,7 @@ inline std::string members_in_words(const census& members) {
                 (c.voters.contains(id) ? " voter"
                  : c.is_voter(id)      ? " outgoing"
                                        : " learner");
+        if (member.kind != member_kind::data) text += std::string(" ") + to_string(member.kind);
         if (member.joining) text += " joining";
         if (member.replaces != no_node) text += " replaces " + std::to_string(member.replaces.value);
         if (member.goal == raft::member_goal::gone) text += " leaving";

@@ -31,6 +31,7 @@ add_sim_test(long sim_commands sim ${CMAKE_CURRENT_SOURCE_DIR}/commands/run.sh $
 add_sim_test(long sim_costs sim ${CMAKE_CURRENT_SOURCE_DIR}/costs.sh $<TARGET_FILE:lockstep-sim> ${CMAKE_CURRENT_BINARY_DIR}/costs)
 # Explores every interleaving of three Raft cores within these bounds.
 add_sim_test(long explore_bounds explore ${sim} explore ${LOCKSTEP_EXPLORED} --memory 2048 --quiet)
+add_sim_test(long explore_witness explore ${sim} explore --witness --terms 2 --entries 1 --crashes 1 --drops 0 --stalls 0)
 add_sim_test(long explore_change explore ${sim} explore --change 123:23 --terms 2 --entries 0 --crashes 0 --drops 0 --stalls 0 --inflight 3)
 
 add_test(NAME mutants_apply COMMAND ${PROJECT_SOURCE_DIR}/sim/mutants/run --check)
