@@ -63,6 +63,8 @@ struct alone {
     node_id id() const { return node_id(1); }
     node_id leader() const { return leads ? node_id(1) : no_node; }
     std::set<node_id> peers() const { return {}; }
+    static bool relies_on_witness() { return false; }
+    static std::set<node_id> peers_of(member_kind) { return {}; }
     bool is_quorum(const std::set<node_id>&) const { return true; }
 
     testing::manual_runtime* rt = nullptr;

@@ -40,6 +40,8 @@ struct fetching {
     node_id id() const { return node_id(1); }
     node_id leader() const { return peer; }
     std::set<node_id> peers() const { return {peer}; }
+    static bool relies_on_witness() { return false; }
+    static std::set<node_id> peers_of(member_kind) { return {}; }
     bool is_quorum(const std::set<node_id>& nodes) const { return nodes.contains(peer); }
 
     exchange_callbacks callbacks() {

@@ -91,6 +91,8 @@ public:
             others.erase(self_);
             return others;
         }
+        static bool relies_on_witness() { return false; }
+        static std::set<node_id> peers_of(member_kind) { return {}; }
         bool is_quorum(const std::set<node_id>& nodes) const {
             const auto counts = [&](node_id n) { return nodes.contains(n) && !w_.strangers.contains(n); };
             return 2 * static_cast<std::size_t>(std::ranges::count_if(w_.voters, counts)) > w_.voters.size();
