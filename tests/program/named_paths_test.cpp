@@ -44,7 +44,7 @@ TEST_CASE("a directory that contains a FIFO is reported when another node replac
     const outcome refused = n.barrier(1);
     CHECK(refused.code == 3);
     check_refused(refused, {"box: ", "box/fifo"});
-    CHECK(n.status(2).find("{\"path\":\"box\"") != std::string::npos);
+    CHECK(within(seconds(20), [&] { return n.status(2).find("{\"path\":\"box\"") != std::string::npos; }));
     fs::remove(n.dir[2] / "box/fifo");
     CHECK(within(seconds(20), [&] { return n.barrier(1).code == 0; }));
     n.settle();
