@@ -38,6 +38,7 @@ public:
     node_status status() { return face().status(); }
 
     void barrier(duration timeout, barrier_scope scope, const call_ptr<barrier_result>& c) {
+        if (!refusal_of(face().kind(), scope).empty()) return c->fail(errc::refused);
         if (is_full(barriers_, barriers_max)) return c->fail(errc::would_block);
         auto ended = [c, counted = barriers_](barrier_result result) {
             const errc cause = result.why == barrier_failure::late ? errc::timed_out : errc::needs_person;
@@ -49,6 +50,7 @@ public:
     }
 
     void changes(std::uint64_t cursor, const call_ptr<folder_changes>& c) {
+        if (face().kind() == member_kind::witness) return c->fail(errc::refused);
         if (is_full(readers_, readers_max)) return c->fail(errc::would_block);
         const auto number = face().changes(
             cursor, [c, counted = readers_](folder_changes found) { c->complete({}, std::move(found)); });
@@ -57,6 +59,7 @@ public:
 
     void decide_removals(const std::string& path, removal_choice choice, const call_ptr<std::size_t>& c) {
         if (!folder::is_tree_path(path)) return c->fail(errc::invalid_argument);
+        if (face().kind() != member_kind::data && choice == removal_choice::accept) return c->fail(errc::refused);
         c->complete({}, face().decide_removals(path, choice));
     }
 
@@ -106,7 +109,8 @@ private:
 
     static bool is_full(const counter& calls, std::size_t most) { return std::cmp_greater(calls.use_count(), most); }
 
-    error_code check_question(std::string_view path) const {
+    error_code check_question(std::string_view path) {
+        if (face().kind() == member_kind::witness) return errc::refused;
         if (!folder::is_tree_path(path)) return errc::invalid_argument;
         return is_full(questions_, questions_max) ? errc::would_block : error_code();
     }

@@ -48,6 +48,7 @@ inline std::string check_raft(const raft::options& o) {
                              {"raft.inflight_messages_max", o.inflight_messages_max > 0},
                              {"raft.inflight_bytes_max", o.inflight_bytes_max > 0},
                              {"raft.uncommitted_bytes_max", o.uncommitted_bytes_max > 0},
+                             {"raft.reader_bytes_max", o.reader_bytes_max > 0},
                              {"raft.apply_bytes_max", o.apply_bytes_max > 0},
                              {"raft.persist_bytes_max", o.persist_bytes_max > 0}});
 }

@@ -58,7 +58,8 @@ function draw() {
   const showsHistory = hasSession() && directory !== "";
   byId("history").hidden = !showsHistory;
   byId("live").hidden = absentSince !== null;
-  byId("locked").hidden = showsHistory || absentSince !== null || (hasSession() && refusal === "");
+  const isWitness = last?.status.kind === "witness";
+  byId("locked").hidden = showsHistory || isWitness || absentSince !== null || (hasSession() && refusal === "");
   redraw("refusal", [visible(capitalised(refusal))]);
   if (absentSince) {
     showAbsence(last, absentSince);

@@ -54,7 +54,7 @@ inline constexpr asset markup{"/", R"asset(<!doctype html>
   </section>
 
   <section id="nodes-section" aria-labelledby="nodes-title" hidden>
-    <div class="title"><h2 id="nodes-title">Nodes</h2></div>
+    <div class="title"><h2 id="nodes-title">Nodes</h2><p id="node-notes"></p></div>
     <ul id="nodes"></ul>
   </section>
 

@@ -8,20 +8,22 @@ namespace lockstep::detail::page {
 inline constexpr asset requests_script{"/page-requests.js", R"asset(/**
  * The answers of the node, as far as the page reads them. See docs/formats/admin.md.
  * @typedef {{path: string, path_base64?: string}} Named
- * @typedef {{id: number, address: string, machine: string, reachable: boolean, synced: number}} Peer
- * @typedef {{id: number, address: string, voter: boolean, counts: boolean, joining: boolean, leaving: boolean}} Member
+ * @typedef {{id: number, address: string, machine: string, reachable: boolean, synced: number, kind: string}} Peer
+ * @typedef {{id: number, address: string, voter: boolean, counts: boolean, joining: boolean, leaving: boolean,
+ *   kind: string}} Member
  * @typedef {Named & {what: string, bytes: number, done: number, arrived: number, rate: number,
  *   left_ms: number | null}} Transfer
  * @typedef {Named & {why: string}} Problem
  * @typedef {Named & {node: number, original?: string, original_base64?: string}} Conflict
- * @typedef {{id: number, state: string, waiting_for: string, leader: number, commit: number, applied: number,
+ * @typedef {{id: number, kind: string, state: string, waiting_for: string, leader: number, commit: number,
+ *   applied: number,
  *   synced: number, files: number, bytes: number, encrypted: boolean, may_fail: number, peers: Peer[],
  *   members: Member[], transfers: Transfer[], held: Problem[], skipped: Problem[], unwritable: Problem[],
  *   conflict_copies: Conflict[], left_over: Problem[], ignore_error: string, warnings: string[], machine: string,
  *   counters: {skipped_files: number, unwritable_files: number, conflict_copies: number, left_over: number}}} Status
  * @typedef {{tone: import("./page-dom.js").Tone, text: string}} NodeLine
  * @typedef {{in_sync: boolean, headline: string, detail: string, catching_up: boolean,
- *   nodes: Record<string, NodeLine>, status: Status}} Overview
+ *   nodes: Record<string, NodeLine>, notes: string[], status: Status}} Overview
  * @typedef {Named & {what: string, type: string, old_path?: string, conflict_of?: string}} Change
  * @typedef {{index: number, time: string, node: number, changes: Change[]}} LogRecord
  * @typedef {{oldest: number, directory: string}} Extent

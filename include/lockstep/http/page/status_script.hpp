@@ -28,7 +28,8 @@ function toneOfCluster({ in_sync: isInSync, nodes, status }) {
   if (isInSync) return "good";
   if (status.leader === 0 || status.waiting_for !== "") return "bad";
   const isStuck = status.held.length + status.unwritable.length + status.skipped.length > 0;
-  const othersWork = status.peers.every((peer) => ["good", "busy"].includes(nodes[peer.id]?.tone ?? ""));
+  const others = status.peers.filter((peer) => peer.kind !== "reader");
+  const othersWork = others.every((peer) => ["good", "busy"].includes(nodes[peer.id]?.tone ?? ""));
   return othersWork && !isStuck ? "busy" : "warn";
 }
 
@@ -46,8 +47,9 @@ function figures(status) {
 /** @type {(status: Status, id: number) => HTMLElement[]} */
 function roles(status, id) {
   const member = status.members.find((one) => one.id === id);
-  const role =
-    id === status.leader ? badge("busy", "Leader") : badge("unknown", member?.voter === false ? "Learner" : "Follower");
+  const withData = member?.voter === false ? "Learner" : "Follower";
+  const name = member && member.kind !== "data" ? capitalised(member.kind) : withData;
+  const role = id === status.leader ? badge("busy", "Leader") : badge("unknown", name);
   if (member?.joining) return [role, badge("busy", "Joining")];
   return member?.leaving ? [role, badge("warn", "Leaving")] : [role];
 }
@@ -115,6 +117,7 @@ export function showStatus(overview) {
     "nodes",
     Object.entries(nodes).map(([id, line]) => nodeCard(status, Number(id), line)),
   );
+  redraw("node-notes", [overview.notes.join(" · ")]);
   byId("nodes-section").hidden = false;
   showTransfers(status.transfers);
 }
@@ -131,6 +134,7 @@ export function showAbsence(last, since) {
     `Since ${timeText(since)}. ${advice}`,
   );
   redraw("figures", []);
+  redraw("node-notes", []);
   showTransfers([]);
   if (last)
     redraw(
