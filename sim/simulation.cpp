@@ -223,7 +223,15 @@ private:
         w_.after(disks_found_within, trace_kind::user, nullptr, 0, [this] { look_after_held(); });
     }
 
+    /// As the program does. The answers decide `on_one_disk`, and may hold names that a witness must not get.
+    void keep_asking_peers() {
+        for (const auto& m : machines())
+            if (node_type* const node = site_.node_at(m->id())) node->ask_peers();
+        w_.after(std::chrono::seconds(1), trace_kind::user, nullptr, 0, [this] { keep_asking_peers(); });
+    }
+
     void begin_workload() override {
+        if (what_.tuned.witnesses != 0) keep_asking_peers();
         begin_upgrades();
         look_after_held();
         if (what_.tuned.node.history.enabled) past_.start();
@@ -480,6 +488,8 @@ private:
         if (some([](const node_status& s) { return s.synced != s.commit && !s.unwritable.first.empty(); }))
             return "a directory is out of date: a path cannot be written";
         if (some([](const node_status& s) { return s.synced != s.commit; })) return "a directory is out of date";
+        if (!are_some_left_out() && faults_->atlas().damaged() == 0 && some(std::mem_fn(&node_status::on_one_disk)))
+            return "edits stay on one disk";
         if (some([](const node_status& s) { return s.to_write != 0; })) return "writes are pending";
         if (some([](const node_status& s) { return s.displaced != 0; })) return "displaced files remain";
         // A node notices a recent write to a kept file only at its next check of that file.

@@ -268,3 +268,18 @@ TEST_CASE("a text for the operator that is too long is cut, and the message stil
     REQUIRE(answer.has_value());
     CHECK_FALSE(std::get<barrier_answer>(answer->body).ok);
 }
+
+TEST_CASE("a role or a flag for readers adds one byte to a message, and gives it version 5") {
+    const std::pair<envelope_body, envelope_body> pairs[] = {
+        {barrier_query{}, barrier_query{0, {}, true}},
+        {member_message{join_request{}}, member_message{join_request{{}, {}, false, true}}},
+        {member_message{change_request{}}, member_message{change_request{.role = newcomer_role::learner}}},
+        {member_message{standing_report{}}, member_message{standing_report{{.need = witness_need::disk_full}}}}};
+    for (const auto& [without, with] : pairs) {
+        const shared_bytes older = encode_envelope(group_id(1), without), newer = encode_envelope(group_id(1), with);
+        CHECK(older.view().front() < std::byte{5});
+        CHECK(hex(newer.view()) == hex(from_hex("05" + hex(older.view().subspan(1)) + "01").view()));
+        CHECK(decode_envelope(newer).value() == envelope{group_id(1), with});
+        CHECK(decode_envelope(newer.slice(0, older.size())).error() == errc::corrupt);
+    }
+}

@@ -57,7 +57,7 @@ TEST_CASE("a configuration is encoded as its format page says") {
 
 TEST_CASE("a higher version and an unknown goal are a newer format") {
     byte_buffer bytes = bytes_of(with_every_field());
-    SECTION("version") { bytes.front() = std::byte{2}; }
+    SECTION("version") { bytes.front() = std::byte{3}; }
     SECTION("goal") { bytes.back() = std::byte{4}; }
     CHECK(error_of(bytes) == errc::newer_format);
 }
@@ -100,4 +100,30 @@ TEST_CASE("damaged bytes are refused, or are the only encoding of another config
         for (int i = 0; i < 2; ++i) damaged[random.below(good.size())] = static_cast<std::byte>(random.below(5));
         if (const auto decoded = decode_configuration(damaged)) REQUIRE(bytes_of(*decoded) == damaged);
     }
+}
+
+TEST_CASE("a raised configuration has the log format, a wider count and the kinds") {
+    configuration c = configuration_of(2, {1});
+    c.log_format = 5;
+    c.members.at(node_id(2)).kind = member_kind::reader;
+    const std::string empty_record(2 * (4 + 32 + 1 + 8 + 1), '0');
+    std::string expected = "02 05 00 0200000000000000 01 0100000000000000 01000000000000000100000000000000 00 0200";
+    expected += "0100000000000000" + empty_record + "00 0200000000000000" + empty_record + "01";
+    std::erase(expected, ' ');
+    CHECK(hex(bytes_of(c)) == expected);
+    CHECK(decode_configuration(bytes_of(c)).value() == c);
+}
+
+TEST_CASE("each majority of a valid configuration has a data member") {
+    configuration c = configuration_of(members_max, {1, 2, 3});
+    c.log_format = 5;
+    c.members.at(node_id(3)).kind = member_kind::witness;
+    for (std::size_t i = 0; i < readers_max; ++i) c.members[++c.highest].kind = member_kind::reader;
+    REQUIRE(decode_configuration(bytes_of(c)).value() == c);
+    SECTION("two witnesses vote") { c.members.at(node_id(2)).kind = member_kind::witness; }
+    SECTION("a witness votes alone") { c.outgoing = {*c.voters.rbegin()}; }
+    SECTION("a reader votes") { c.voters[c.highest] = first_disk(c.highest); }
+    SECTION("too many readers") { c.members[++c.highest].kind = member_kind::reader; }
+    SECTION("the format is not raised") { c.log_format = unraised_log_format; }
+    CHECK(!is_valid(c));
 }

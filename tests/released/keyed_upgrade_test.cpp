@@ -66,3 +66,25 @@ TEST_CASE("keys, changed members, ignore rules and the history survive a rolling
         CHECK(text_of(c.one.dir / "before.local") == "text");
     }
 }
+
+TEST_CASE("the first invitation with a role waits for the upgrade of each reachable member") {
+    for (const release& from : releases()) {
+        if (from.is_version_0_1()) continue;
+        three_machines c(from.program());
+        for (machine* m : {&c.one, &c.two}) upgrade(*m);
+        check_refused(c.one.command({"invite", c.one.dir, "--reader"}), {"node 3 to be upgraded"});
+
+        c.three.stop();
+        machine reader(c.s, "reader");
+        reader.start({"--reader", "--join", c.one.invitation({"--reader"})});
+        c.three.start({"--listen", c.three.listen});
+        CHECK(within(seconds(60), [&] { return mentions(c.one.ask({"status"}), "upgrade that node"); }));
+        upgrade(c.three);
+        reader.barrier();
+        CHECK(text_of(reader.dir / "saved on three") == "text");
+
+        c.two.stop();
+        c.two.program = from.program();
+        CHECK(c.two.command({"run", c.two.dir, "--listen", c.two.listen}).code == 3);
+    }
+}

@@ -42,6 +42,17 @@ struct moves {
         if (granted.next) c = *granted.next;
         return granted.refusal;
     }
+    /// Returns the refusal. The newcomer is healthy.
+    std::string join(newcomer_role role, std::uint64_t replaces = 0) {
+        const std::uint64_t id = c.highest.value + 1;
+        const public_key key{{static_cast<std::uint8_t>(id), static_cast<std::uint8_t>(id >> 8)}};
+        progress[node_id(id)] = {true, disk_id::from(id, 1), {}, true, {{}, true, true, true, true}, /*stored=*/true};
+        return ask({.node = node_id(replaces),
+                    .seen = c.highest,
+                    .key = key,
+                    .address = "host" + std::to_string(id),
+                    .role = role});
+    }
     std::string remove(std::uint64_t id, bool force = false) {
         return ask({.kind = change_request::what::remove, .node = node_id(id), .force = force});
     }
@@ -51,6 +62,7 @@ struct moves {
             const member_move move = next_move(c, progress);
             if (!move.next) return move.waits_for;
             REQUIRE(made < 20);
+            REQUIRE(raft::is_valid(*move.next));
             c = *move.next;
         }
     }
@@ -289,4 +301,58 @@ TEST_CASE("an open cluster takes no removed id again, and no more members than i
     CHECK(add(2).starts_with("node 2 cannot be added"));
     for (std::uint64_t id = 3; m.c.members.size() < raft::members_max; ++id) REQUIRE(add(id).empty());
     CHECK(add(100) == "a cluster has at most 64 members");
+}
+
+TEST_CASE("a witness gets a vote only if the data members are too few") {
+    moves m({1}, {2});
+    REQUIRE(m.join(newcomer_role::witness).empty());
+    CHECK(m.join(newcomer_role::witness) == "a cluster has at most one witness, and node 3 is one");
+    REQUIRE(m.join(newcomer_role::member).empty());
+    m.settle();
+    CHECK(m.voters() == ids{1, 2, 4});
+    REQUIRE(m.remove(4).empty());
+    m.settle();
+    CHECK(m.voters() == ids{1, 2, 3});
+    REQUIRE(m.remove(2).empty());
+    CHECK(m.remove(1) == "node 1 is the last voter with data");
+    m.settle();
+    CHECK(m.voters() == ids{1});
+    CHECK_FALSE(m.ask({.kind = change_request::what::promote, .node = node_id(3)}).empty());
+}
+
+TEST_CASE("beside a witness, a drop needs the audits of both data voters") {
+    moves m({1, 2});
+    REQUIRE(m.join(newcomer_role::witness).empty());
+    REQUIRE(m.join(newcomer_role::learner).empty());
+    m.settle();
+    m.of(2).report.audited = false;
+    REQUIRE(m.remove(4).empty());
+    CHECK(m.settle() == "node 2 to hold every content");
+}
+
+TEST_CASE("a replacement has the role of the old member") {
+    const auto role = GENERATE(newcomer_role::learner, newcomer_role::reader, newcomer_role::witness);
+    moves m({1, 2});
+    REQUIRE(m.join(role).empty());
+    m.settle();
+    m.down(3);
+    REQUIRE(m.join(newcomer_role::member, 3).empty());
+    CHECK(m.settle().empty());
+    CHECK(m.members() == ids{1, 2, 4});
+    CHECK(m.record(4).kind == kind_for(role));
+    CHECK(m.c.is_voter(node_id(4)) == (role == newcomer_role::witness));
+}
+
+TEST_CASE("at the limit, a new reader displaces only one that has long been silent") {
+    moves m({1});
+    for (std::size_t i = 0; i < raft::readers_max; ++i) REQUIRE(m.join(newcomer_role::reader).empty());
+    m.of(7) = {.silent_for = reader_silence_max / 2};
+    CHECK(m.join(newcomer_role::reader) == "a cluster has at most 256 readers");
+    m.of(8) = {.silent_for = 3 * reader_silence_max};
+    m.of(9) = {.silent_for = 2 * reader_silence_max};
+    REQUIRE(m.join(newcomer_role::reader).empty());
+    CHECK(m.c.has_removed(node_id(8)));
+    CHECK(m.join(newcomer_role::member).empty());
+    CHECK(m.settle().empty());  // although readers 7 and 9 never complete their first copy
+    CHECK(m.voters() == ids{1});
 }

@@ -4,6 +4,7 @@
 #include <sim/checkers/admitted_keys.hpp>
 #include <sim/checkers/configuration_in_force.hpp>
 #include <sim/checkers/counted_peers.hpp>
+#include <sim/checkers/member_roles.hpp>
 #include <sim/checkers/one_change.hpp>
 #include <sim/checkers/running_node_wins.hpp>
 #include <sim/checkers/snapshot_members.hpp>
@@ -241,4 +242,21 @@ TEST_CASE("a peer must not admit the copy of a running node") {
     taps.connected(n2, n1, disk_of(n1));
     REQUIRE(w.failed());
     CHECK(w.failed()->checker == "running_node_wins");
+}
+
+TEST_CASE("member_roles finds a member that leaves its role") {
+    const raft_record record({n1, n2, n3}, {n4});
+    census members(record, {n1, n2, n3});
+    consensus_bench<member_roles> b(members, [](node_id) { return false; });
+    const auto [role, verdict] =
+        GENERATE(table<newcomer_role, std::string>({{newcomer_role::learner, "votes unasked"},
+                                                    {newcomer_role::reader, "an uncommitted entry to a reader"},
+                                                    {newcomer_role::witness, "an uncommitted entry to a witness"}}));
+    members.plan_role(n4, role);
+    b.say(n1, n2, 1, raft::append_request{{}, {}, {}, {entry_at(1, 1)}});
+    REQUIRE(b.verdict().empty());
+    b.say(n1, n4, 1, raft::append_request{{}, {}, {}, {entry_at(1, 1)}});
+    b.write(n1, 1, n1, {{log_index(1), term(1), raft::entry_kind::configuration, raft::encode_configuration(joint)}});
+    CHECK_THAT(b.verdict(), has_part(verdict));
+    CHECK(b.failed_checker() == "member_roles");
 }
