@@ -63,6 +63,13 @@ add_test(NAME bench_simulator
 set_tests_properties(bench bench_many_files bench_slow_links bench_simulator PROPERTIES TIMEOUT 300 LABELS bench)
 add_to_suites(thorough bench bench_many_files bench_slow_links bench_simulator NEEDS benchmarks)
 
+foreach(shape readers witness)
+    add_test(NAME bench_${shape} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/compare/shapes.py ${shape}
+        --lockstep $<TARGET_FILE:lockstep_main> --readers 2 --edits 2 --mib 64)
+    set_tests_properties(bench_${shape} PROPERTIES TIMEOUT 300 LABELS "bench;program")
+    add_to_suites(thorough bench_${shape} NEEDS lockstep_main)
+endforeach()
+
 # The comparison with peers is a Python program: python3 bench/compare.
 set(compare_test python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/compare/smoke_test.py $<TARGET_FILE:lockstep_main>
     ${CMAKE_CURRENT_BINARY_DIR})

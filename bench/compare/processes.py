@@ -38,7 +38,8 @@ class Processes:
         self.patience_seconds = patience_seconds
         self._started: list[subprocess.Popen[bytes]] = []
 
-    def start(self, command: Sequence[str | Path], takes_orders: bool = False) -> None:
+    def start(self, command: Sequence[str | Path], takes_orders: bool = False) -> int:
+        """Returns the id of the process."""
         with open(self._log(len(self._started)), "wb") as log:
             process = subprocess.Popen(
                 command,
@@ -52,6 +53,7 @@ class Processes:
                 preexec_fn=lambda: LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGTERM),
             )
         self._started.append(process)
+        return process.pid
 
     def environment(self) -> dict[str, str]:
         """The user's variables could configure a peer, or point it at the user's own files."""
@@ -97,7 +99,7 @@ class Processes:
         for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
             with suppress(OSError):  # the process has just ended
                 if os.getsid(pid) in sessions:
-                    total += _cpu_seconds_of(pid)
+                    total += cpu_seconds_of(pid)
         return total
 
     def settle(self) -> None:
@@ -115,7 +117,7 @@ class Processes:
         return self.directory / f"process{number + 1}.log"
 
 
-def _cpu_seconds_of(pid: int) -> float:
+def cpu_seconds_of(pid: int) -> float:
     clock = ctypes.c_int()
     if error := LIBC.clock_getcpuclockid(pid, ctypes.byref(clock)):
         raise OSError(error, os.strerror(error))
