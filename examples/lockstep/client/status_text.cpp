@@ -164,7 +164,7 @@ std::string details_of(const object& status) {
         add_line(text, "transfer",
                  text_of(*one, "path") + ": " + text_of(*one, "what") + ", " + text_of(*one, "done") + " of " +
                      text_of(*one, "bytes") + " bytes");
-    for (const char* list : {"held", "skipped", "unwritable"}) add_paths(text, status, list, SIZE_MAX);
+    for (const char* list : {"held", "skipped", "unwritable", "aside"}) add_paths(text, status, list, SIZE_MAX);
     return text;
 }
 
@@ -188,6 +188,7 @@ std::string status_text(const object& status, wall_time now, bool with_details) 
     add_paths(problems, status, "held", paths_shown_max);
     add_paths(problems, status, "unwritable", paths_shown_max);
     add_paths(problems, status, "skipped", paths_shown_max, /*with_held=*/false);
+    add_paths(problems, status, "aside", paths_shown_max);
     add_transfers(problems, status);
     if (!problems.empty()) text += "\n" + problems;
     return text + "\n" + node_lines(all, now);

@@ -68,6 +68,7 @@ inline void write_files(metrics_writer& out, const node_status& s) {
     out.gauge("history_oldest_timestamp_seconds", "Unix time at which the history begins.",
               std::chrono::milliseconds(s.history_oldest_ms));
     out.gauge("conflict_copies", "Conflict copies of the last day that still exist.", s.conflict_copies.size());
+    out.gauge("aside_files", "Local versions that a reader keeps in .lockstep/aside.", s.aside.count);
     out.begin("gauge", "problem_paths", "Paths on this node that need a person.");
     out.sample("kind", "held", s.held.count);
     out.sample("kind", "ignore_error", !s.ignore_error.empty());

@@ -8,6 +8,7 @@
 #include <lockstep/mirror/edits/edit_tracker.hpp>
 #include <lockstep/mirror/edits/mirror_reports.hpp>
 #include <lockstep/mirror/edits/proposal_log.hpp>
+#include <lockstep/mirror/edits/set_back.hpp>
 #include <lockstep/mirror/edits/unconfirmed_edits.hpp>
 #include <lockstep/mirror/large/recent_contents.hpp>
 #include <lockstep/mirror/local/callbacks.hpp>
@@ -52,7 +53,8 @@ struct mirror_context {
                                 .unreadable = options.unreadable,
                                 .changing_scans_max = options.changing_scans_max,
                                 .inline_max = options.inline_max}};
-    sync::scan_queue scans{};  ///< any part adds scans, and folder_reader runs them
+    sync::set_back set_back{tracker, committed};  ///< used only on a reader
+    sync::scan_queue scans{};                     ///< any part adds scans, and folder_reader runs them
     proposal_log<Runtime, Journal> proposals{rt};
     unconfirmed_edits unconfirmed{};
     sync::link_targets link_targets{root.native_path};

@@ -2,8 +2,9 @@
 // what each difference means, folder_writer writes what is committed, and displaced_edits checks replaced files.
 // turn() starts one piece of disk work at a time, because the local tree must not change during a scan.
 //
-// A user's edit:       hinted(), turn(), begin_scan(), scanned(), collect(); after the commit, decided().
-// A committed change:  stale(), turn(), begin_batch(), written().
+// A user's edit:        hinted(), turn(), begin_scan(), scanned(), collect(); after the commit, decided().
+// The same on a reader: hinted(), turn(), begin_scan(), scanned(), plan_set_back(), begin_batch(), begin_check().
+// A committed change:   stale(), turn(), begin_batch(), written().
 #pragma once
 
 #include <lockstep/base/errc.hpp>
@@ -85,7 +86,8 @@ public:
 
     /// Call when folder_mirror_callbacks::is_in_touch has become true.
     void in_touch() { turn_soon(); }
-    bool has_ignore_rules() const noexcept { return ignore_.has_rules(); }
+    /// Whether a scan could send a file that a missed rule ignores. A reader sends nothing.
+    bool has_ignore_rules() const noexcept { return ignore_.has_rules() && !context_.options.is_reader; }
 
     /// Call with entries that vanished together with the root's marker, before the marker is made again.
     void hold_removals(const std::vector<entry_id>& entries) { reader_.hold_removals(entries); }
@@ -173,7 +175,9 @@ public:
     }
 
     /// The first committed log index whose changes are not all on this disk yet, if any.
-    std::optional<log_index> first_behind() const { return awaits_first_scan_ ? log_index{1} : writer_.first_behind(); }
+    std::optional<log_index> first_behind() const {
+        return awaits_first_scan_ ? log_index{1} : displaced_.first_behind(writer_.first_behind());
+    }
     /// Like first_behind(), but passes over the entries that wait for a person, and adds those to `passed`.
     std::optional<log_index> first_awaited(std::set<entry_id>& passed) const {
         return awaits_first_scan_ ? log_index{1} : writer_.first_awaited(passed);
@@ -203,6 +207,7 @@ public:
         large_reader_.fill(status);
         builder_.fill(status);
         writer_.fill(status);
+        status.to_write += context_.set_back.size();
         reader_.fill(status);
     }
 
@@ -214,7 +219,8 @@ public:
                 return sync::look_at_path(fs, root, path, ignore);
             },
             alive_.guard([this, path, done = std::move(done)](const sync::path_on_disk& disk) {
-                done(sync::path_judge(committed_, tracker_, writer_.obstacles(), path, disk).standing());
+                const sync::path_judge judge(committed_, tracker_, writer_.obstacles(), path, disk);
+                done(judge.standing(context_.options.is_reader));
             }));
     }
 
@@ -222,9 +228,10 @@ public:
     /// removes them from the cluster, or writes them to this disk again. Returns the number of paths affected.
     /// Restoring a left-over directory gives it back to the cluster.
     std::size_t decide_removals(const std::string& path, removal_choice choice) {
-        if (!is_running()) return 0;
+        const bool may_propose = !context_.options.is_reader;
+        if (!is_running() || (choice == removal_choice::accept && !may_propose)) return 0;
         const auto id = tracker_.local().resolve(path);
-        if (choice == removal_choice::restore && id && writer_.obstacles().is_left_over(*id) &&
+        if (may_propose && choice == removal_choice::restore && id && writer_.obstacles().is_left_over(*id) &&
             !tracker_.is_busy(*id)) {
             tracker_.propose_again(*id, context_.generation);
             return collect() ? 1 : 0;
@@ -248,7 +255,7 @@ public:
     bool idle() const {
         return started_ && !busy_ && context_.scans.idle() && writer_.idle() && displaced_.idle() &&
                tracker_.proposals().empty() && tracker_.delayed().empty() && names_.empty() && large_reader_.idle() &&
-               builder_.idle() && ignore_.rules().next_due() == never;
+               builder_.idle() && ignore_.next_due() == never && context_.set_back.size() == 0;
     }
     void stop() { stopped_ = true; }
 
@@ -303,6 +310,7 @@ private:
             }
         }
         reader_.prepare();
+        plan_set_back();
         const bool moves = !tracker_.delayed().empty() || names_.next_due() <= context_.now();
         if (moves && context_.room_for_proposals() != 0) propose_moves();
         finish_flushes();
@@ -404,6 +412,7 @@ private:
     bool collect() {
         auto commands = tracker_.take_commands();
         const bool proposed = !commands.empty();
+        LOCKSTEP_ASSERT(!proposed || !context_.options.is_reader);
         for (const folder::command& command : commands) writer_.proposed(tracker_.proposals().at(command.sequence));
         for (const folder::command& command : commands) ignore_.proposed(command);
         if (proposed)
@@ -418,10 +427,20 @@ private:
 
     /// Proposes delayed renames. Call only between scans: it looks for edits in the scan queue, not in a running scan.
     void propose_moves() {
-        for (entry_id id : names_.take_due(context_.now())) tracker_.restore_name(id, committed_, context_.generation);
+        for (entry_id id : names_.take_due(context_.now()))
+            if (!context_.options.is_reader) tracker_.restore_name(id, committed_, context_.generation);
         const auto wait_max = [this](const std::string& path) { return reader_.wait_for_changes_in(path); };
         if (!paused_for_) tracker_.propose_moves(context_.now(), wait_max);
         collect();
+    }
+
+    /// Passes a reader's local edits to the writer, once they are due. A barrier then waits for them with the disk.
+    void plan_set_back() {
+        if (context_.set_back.size() == 0) return;
+        if (context_.set_back.next_due() > context_.now() && context_.scanned_once && context_.flushes.empty()) return;
+        for (entry_id id : context_.set_back.take())
+            writer_.add(id, context_.scanned_once ? context_.committed_index : log_index{1});
+        writer_.plan_deferred();
     }
 
     void changed(entry_id id, log_index index) {
@@ -532,7 +551,7 @@ private:
     const folder::tree& committed_ = context_.committed;
     sync::edit_tracker& tracker_ = context_.tracker;
 
-    ignore_keeper ignore_{committed_, tracker_, context_.node};
+    ignore_keeper ignore_{committed_, tracker_, context_.node, context_.options.is_reader};
     temporary_names names_;
     doubtful_edits<Runtime, Exchange> doubtful_{context_.rt, context_.exchange, tracker_};
     large_file_reader<context_type> large_reader_{context_, [this](large_read r) { large_file_read(std::move(r)); }};

@@ -41,8 +41,10 @@ public:
           here_(tracker.local().find_path(path)), there_(committed.find(committed.resolve(path).value_or(root_entry))) {
     }
 
-    path_standing standing() const {
+    path_standing standing(bool is_reader = false) const {
         path_standing out = judge();
+        if (is_reader && out.state == path_state::sending)
+            out = {path_state::arriving, "it was edited on this reader, and is not set back yet"};
         if (there_) out.version = std::max(there_->content_version, there_->placement_version);
         return out;
     }

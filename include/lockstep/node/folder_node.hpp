@@ -387,6 +387,7 @@ private:
         if (phase_ != folder_phase::starting) return;
         LOCKSTEP_ASSERT(directory_ && !mirror_);
         if (member_.kind() == member_kind::witness) return begin_work(folder_phase::witnessing);
+        mirror_options_.is_reader = member_.kind() == member_kind::reader;
         mirror_ = std::make_unique<mirror_type>(rt_, fs_, watcher_, directory_->journal(), tree_.exchange(),
                                                 root_location(), mirror_options_, committed(), callbacks_for_mirror());
         phase_ = folder_phase::recovering;

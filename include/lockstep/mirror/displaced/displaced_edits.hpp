@@ -1,6 +1,6 @@
 // Rescues users' edits from displaced files: old files that this node moved to staging when it replaced or removed
 // them. A user may have edited such a file just before, or a program may still have it open. So the file stays in
-// staging until no program can write to it, and any edit of it is proposed.
+// staging until no program can write to it, and any edit of it is proposed. A reader moves edited files aside.
 //
 // A "kept" file is a displaced file that is unchanged so far. edit_flushes.hpp explains barrier generations.
 #pragma once
@@ -10,6 +10,7 @@
 #include <lockstep/concepts/observer.hpp>
 #include <lockstep/concepts/runtime.hpp>
 #include <lockstep/folder/tree.hpp>
+#include <lockstep/mirror/displaced/aside_files.hpp>
 #include <lockstep/mirror/displaced/check_kept.hpp>
 #include <lockstep/mirror/displaced/displaced_files.hpp>
 #include <lockstep/mirror/displaced/examine_displaced.hpp>
@@ -45,8 +46,9 @@ public:
     displaced_edits& operator=(const displaced_edits&) = delete;
 
     /// Adds a displaced file. Barriers of `generation` and later wait until it is checked. `asked` is true if such a
-    /// barrier is already waiting.
-    void add(sync::displaced_item item, std::uint64_t generation, bool asked) {
+    /// barrier is already waiting. A reader's local version keeps the disk behind from log index `index` on instead.
+    void add(sync::displaced_item item, std::uint64_t generation, bool asked, log_index index = log_index{1}) {
+        if (sync::is_local_version(item.expected)) return aside_.add(std::move(item), index);
         if (item.kept) kept_.add(std::move(item), asked ? std::optional(generation) : std::nullopt, context_.now());
         else files_.add(std::move(item), generation, context_.now());
     }
@@ -54,6 +56,7 @@ public:
     /// Starts a check of the files that are due, and calls `done(check_done)` later. Returns false if there are none.
     template <class Done>
     bool check(Done done) {
+        if (aside_.work([done](error_code root_error) { done(check_done{.root_error = root_error}); })) return true;
         const time_point now = context_.now();
         if (const sync::displaced_file* due = files_.due(now)) {
             if (due->returning) put_back(*due, done);
@@ -121,7 +124,13 @@ public:
     }
 
     const sync::kept_files& kept() const noexcept { return kept_; }
-    time_point next_due() const { return std::min(files_.next_due(), kept_.next_due()); }
+    time_point next_due() const { return std::min({files_.next_due(), kept_.next_due(), aside_.next_due()}); }
+
+    /// `first`, or an earlier log index for which a reader's local version is not aside yet.
+    std::optional<log_index> first_behind(std::optional<log_index> first) const {
+        const auto own = aside_.first_behind();
+        return own && (!first || *own < *first) ? own : first;
+    }
     /// The oldest barrier generation that must still wait for a displaced file, if any.
     std::optional<std::uint64_t> oldest_generation() const {
         std::optional<std::uint64_t> oldest = files_.oldest_generation();
@@ -135,11 +144,12 @@ public:
     /// not create another file for `entry`.
     bool is_returning(entry_id entry) const { return files_.is_returning(entry); }
     /// Whether all displaced files are dealt with, apart from those that were unchanged at their last check.
-    bool idle() const noexcept { return files_.empty(); }
-    std::size_t size() const noexcept { return files_.size(); }
+    bool idle() const noexcept { return size() == 0; }
+    std::size_t size() const noexcept { return files_.size() + aside_.size(); }
 
     void fill(mirror_status& status) const {
-        status.displaced = files_.size();
+        aside_.fill(status);
+        status.displaced = size();
         status.kept_files = kept_.size();
         status.kept_bytes = kept_.bytes();
     }
@@ -187,6 +197,9 @@ private:
             files_.erase(staged);
         } else if (result.what == state::kept) {
             kept_.add(std::move(result.item), asked_again ? std::optional(began) : std::nullopt, context_.now());
+            files_.erase(staged);
+        } else if (options_.is_reader && result.what != state::open) {
+            aside_.add(file.item, context_.committed_index);
             files_.erase(staged);
         } else if (result.what == state::changing) {
             ++file.changing;
@@ -330,6 +343,7 @@ private:
     sync::edit_tracker& tracker_ = context_.tracker;
     large_file_reader<Context>& large_;
     sync::displaced_files files_;
+    aside_files<Context> aside_{context_};
     sync::kept_files kept_{options_.kept_for};
     /// Edited files on their way from staging back into the replicated directory, each with the oldest barrier
     /// generation that must wait for the move.

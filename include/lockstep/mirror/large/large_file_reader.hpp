@@ -230,6 +230,7 @@ private:
             ++sending_;
             sending_bytes_ += weight_of(r);
         }
+        if (options_.is_reader) cut.chunks.clear();  // only the hash is needed
         if (cut.resumed) r.chunks = std::exchange(r.earlier_chunks, {});
         const std::size_t first = r.chunks.size();
         if (first == 0) r.in_order = is_worth_a_draft(r);
@@ -291,6 +292,7 @@ private:
         reading& r = readings_.at(k);
         sync::finding found = r.cutter->take_found();
         context_.recent_contents.add_checksum(found.hash, r.cutter->checksum());
+        if (options_.is_reader) return finish(k, std::move(found));
         context_.recent_contents.add_cut(found.hash, r.cutter->take_ending(), r.chunks);
         const bool seen_before = r.cutter->as_expected() || (k.first.empty() && !is_change(found));
         if (seen_before) return finish(k, std::move(found));

@@ -69,6 +69,7 @@ struct ignore_view {
     std::shared_ptr<const renamed_paths> renamed{};          ///< may be null
     std::shared_ptr<const std::set<std::string>> removed{};  ///< see recent_removals.hpp; may be null
     bool is_blind = false;                                   ///< some rules cannot be read, so any path may be ignored
+    bool is_committed = false;                               ///< on a reader: `file` is not from this disk
 
     bool has_rules() const noexcept {
         return file.rules || !former.empty() || !awaited.empty() || !lost.empty() || is_blind;
@@ -76,6 +77,7 @@ struct ignore_view {
 
     /// Call with a newer state of the file. Its earlier rules go on counting.
     void update(rule_file now) {
+        if (is_committed) return;
         if (file.rules && file.rules != now.rules) former.push_back(file.rules);
         file = std::move(now);
         if (!file.error.empty() && former.empty()) is_blind = true;

@@ -36,8 +36,14 @@ result<attributes_given> give_attributes(FileSystem& fs, typename FileSystem::di
                                          typename FileSystem::directory& staging, const std::string& staged) {
     attributes_given given;
     if constexpr (keeps_attributes<FileSystem>) {
-        auto done = replaced ? fs.copy_attributes(parent, name, staging, staged)
-                             : fs.inherit_attributes(parent, staging, staged);
+        // A reader's local version may be of another type, or have an owner that this node cannot set.
+        const bool is_local = replaced && is_local_version(*replaced);
+        const bool copies =
+            replaced &&
+            (!is_local || (replaced->type == folder::entry_type::file && replaced->disk.type == file_type::regular));
+        auto done =
+            copies ? fs.copy_attributes(parent, name, staging, staged) : fs.inherit_attributes(parent, staging, staged);
+        if (!done && copies && is_local) done = fs.inherit_attributes(parent, staging, staged);
         if (!done) return done.error();
         given = *done;
     }

@@ -40,6 +40,15 @@ struct local_record : folder::local_entry {
     friend bool operator==(const local_record&, const local_record&) = default;
 };
 
+/// A "local version" is a file on a reader whose content does not come from the cluster. Its record has a size that no
+/// file has. So no comparison finds the file unchanged, and nothing deletes it, even after a restart.
+inline constexpr std::uint64_t local_version_size = ~std::uint64_t{0};
+inline bool is_local_version(const local_record& record) noexcept { return record.size == local_version_size; }
+inline void make_local_version(local_record& record) noexcept {
+    record.size = local_version_size;
+    record.stamps_trusted = false;
+}
+
 /// The result of a lookup in the local tree: a copy of the record, or nothing.
 using known_record = std::optional<local_record>;
 

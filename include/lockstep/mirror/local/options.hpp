@@ -40,6 +40,9 @@ struct mirror_options {
     std::size_t batch_actions_max = 0;
     std::size_t batch_bytes_max = 0;
     duration retry_after{};
+
+    /// Local edits are set back instead of proposed (edits/set_back.hpp).
+    bool is_reader = false;
 };
 
 }  // namespace lockstep

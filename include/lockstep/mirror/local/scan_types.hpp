@@ -71,6 +71,7 @@ struct scan_request {
     bool first_pass = false;
     /// A program that has not written for this long is not in the middle of a save.
     std::int64_t quiet_ns = 500'000'000;
+    bool is_reader = false;  ///< see mirror_options
 };
 
 /// One difference between the disk and the local tree.

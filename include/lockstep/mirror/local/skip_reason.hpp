@@ -20,6 +20,7 @@ enum class skip_reason : std::uint8_t {
     ignored_by_lost_rule,
     ignored_in_the_way,
     rules_unknown,
+    mounted_on_reader,
 };
 
 inline std::string explain(skip_reason why) {
@@ -40,6 +41,8 @@ inline std::string explain(skip_reason why) {
             return "it is ignored here, but the cluster has another file at this path. Move it away, or remove that "
                    "file on another node";
         case skip_reason::rules_unknown: return "it waits until .lockstepignore can be used";
+        case skip_reason::mounted_on_reader:
+            return "it is a mount point that the cluster lacks, so this reader leaves it";
     }
     return {};
 }

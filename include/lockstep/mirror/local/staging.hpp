@@ -163,6 +163,7 @@ displaced_state check_displaced(FileSystem& fs, typename FileSystem::directory& 
                                 const local_record& expected, bool closed = false) {
     auto status = fs.status_at(staging, staged);
     if (!status) return status.error() == errc::not_found ? displaced_state::gone : displaced_state::unknown;
+    if (is_local_version(expected)) return displaced_state::edited;
     bool maybe_open = false;
     if (status->type == file_type::regular) {
         auto file = fs.open_file(staging, staged, open_mode::read, 0);

@@ -107,6 +107,7 @@ struct mirror_status {
     std::string ignore_error;  ///< why `.lockstepignore` cannot be used; or empty
     /// Options and ignore rules that may not do what a person meant.
     std::vector<std::string> warnings{};
+    named_paths aside{};  ///< on a reader: the local versions below `.lockstep/aside`
 
     void add_transfer(transfer_kind kind, transfer_status one) {
         static constexpr const char* names[] = {"reading", "sending", "serving", "receiving", "writing"};

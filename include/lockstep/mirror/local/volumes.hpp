@@ -55,7 +55,8 @@ result<typename FileSystem::directory> open_staging(FileSystem& fs, open_root_re
 }
 
 /// Removes `.lockstep` from an otherwise empty volume, so that the directory `top` can be removed. Returns busy if
-/// staging still holds files, such as old versions that may be open. Returns not_empty if `top` has other files.
+/// staging still holds files, such as old versions that may be open, or if files are aside.
+/// Returns not_empty if `top` has other files.
 template <file_system FileSystem>
 result<> clear_volume(FileSystem& fs, typename FileSystem::directory& top) {
     const auto items = fs.list(top);
@@ -63,6 +64,7 @@ result<> clear_volume(FileSystem& fs, typename FileSystem::directory& top) {
     if (items->size() != 1 || items->front().name != control_directory) return make_error_code(errc::not_empty);
     auto control = fs.open_directory_at(top, control_directory);
     if (!control) return control.error();
+    if (fs.status_at(*control, aside_name)) return make_error_code(errc::busy);
     const auto cleared = fs.remove_directory(*control, staging_name);
     if (!cleared && cleared.error() == errc::not_empty) return make_error_code(errc::busy);
     if (!cleared && cleared.error() != errc::not_found) return cleared;

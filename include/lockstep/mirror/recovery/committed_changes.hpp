@@ -26,6 +26,7 @@ struct committed_changes {
     std::vector<entry_id> written;  ///< files and links whose committed content differs
     std::set<entry_id> own_edits;   ///< files with a committed write by this node that the local tree lacks
     folder::tree now;
+    bool is_reader = false;  ///< see mirror_options
 };
 
 /// Complexity: linear in the size of `recorded`.

@@ -68,7 +68,8 @@ private:
     /// Fsyncs the directories in which the last run renamed files, since it may have ended before its own fsync. The
     /// journal is about to describe these renames, so a power failure must no longer be able to undo them.
     void sync_names() {
-        if (disk_.unsynced.empty()) return;
+        // A reader may have moved a file aside. Back in staging without its intent, the file would be deleted.
+        if (disk_.unsynced.empty() && !changes_.is_reader) return;
         const auto failed = [this](const result<>& synced) {
             if (synced) return false;
             disk_.out.root_error = synced.error();

@@ -155,7 +155,7 @@ public:
         queue_.turn(context_.now(), context_.flushes.hurry());
     }
     time_point next_due() const {
-        return std::min({queue_.next_due(), listings_.next_due(), ignore_.rules().next_due()});
+        return std::min({queue_.next_due(), listings_.next_due(), ignore_.next_due(), context_.set_back.next_due()});
     }
 
     /// Starts a scan, and calls `done(scan_done)` later. Returns false instead if none is queued, or if less than a
@@ -194,6 +194,7 @@ public:
         request.first_pass = !context_.scanned_once;
         request.guesses_renames = context_.scanned_once && context_.watcher.counters().polling;
         request.open_max = open_max_;
+        request.is_reader = options_.is_reader;
         (void)tracker_.take_filled();
         auto targets = request.targets;
         std::erase_if(targets, [](const sync::scan_target& target) { return target.names_only; });
@@ -233,7 +234,7 @@ public:
         const auto known = tracker_.local().find_path(found.path);
         open_files_.was_read(found, context_.now());
         // A read that a further save has spoilt counts too.
-        if (!found.has_writer && !(known && sync::same_state(known->disk, found.disk)))
+        if (!options_.is_reader && !found.has_writer && !(known && sync::same_state(known->disk, found.disk)))
             saves_.sent(found.path, found.disk.size, !known, context_.now());
         barrier_scans_.add_if_unreadable(found);
         found.entry = known ? known->id : root_entry;
@@ -337,7 +338,8 @@ private:
             ignore_.removals().renew(found.path);
             const std::uint64_t own_generation = later_.generation_of(found, generation);
             if (waits_for_its_turn(found, own_generation)) continue;
-            if (found.what == sync::finding::kind::large) {
+            if (found.what == sync::finding::kind::large &&
+                (!options_.is_reader || context_.set_back.needs_hash(found))) {
                 read_large(std::move(found), own_generation, in_background);
                 continue;
             }
@@ -367,7 +369,8 @@ private:
         // The file may have changed before any of the open barriers began.
         const std::uint64_t oldest = std::min(generation, context_.flushes.oldest().value_or(context_.generation));
         ignore_.withheld(result.renamed);
-        if (result.rules) ignore_.read(std::move(*result.rules), result.was_blind, context_.now(), oldest);
+        if (result.rules && !options_.is_reader)
+            ignore_.read(std::move(*result.rules), result.was_blind, context_.now(), oldest);
         // The first rules may ignore paths that were skipped so far.
         if (!had_rules && ignore_.rules().has_rules() && !tracker_.skipped().empty())
             queue_.add(sync::whole_directory(), oldest);
@@ -432,6 +435,7 @@ private:
     /// Returns true, and schedules another scan, if the finding is a save of a file that was sent too often.
     bool waits_for_its_turn(const sync::finding& found, std::uint64_t generation) {
         const sync::known_record known = tracker_.local().find(found.entry);
+        if (options_.is_reader) return false;
         if (!sync::is_save(found, known) || is_awaited_by_barrier(generation)) return false;
         if (known && sync::is_overtaken(*known, committed_, tracker_)) return false;
         const time_point now = context_.now();
@@ -481,6 +485,11 @@ private:
     }
 
     void tell_tracker(const sync::finding& found, std::uint64_t generation) {
+        if (options_.is_reader) {
+            for (auto& target : context_.set_back.find(found, generation, context_.now()))
+                queue_.add(std::move(target), generation);
+            return;
+        }
         if (!lacks_records_ || !tracker_.recognise(found, generation, committed_)) tracker_.find(found, generation);
     }
 

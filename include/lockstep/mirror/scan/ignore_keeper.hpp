@@ -29,8 +29,11 @@ namespace lockstep {
 /// Runs on the event loop. Lifetime: all arguments must outlive this object.
 class ignore_keeper {
 public:
-    ignore_keeper(const folder::tree& committed, const sync::edit_tracker& tracker, folder_mirror_callbacks& callbacks)
-        : committed_(committed), tracker_(tracker), local_(tracker.local()), callbacks_(callbacks) {}
+    /// A reader takes its rules from the committed tree, and never from its disk.
+    ignore_keeper(const folder::tree& committed, const sync::edit_tracker& tracker, folder_mirror_callbacks& callbacks,
+                  bool is_reader = false)
+        : committed_(committed), tracker_(tracker), local_(tracker.local()), callbacks_(callbacks),
+          is_reader_(is_reader) {}
 
     /// `ready` is called whenever scans no longer wait for the committed rules to be read.
     void start(std::string stored, unique_function<void()> ready) {
@@ -64,7 +67,8 @@ public:
     /// Call before each piece of disk work, with the generation of the oldest open barrier. Returns the scans that are
     /// needed, each with its barrier generation.
     std::vector<std::pair<sync::scan_target, std::uint64_t>> turn(time_point now, std::uint64_t oldest) {
-        follow_committed();
+        if (is_reader_) adopt_committed(now, oldest);
+        else follow_committed();
         removals_.expire(now, tracker_.proposals().empty() ? UINT64_MAX : tracker_.proposals().begin()->first);
         std::vector<std::pair<sync::scan_target, std::uint64_t>> scans;
         if (is_unread_ && has_rules() && is_written())
@@ -73,7 +77,11 @@ public:
         return scans;
     }
 
-    bool may_scan() const { return !is_reading_ && (!callbacks_.is_in_touch || callbacks_.is_in_touch()); }
+    time_point next_due() const { return std::min(rules_.next_due(), read_again_at_); }
+
+    bool may_scan() const {
+        return !is_reading_ && read_again_at_ == never && (!callbacks_.is_in_touch || callbacks_.is_in_touch());
+    }
 
     sync::ignore_view view() {
         sync::ignore_view all = all_rules();
@@ -81,6 +89,7 @@ public:
             shared_renamed_ = std::make_shared<const sync::renamed_paths>(renamed_);
         all.renamed = shared_renamed_;
         all.removed = removals_.paths();
+        all.is_committed = is_reader_;
         return all;
     }
 
@@ -108,8 +117,8 @@ public:
 
     /// A blind node proposes no removal, since the file may have moved to a path that it withholds.
     bool postpones(const sync::finding& found) const {
-        return rules_.is_blind() && found.what == sync::finding::kind::vanished && found.missing == sync::hold::none &&
-               found.path != folder::ignore_file_name;
+        return !is_reader_ && rules_.is_blind() && found.what == sync::finding::kind::vanished &&
+               found.missing == sync::hold::none && found.path != folder::ignore_file_name;
     }
 
     /// Call when no scan is queued or running.
@@ -163,6 +172,8 @@ public:
     }
 
 private:
+    static constexpr duration read_again_after = std::chrono::seconds(1);
+
     sync::ignore_view all_rules() const {
         sync::ignore_view all = rules_.view();
         all.lost = lost_.all();
@@ -180,6 +191,39 @@ private:
         return file && here ? file->hash == here->hash : !file && !here;
     }
 
+    static bool may_hold_rules(const folder::entry& file) {
+        return file.type == folder::entry_type::file && file.manifest.empty() &&
+               file.size <= folder::ignore_file_bytes_max;
+    }
+
+    /// Puts the committed rules in force on a reader. No scan starts until they are read.
+    void adopt_committed(time_point now, std::uint64_t oldest) {
+        const folder::entry* const file = committed_file();
+        const content_hash hash = file ? file->hash : content_hash{};
+        if (is_reading_ || (adopted_hash_ == hash && read_again_at_ > now)) return;
+        adopted_hash_ = hash;
+        read_again_at_ = never;
+        const auto adopt = [this, now, oldest](sync::rule_file rules) {
+            const bool is_blind = !rules.error.empty() && rules_.of_this_disk().empty();
+            read(std::move(rules), is_blind, now, oldest);
+        };
+        if (!file) return adopt({});
+        if (!may_hold_rules(*file)) return adopt({.error = "it is too large, or not a regular file"});
+        is_reading_ = true;
+        auto was_read = [this, adopt, now](const std::optional<shared_bytes>& bytes) {
+            if (bytes) {
+                auto [text, why] = folder::decode_ignore_file(as_text(bytes->view()));
+                adopt({.rules = sync::rules_of(std::move(text)), .error = std::move(why)});
+            } else {
+                read_again_at_ = now + read_again_after;
+            }
+            is_reading_ = false;
+            ready_();
+        };
+        callbacks_.read_content(file->content_version, {file->hash, static_cast<std::uint32_t>(file->size)},
+                                alive_.guard(was_read));
+    }
+
     /// A scan may come before the committed rules are written, so this reads them.
     void follow_committed() {
         const folder::entry* const file = committed_file();
@@ -188,9 +232,7 @@ private:
         committed_hash_ = hash;
         is_unread_ = true;
         if (!file || is_written()) return;
-        if (file->type != folder::entry_type::file || !file->manifest.empty() ||
-            file->size > folder::ignore_file_bytes_max)
-            return await_unusable();
+        if (!may_hold_rules(*file)) return await_unusable();
         is_reading_ = true;
         callbacks_.read_content(file->content_version, {file->hash, static_cast<std::uint32_t>(file->size)},
                                 alive_.guard([this](const std::optional<shared_bytes>& bytes) { await(bytes); }));
@@ -285,6 +327,7 @@ private:
     const sync::edit_tracker& tracker_;
     const sync::local_tree& local_;
     folder_mirror_callbacks& callbacks_;
+    const bool is_reader_;
     unique_function<void()> ready_;
 
     sync::rules_in_force rules_;
@@ -292,6 +335,8 @@ private:
     bool is_reading_ = false;      ///< the committed rules are being read from the log
     bool is_unread_ = false;       ///< no scan has found the committed rules on this disk yet
 
+    std::optional<content_hash> adopted_hash_;  ///< of the file, at the last adopt_committed()
+    time_point read_again_at_ = never;          ///< set if that could not read the file
     sync::lost_rules lost_;
     bool is_losing_ = false;        ///< this disk may still hold the version that has lost a conflict
     bool have_lost_ended_ = false;  ///< since the last expire()

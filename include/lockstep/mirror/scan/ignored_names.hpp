@@ -58,7 +58,7 @@ public:
     void listed() noexcept { is_current_ = false; }
     void read_rules() {
         if (std::exchange(is_current_, true)) return;
-        view_.update(read_rule_file(fs_, *root_, view_.file));
+        if (!view_.is_committed) view_.update(read_rule_file(fs_, *root_, view_.file));
         was_read_ = true;
     }
 
@@ -73,7 +73,7 @@ public:
         if (!verdict.stays && !is_unknown) return {};
         const folder::entry* const there = committed_at(path);
         if (!there) return verdict;
-        if (is_replicated(path, disk) || is_equal(parent, disk, *there)) return {};
+        if (request_.is_reader || is_replicated(path, disk) || is_equal(parent, disk, *there)) return {};
         return {true, skip_reason::ignored_in_the_way};
     }
 

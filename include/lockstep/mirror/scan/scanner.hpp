@@ -200,6 +200,11 @@ private:
         return id && !request_.committed.is_directory(*id);
     }
 
+    bool is_foreign_mount(const std::string& path, const file_status& disk) const {
+        return disk.mount == mount_point::yes && !request_.committed.resolve(path) &&
+               !request_.local.find_inode(disk, parent_entry(request_.local, path));
+    }
+
     /// An ignored name is never reported as moved, so a file that was renamed to it counts as removed.
     void note_ignored(const std::string& parent_path, const std::string& path, const file_status& disk,
                       std::optional<skip_reason> why) {
@@ -245,8 +250,10 @@ private:
                 return note_missing(path, known->id, hold::covered);
             }
             if (known) vanished(parent, path, known->id, how);
-            return note(finding::kind::special, path, root_entry);
+            return note_unread(finding::kind::special, path, root_entry, *status);
         }
+        if (request_.is_reader && !known && is_foreign_mount(path, *status))
+            return note_ignored(parent_path, path, *status, skip_reason::mounted_on_reader);
         if (!known && belongs_to_file_system(fs_, request_.committed, parent, path, name))
             return note(finding::kind::of_file_system, path, root_entry);
         if (!known && is_state_of_node(request_.committed, path, name, status->type))
@@ -432,7 +439,7 @@ private:
         switch (outcome) {
             case read_outcome::unchanged: return;
             case read_outcome::changing: return scan_again(found, id);
-            case read_outcome::unreadable: return note(finding::kind::unreadable, found.path, id);
+            case read_outcome::unreadable: return note_unread(finding::kind::unreadable, found.path, id, found.disk);
             case read_outcome::large:
                 found.what = finding::kind::large;
                 found.entry = id;
@@ -497,6 +504,12 @@ private:
     void note_directory(const std::string& path) {
         note(finding::kind::unreadable, path, root_entry);
         out_.findings.back().disk.type = file_type::directory;
+    }
+
+    /// A reader can move a file aside without reading it.
+    void note_unread(finding::kind what, const std::string& path, entry_id id, const file_status& disk) {
+        note(what, path, id);
+        if (request_.is_reader) out_.findings.back().disk = disk;
     }
 
     void note(finding::kind what, const std::string& path, entry_id id) {

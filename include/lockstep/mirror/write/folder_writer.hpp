@@ -476,7 +476,8 @@ private:
 
     /// Hands over a replaced file in staging that may be edited or still open.
     void add_displaced(const sync::displaced_item& item) {
-        displaced_.add(item, scans_.oldest_waited_for(), !context_.flushes.empty());
+        displaced_.add(item, scans_.oldest_waited_for(), !context_.flushes.empty(),
+                       backlog_.since(item.expected.id).value_or(context_.committed_index));
     }
 
     void confirmed(entry_id entry, const sync::local_record& record) {

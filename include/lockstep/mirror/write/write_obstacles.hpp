@@ -154,8 +154,11 @@ public:
         names_.for_each([&](entry_id id) {
             if (!unwritable_.items().contains(id)) (void)status.unwritable.add(committed_path(id), name_is_taken());
         });
-        for (const std::string& path : left_for_ignored())
-            (void)status.left_over.add(path, "removed in the cluster, but it holds ignored files here");
+        for (const std::string& path : left_for_ignored()) {
+            const bool is_local = tracker_.local().find_path(path)->placement_version == folder::version{};
+            (void)status.left_over.add(path, std::string(is_local ? "not" : "removed") +
+                                                 " in the cluster, but it holds ignored files here");
+        }
         if (tracker_.skipped().empty()) return;
         backlog_.for_each([&](entry_id id, log_index) {
             const bool is_named = unwritable_.items().contains(id) || names_.contains(id);

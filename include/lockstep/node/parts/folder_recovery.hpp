@@ -66,7 +66,8 @@ public:
         auto known = sync::with_decided_edits(recorded_.synced, proposed_, ended_sessions_, committed);
         auto job = [&fs = fs_, state = state_, root, disk = recorded_, known = std::move(known), tree = committed,
                     last_run_end = last_run_end_, own_edits = own_edits_, older = records_are_older_, seen = seen_,
-                    state_path = member_.options().directory]() mutable {
+                    state_path = member_.options().directory,
+                    is_reader = member_.kind() == member_kind::reader]() mutable {
             auto changes = sync::changed_since(known.local, tree);
             for (auto& move : changes.moved) move.maybe_done = move.placement_version <= last_run_end;
             for (const auto& [entry, index] : own_edits)
@@ -78,6 +79,7 @@ public:
                         sync::seen_files<FileSystem>(fs, opened->root, std::move(known.local)).run(changes.now, seen);
                     changes = sync::changed_since(known.local, changes.now);
                 }
+            changes.is_reader = is_reader;
             const auto synced = std::exchange(disk.synced, known.local);
             auto recovered = sync::run_recovery(fs, root, std::move(disk), std::move(changes));
             if (recovered.root_error) return attempt{std::move(recovered), root.native_path};

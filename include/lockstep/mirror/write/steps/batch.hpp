@@ -120,6 +120,8 @@ bool is_as_expected(FileSystem& fs, typename FileSystem::directory& parent, cons
                     const disk_action& action) {
     auto now = fs.status_at(parent, name);
     if (!now) return now.error() == errc::not_found && !action.expected;
+    // A local version goes aside with whatever a program has written since.
+    if (action.expected && is_local_version(*action.expected)) return same_inode(*now, action.expected->disk);
     return action.expected && same_state(*now, action.expected->disk);
 }
 

@@ -15,7 +15,7 @@ namespace lockstep::sync {
 template <file_system FileSystem, class Journal>
 bool sync_content(disk_batch<FileSystem, Journal>& batch, disk_step& step, typename FileSystem::directory& parent,
                   const std::string& name, const file_status& known) {
-    if (step.action.record.type != folder::entry_type::file) return true;
+    if (step.action.record.type != folder::entry_type::file || is_local_version(step.action.record)) return true;
     auto file = batch.fs.open_file(parent, name, open_mode::read, 0);
     const auto now = file ? batch.fs.status(*file) : result<file_status>(file.error());
     if (!now) {
