@@ -32,7 +32,7 @@ void add_operand(CLI::App& command, const std::string& name, const std::string& 
 void add_run(CLI::App& app, command_line& line) {
     run_arguments& given = line.run;
     CLI::App& command = *app.add_subcommand("run", "run a node until Ctrl-C or SIGTERM");
-    add_operand(command, "DIR", "the directory to keep identical; it must exist");
+    add_operand(command, "DIR", "the directory to keep identical; it must exist, except for a new node with --cluster");
     add_text(command, "--config", line.config,
              "read further options from this file: one a line, as listen = HOST:PORT");
     add_text(command, "--listen", given.listen,
@@ -43,6 +43,13 @@ void add_run(CLI::App& app, command_line& line) {
              "join a cluster with an invitation from `lockstep invite`; @FILE reads it from a file");
     command.add_flag("--reader", given.reader,
                      "run only as a reader, which receives the files and changes none; it needs no --listen");
+    add_text(command, "--cluster", given.cluster,
+             "in place of --join: the names of the voters, the same on every node, such as a,b,c; each is HOST or "
+             "HOST:PORT (default port: that of --listen)");
+    add_text(command, "--secret", given.secret,
+             "with --cluster: a file with the secret that admits new nodes, as from `openssl rand -hex 32`");
+    add_text(command, "--reader-secret", given.reader_secret,
+             "a file with another secret, which admits only readers; they give it as their --secret");
     add_text(command, "--state", given.state,
              "directory for the node's key, Raft log and other state (default: below ~/.local/state/lockstep; with "
              "--id: DIR/.lockstep)");

@@ -186,6 +186,18 @@ lockstep::result<> make_private_directories(const fs::path& path) {
     return files.sync_directory(*parent);  // the state must not vanish with its parent in a power failure
 }
 
+/// Like `mkdir -p`, and durable. `path` is absolute.
+lockstep::result<> make_directories(const fs::path& path) {
+    if (is_there(path) || !path.has_relative_path()) return {};
+    LOCKSTEP_TRY(make_directories(path.parent_path()));
+    lockstep::os::posix_file_system files;
+    auto parent = files.open_trusted_directory(path.parent_path().string());
+    if (!parent) return parent.error();
+    if (::mkdirat(parent->native_handle(), path.filename().c_str(), 0777) != 0 && errno != EEXIST)
+        return lockstep::os::file_error(errno);
+    return files.sync_directory(*parent);
+}
+
 std::string place_new_state(const std::string& directory, lockstep::node_options& node) {
     const fs::path place = default_place(directory);
     if (place.empty()) return "--state is required, since neither XDG_STATE_HOME nor HOME is set";
@@ -309,6 +321,16 @@ found_state find_state_upwards(const std::string& directory) {
 }
 
 std::string leave_command(const std::string& directory) { return "`lockstep leave " + shell_word(directory) + "`"; }
+
+lockstep::result<> make_directory_of_new_node(const lockstep::node_options& node) {
+    std::error_code ignored;
+    fs::path directory = fs::absolute(node.directory, ignored);
+    if (!directory.has_filename()) directory = directory.parent_path();
+    const std::string& given = node.state_directory;
+    const bool has_state = given.empty() ? find_state(fs::weakly_canonical(directory, ignored)).is_usable()
+                                         : holds_state(given) || is_forbidden(given);
+    return has_state ? lockstep::result<>() : make_directories(directory);
+}
 
 std::string place_state(const std::string& directory, lockstep::node_options& node) {
     const found_state found = find_state(directory);

@@ -63,6 +63,9 @@ found_state find_state_upwards(const std::string& directory);
 /// The command that frees a directory, in quotes for a message.
 std::string leave_command(const std::string& directory);
 
+/// Like `mkdir -p` for the replicated directory, unless it has a state: it is then on an absent disk, or was removed.
+lockstep::result<> make_directory_of_new_node(const lockstep::node_options& node);
+
 /// Sets `node.state_directory` if the user has given none, and creates the directories above a default place. Returns
 /// an error message, or nothing.
 std::string place_state(const std::string& directory, lockstep::node_options& node);

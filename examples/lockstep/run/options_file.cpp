@@ -68,11 +68,14 @@ std::string read_setting(std::string_view line, options_file::setting& out) {
 /// A service has no meaningful current directory, and no shell has expanded "~".
 std::string check_path(options_file::setting& one) {
     const std::size_t begin = one.key == "join" ? 1 : 0;
-    if (one.key != "dir" && one.key != "state" && !(one.key == "join" && one.value.starts_with('@'))) return {};
+    const bool is_secret = one.key == "secret" || one.key == "reader-secret";
+    if (!is_secret && one.key != "dir" && one.key != "state" && !(one.key == "join" && one.value.starts_with('@')))
+        return {};
     const char* const home = std::getenv("HOME");
     if (home && one.value.compare(begin, 2, "~/") == 0) one.value.replace(begin, 1, home);
     if (one.value.compare(begin, 1, "/") == 0) return {};
-    return one.key + " " + one.value + ": expected a path that begins with / or ~/";
+    // The user may have written the secret itself.
+    return one.key + (is_secret ? "" : " " + one.value) + ": expected a path that begins with / or ~/";
 }
 
 /// `seen` has the keys of the earlier lines.

@@ -178,7 +178,8 @@ private:
         }
         if (settings_.found_on_request) std::remove(founding_request(state_).c_str());
         if (first_size_) tell_state_place();
-        if (first_size_ && !settings_.node.join.empty()) first_copy_.begin(rt_.now());
+        const bool has_joined = !settings_.node.join.empty() || node_->status().members.list.size() > 1;
+        if (first_size_ && has_joined) first_copy_.begin(rt_.now());
         watch();
         write(level::info, serving_text());
     }
@@ -311,6 +312,8 @@ int run(run_settings settings) {
     lockstep::node_options options = settings.node;
     options.names = names_of_options();
     if (::utsname machine{}; ::uname(&machine) == 0) options.machine_name = machine.nodename;
+    if (auto made = options.cluster.empty() ? lockstep::result<>() : make_directory_of_new_node(options); !made)
+        return complain("cannot create " + options.directory + ": " + made.error().message());
     const auto directory = real_directory(options.directory);
     if (!directory)
         return complain(option_prefix(lockstep::start_option::directory, options) + options.directory + ": " +

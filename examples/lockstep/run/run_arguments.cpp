@@ -1,6 +1,9 @@
 #include "run_arguments.hpp"
 
+#include "cluster_arguments.hpp"
+
 #include <lockstep/os/file_error.hpp>
+#include <lockstep/rendezvous/settings.hpp>
 
 #include <grp.h>
 
@@ -76,8 +79,10 @@ std::string check_kind(const run_arguments& given) {
 
 std::string check_addresses(const run_arguments& given, run_settings& out) {
     std::optional<address> listen, advertise;
+    std::optional<std::string> own_name = given.advertise;
+    if (own_name && given.cluster) own_name = lockstep::rendezvous::full_name(*own_name, given.listen.value_or(""));
     for (const std::string& wrong : {read_address("--listen", given.listen, given.id && !given.insecure, listen),
-                                     read_address("--advertise", given.advertise, /*is_private=*/false, advertise),
+                                     read_address("--advertise", own_name, /*is_private=*/false, advertise),
                                      read_address("--admin", given.admin, !given.insecure, out.admin),
                                      read_address("--metrics", given.metrics, /*is_private=*/false, out.metrics)})
         if (!wrong.empty()) return wrong;
@@ -184,11 +189,12 @@ std::string check_tuning(const run_arguments& given, run_settings& out) {
 }  // namespace
 
 std::string check_run(const run_arguments& given, run_settings& out) {
+    if (auto wrong = check_cluster_usage(given); !wrong.empty()) return wrong;
     if (auto wrong = check_kind(given); !wrong.empty()) return wrong;
     if (given.id && !parse_id(*given.id, out.node.id))
         return "--id " + *given.id + ": expected a positive integer of at most 18 digits";
-    for (const auto check :
-         {check_addresses, check_peers, check_group, check_election_timeout, check_history, check_tuning})
+    for (const auto check : {check_addresses, check_peers, check_group, check_election_timeout, check_history,
+                             check_tuning, read_cluster_arguments})
         if (auto wrong = check(given, out); !wrong.empty()) return wrong;
     out.node.directory = *given.directory;
     out.node.state_directory = given.state.value_or("");

@@ -35,20 +35,23 @@ struct change_request {
     what kind = what::add;
     node_id node{};  ///< the member that the request is about; for `add`, the one that the newcomer replaces
     /// For `remove`, as in member_change. For `promote`: a voter that does not answer is taken to have its listed disk.
+    /// For `add`: the newcomer takes the place of the members at its address, and `node` is not used.
     bool force = false;
     /// Keeps a late copy of the request from acting twice. For `add`, the highest id that the sender knows. For
     /// `transfer`, the leader at the first attempt.
     node_id seen{};
     public_key key{};  ///< of the newcomer
     std::string address{};
-    node_id replaces{};  ///< for `add_named`
+    node_id replaces{};  ///< for `add_named`; for `add` with `force`, the highest id that may be displaced
     /// The index of the sender's committed configuration. The request is done only once the sender knows the result.
     /// `promote` and `demote` undo each other, so they act only on this configuration.
     log_index known{};
     newcomer_role role = newcomer_role::member;  ///< for `add`; each other role raises the format
     friend bool operator==(const change_request&, const change_request&) = default;
 
-    bool raises_format() const noexcept { return kind == what::raise_format || role != newcomer_role::member; }
+    bool raises_format() const noexcept {
+        return kind == what::raise_format || role != newcomer_role::member || (kind == what::add && force);
+    }
 };
 
 struct change_answer {

@@ -3,6 +3,7 @@
 
 #include <lockstep/embed/option_checks.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/node/parts/rendezvous_options.hpp>
 
 #include <algorithm>
 #include <string>
@@ -43,7 +44,10 @@ inline std::string check_limits(const node_options& o) {
 
 /// One line that begins with the name of a wrong option, or an empty string.
 inline std::string check_folder_options(const node_options& o, policy_traits traits) {
-    return first_of({check_identity(o, traits), check_peers(o, traits), check_raft(o.raft), check_limits(o)});
+    const auto is_address = [traits](const std::string& name) { return check_address({}, name, traits).empty(); };
+    if (!o.cluster.empty() && !traits.has_keys) return "cluster: needs tls_policies";
+    return first_of({check_rendezvous_options(o, is_address), check_identity(o, traits), check_peers(o, traits),
+                     check_raft(o.raft), check_limits(o)});
 }
 
 }  // namespace lockstep::embed

@@ -31,6 +31,7 @@ public:
 
     any_folder_node& face() override { return node(); }
     void start(unique_function<void(error_code, std::string)> started) override {
+        if (!options_.cluster.empty()) return start_node(std::move(started));  // its probes decide who founds
         auto checked = [this, tell = std::move(started)](const start_result& why) mutable {
             if (why.code) end_start(why, tell);
             else start_node(std::move(tell));

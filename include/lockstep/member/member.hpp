@@ -231,6 +231,8 @@ public:
         return membership_.known().newest().has_voting_witness() &&
                standing_of(leader()).value_or(member_standing{}).need == witness_need::relied_on;
     }
+    /// Takes the address at which the key of a member, which may be this one, has answered.
+    void set_address(node_id node, const std::string& address) { membership_.set_address(node, address); }
     /// Whether these nodes are known to be a majority of each set of voters.
     bool is_quorum(const std::set<node_id>& nodes) const { return membership_.is_quorum(nodes); }
     /// Call once a leader has answered this node, which proves that the node is in the right cluster. From then on,

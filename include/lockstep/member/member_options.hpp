@@ -76,6 +76,8 @@ struct member_options {
     std::vector<peer_address> addresses{};  ///< dialled besides the stored addresses, as those in `founders` are
     bool takes_all_kinds = false;           ///< the node can work as a reader or a witness, and so invites them
     bool reader = false;                    ///< the node joins and starts only as a reader
+    /// The node finds its cluster by a list of names. Without `advertise`, its address comes from set_address().
+    bool has_names = false;
 };
 
 /// Callbacks from a member to the node that owns it. All run on the event loop. `install`, `message`, `intercept`,
@@ -121,7 +123,7 @@ struct member_callbacks {
 
 /// The address at which others can reach the member. Empty if it has none, or listens on all of its machine's.
 inline std::string reachable_address(const member_options& o) {
-    const std::string& address = o.advertise.empty() ? o.listen : o.advertise;
+    const std::string& address = o.advertise.empty() && !o.has_names ? o.listen : o.advertise;
     const std::string_view host = std::string_view(address).substr(0, address.rfind(':'));
     const bool is_any = host.find_first_not_of("0.:[]") == std::string_view::npos;
     return is_any || o.listen.empty() ? std::string() : address;

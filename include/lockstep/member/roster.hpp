@@ -76,6 +76,10 @@ public:
     }
     /// Takes this node's key. A member of an open cluster has one before the cluster uses it.
     void set_key(const public_key& key) { own_.key = key; }
+    void set_own_address(const std::string& address) {
+        own_.address = address;
+        if (!has_changed()) committed_.value.members[own_.node].address = address;
+    }
     void found(const founding_record& record) {
         if (has_changed()) return;
         const raft::configuration founding = founding_configuration(record);

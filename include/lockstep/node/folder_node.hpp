@@ -12,6 +12,7 @@
 #include <lockstep/node/parts/folder_options.hpp>
 #include <lockstep/node/parts/folder_readiness.hpp>
 #include <lockstep/node/parts/folder_recovery.hpp>
+#include <lockstep/node/parts/folder_rendezvous.hpp>
 #include <lockstep/node/parts/folder_session.hpp>
 #include <lockstep/node/report/conflict_copies.hpp>
 #include <lockstep/node/report/folder_change_feed.hpp>
@@ -72,9 +73,11 @@ public:
     /// Opens the state directory, the Raft log and the listening port. Calls `started` once; after an error, nothing is
     /// left running. Replication starts automatically once the cluster has a leader.
     void start(unique_function<void(start_result)> started) {
-        member_.begin_start(std::move(started));
-        auto check = [&fs = fs_, options = options_] { return state_locks(fs, options).check(); };
-        start_.identify(options_.join, std::move(check), [this](const state_request& request) { open_state(request); });
+        rendezvous_.start(std::move(started), [this] {
+            auto check = [&fs = fs_, options = options_] { return state_locks(fs, options).check(); };
+            start_.identify(options_.join, std::move(check),
+                            [this](const state_request& request) { open_state(request); });
+        });
     }
     /// Valid once the node has started.
     node_id id() const noexcept { return options_.id; }
@@ -92,6 +95,7 @@ public:
         alive_.end();
         barriers_.stop();
         explainer_.stop();
+        rendezvous_.stop();
         start_.stop();
         former_members_.reset();
         if (has_mirror()) mirror_->stop();
@@ -200,6 +204,7 @@ public:
         fill_status(s, watcher_.counters());
         conflict_copies_.fill(s, committed(), fs_.clock_ns());
         barriers_.fill(s);
+        rendezvous_.fill(s);
         if (has_mirror()) mirror_->fill(s);
         board_.fill(s, rt_.now());
         return s;
@@ -541,6 +546,7 @@ private:
     recovery_type recovery_;
     identity_renewal<member_type, runtime_type, state_type> renewal_;
     node_start<P> start_;
+    folder_rendezvous<P> rendezvous_{member_, rt_, fs_, streams_, options_};
     std::optional<former_members<P>> former_members_;
     folder_readiness readiness_;
     cluster_contact<member_type, runtime_type, file_system_type> contact_{member_, rt_, fs_};

@@ -118,6 +118,12 @@ struct node_options {
 
     /// The node joins and starts only as a reader, and needs no `listen`. Without it, the invitation decides.
     bool reader = false;
+
+    /// In place of `join`: the names of the voters, as "host" or "host:port", the same list on every node. The start of
+    /// a node without a state lasts until it has joined or founded their cluster (docs/operating/containers.md).
+    std::vector<std::string> cluster{};
+    std::string secret{};         ///< with `cluster`: 32 to 4,096 bytes that admit a newcomer
+    std::string reader_secret{};  ///< admits only readers, which give it as their `secret`
 };
 
 /// The directory in which the node keeps its state.

@@ -1,4 +1,5 @@
-// A newcomer's connection to its inviter. It checks the inviter's key, sends one request, and waits for one answer.
+// A newcomer's connection to its inviter, or that of a probe. It looks at the other end's key,
+// sends one request, and waits for one answer.
 #pragma once
 
 #include <lockstep/base/thin_shared.hpp>
@@ -18,12 +19,20 @@ template <class Runtime, class Streams>
 class join_call : public std::enable_shared_from_this<join_call<Runtime, Streams>> {
 public:
     using stream = typename Streams::stream;
+    /// Gets the key that the other end has proven. An error ends the call before anything is sent.
+    using request_maker = unique_function<result<shared_bytes>(const public_key&)>;
 
+    /// Precondition: a request has at most join_request_bytes_max bytes.
+    join_call(Runtime& rt, request_maker request, unique_function<void(result<shared_bytes>)> answered)
+        : runtime_(rt), timer_(rt), request_(std::move(request)), answered_(std::move(answered)) {}
+    /// Sends `request` only to a key with the hash `inviter`.
     join_call(Runtime& rt, key_hash inviter, shared_bytes request, unique_function<void(result<shared_bytes>)> answered)
-        : runtime_(rt), timer_(rt), inviter_(inviter), request_(std::move(request)), answered_(std::move(answered)) {}
+        : join_call(rt, only_to(inviter, request), std::move(answered)) {
+        is_too_large_ = request.size() > join_request_bytes_max;
+    }
 
     void start(Streams& streams, const std::string& address, duration timeout) {
-        if (request_.size() > join_request_bytes_max) return fail_at(runtime_.now(), errc::too_large);
+        if (is_too_large_) return fail_at(runtime_.now(), errc::too_large);
         fail_at(runtime_.now() + timeout, errc::timed_out);
         streams.connect_secure(address, guarded([](join_call& j, result<std::shared_ptr<stream>> connected) {
                                    if (connected) j.ask(std::move(*connected));
@@ -34,6 +43,13 @@ public:
     bool finished() const noexcept { return !answered_; }
 
 private:
+    static request_maker only_to(key_hash inviter, const shared_bytes& request) {
+        return [inviter, request](const public_key& met) -> result<shared_bytes> {
+            if (hash_of(met) != inviter) return make_error_code(errc::wrong_node);
+            return request;
+        };
+    }
+
     template <class F>
     auto guarded(F f) {
         return [weak = this->weak_from_this(), f](auto... args) mutable {
@@ -47,7 +63,8 @@ private:
     }
 
     void ask(std::shared_ptr<stream> connected) {
-        if (hash_of(connected->peer_key()) != inviter_) return finish(error_code(errc::wrong_node));
+        const result<shared_bytes> request = request_(connected->peer_key());
+        if (!request) return finish(request.error());
         connection_ = thin::make_shared<framed_stream<stream>>(std::move(connected), join_answer_bytes_max);
         typename framed_stream<stream>::callbacks c;
         c.received = [](std::size_t) {};
@@ -61,7 +78,7 @@ private:
         });
         connection_->start(std::move(c));
         batch b;
-        b.add(frame_type::join_request, request_);
+        b.add(frame_type::join_request, *request);
         connection_->write(std::move(b));
     }
 
@@ -74,8 +91,8 @@ private:
 
     Runtime& runtime_;
     timer<Runtime> timer_;
-    key_hash inviter_;
-    shared_bytes request_;
+    request_maker request_;
+    bool is_too_large_ = false;
     unique_function<void(result<shared_bytes>)> answered_;  ///< empty once it was called
     std::shared_ptr<framed_stream<stream>> connection_;
 };

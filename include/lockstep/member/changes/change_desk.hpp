@@ -5,6 +5,7 @@
 #include <lockstep/base/thin_map.hpp>
 #include <lockstep/base/time.hpp>
 #include <lockstep/codec/member_messages.hpp>
+#include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/changes/grant.hpp>
 #include <lockstep/member/changes/next_move.hpp>
 #include <lockstep/member/node_names.hpp>

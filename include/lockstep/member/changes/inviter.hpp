@@ -64,14 +64,21 @@ public:
         if (shown.verdict == join_verdict::refused)
             return answer({shown.verdict, "the invitation is not for a reader"});
         if (shown.verdict != join_verdict::waiting) return answer({shown.verdict});
-        const auto [waiting, is_new] = waiting_.emplace(key);
-        waiting->second = std::move(answer);
-        if (!is_new) return;  // the first request is still open
         change_request add{.kind = change_request::what::add,
                            .node = shown.replaces,
                            .key = key,
                            .address = request.address,
                            .role = shown.role};
+        admit(std::move(add), std::move(answer));
+    }
+
+    /// Asks the leader to add a newcomer that has shown its right to join.
+    void admit(change_request add, answer_handler answer) {
+        const public_key key = add.key;
+        if (is_listed(key)) return answer({join_verdict::admitted, {}, known().committed()});
+        const auto [waiting, is_new] = waiting_.emplace(key);
+        waiting->second = std::move(answer);
+        if (!is_new) return;  // the first request is still open
         member_.changes().request(std::move(add), patience,
                                   [this, key](const change_result& result) { ended(key, result); });
     }
@@ -136,7 +143,7 @@ private:
 
     Member& member_;
     invitations given_;
-    thin::map<public_key, answer_handler> waiting_;  ///< at most one for each invitation
+    thin::map<public_key, answer_handler> waiting_;  ///< at most one for each open change
     time_point raise_again_at_{};
     std::string not_raised_;  ///< why the last attempt to raise the format has failed
 };

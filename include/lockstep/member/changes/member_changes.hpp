@@ -105,14 +105,17 @@ public:
 
     /// Takes the request of a node that has proven `key`, and need not be a member.
     void handle_join(const public_key& key, const shared_bytes& bytes, unique_function<void(shared_bytes)> send) {
+        const auto request = decode_member_message<join_request>(bytes);
+        if (!request && probed_) return probed_(key, bytes, std::move(send));
         auto answer = [group = group_, send = std::move(send)](const join_answer& a) {
             send(encode_member_message(group, a));
         };
-        const auto request = decode_member_message<join_request>(bytes);
         if (request && member_.kind() == member_kind::data)
             inviter_.handle(key, *request, std::move(answer), rt_.now());
         else answer({join_verdict::unknown});
     }
+    /// From now on, `probed` gets the requests that show no invitation.
+    void on_probe(decltype(transport_callbacks::join) probed) { probed_ = std::move(probed); }
 
     void forget(node_id peer) { desk_.forget(peer); }
 
@@ -168,6 +171,7 @@ private:
     change_desk<Member> desk_;
     open_changes<Member> requests_;
     inviter<Member> inviter_;
+    decltype(transport_callbacks::join) probed_;
     lifetime alive_;
 };
 

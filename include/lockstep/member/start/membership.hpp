@@ -247,6 +247,15 @@ public:
         if (known_.has_changed())
             callbacks_.send(peer, member_message{members_notice{known_.committed(), known_.own().address}});
     }
+    void set_address(node_id node, const std::string& address) {
+        if (node == self_) {
+            known_.set_own_address(address);
+            for (const node_id peer : peers()) notify(peer);
+        } else {
+            known_.told_address(node, address);
+        }
+        callbacks_.changed(false);
+    }
     void forget(node_id peer) {
         disks_.erase(peer);
         log_formats_.erase(peer);

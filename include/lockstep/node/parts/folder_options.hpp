@@ -4,6 +4,7 @@
 #include <lockstep/member/member_options.hpp>
 #include <lockstep/mirror/local/options.hpp>
 #include <lockstep/node/options.hpp>
+#include <lockstep/rendezvous/settings.hpp>
 #include <lockstep/snapshot/replicated_tree.hpp>
 
 #include <string>
@@ -15,7 +16,8 @@ inline member_options member_options_of(const node_options& o) {
     m.id = o.id;
     m.directory = state_path(o);
     m.listen = o.listen;
-    m.advertise = o.advertise;
+    m.has_names = !o.cluster.empty();
+    m.advertise = m.has_names ? rendezvous::full_name(o.advertise, o.listen) : o.advertise;
     m.peers = o.peers;
     m.founders = o.founders;
     m.addresses = o.addresses;

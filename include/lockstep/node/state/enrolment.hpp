@@ -68,6 +68,10 @@ private:
         if constexpr (member<P>::can_have_keys) {
             if (files_->identity()) return files_->is_copy() ? examine_copy() : examine_established();
             if (files_->held().key) return enrol();
+            // The probes have stored a key. A new one would found a cluster without asking anybody.
+            if (member_.options().has_names)
+                return member_.refuse_start(
+                    {errc::not_found, member_.options().directory + " vanished during the start"});
             if (auto why = check_addresses(); why.code) return member_.refuse_start(std::move(why));
             const key_purpose purpose = invitation_ ? key_purpose::joining : key_purpose::founding;
             work([key = streams_.new_key(), purpose](files_type& files) { return files.create(key, purpose); },
@@ -200,16 +204,11 @@ private:
 
     /// Runs `job` outside the event loop, and then `done` unless the job refuses the start.
     void work(std::function<start_result(files_type&)> job, unique_function<void()> done) {
-        offload(
-            rt_, lane::files,
-            [files = std::weak_ptr(files_), job = std::move(job)] {
-                const auto held = files.lock();
-                return held ? job(*held) : start_result{};
-            },
-            alive_.guard([this, done = std::move(done)](start_result why) {
-                if (why.code) member_.refuse_start(std::move(why));
-                else done();
-            }));
+        offload(rt_, lane::files, files_type::job_on(files_, std::move(job)),
+                alive_.guard([this, done = std::move(done)](start_result why) {
+                    if (why.code) member_.refuse_start(std::move(why));
+                    else done();
+                }));
     }
 
     void refuse(error_code code, std::string text) {

@@ -5,6 +5,8 @@
 #include <lockstep/node/state/member_files.hpp>
 #include <lockstep/node/state/rescued_state.hpp>
 
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +18,15 @@ template <file_system FileSystem>
 class enrolment_files {
 public:
     enrolment_files(FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
+
+    /// A task for a lane. It does nothing once `files` are released, so that a queued task keeps no lock.
+    static auto job_on(const std::shared_ptr<enrolment_files>& files,
+                       std::function<start_result(enrolment_files&)> job) {
+        return [weak = std::weak_ptr(files), run = std::move(job)] {
+            const auto held = weak.lock();
+            return held ? run(*held) : start_result{};
+        };
+    }
 
     const std::optional<node_identity>& identity() const noexcept { return identity_; }
     const member_files& held() const noexcept { return held_; }
@@ -64,6 +75,13 @@ public:
         held_.purpose = purpose;
         made_key_ = true;
         return {};
+    }
+
+    /// Precondition: held() has a key.
+    start_result let_key_found() {
+        held_.purpose = key_purpose::founding;
+        const result<> written = write_key(fs_, *directory_, *held_.key, held_.purpose);
+        return written ? start_result{} : failed(written.error(), "/key");
     }
 
     start_result store(const raft::configuration_at& members) {

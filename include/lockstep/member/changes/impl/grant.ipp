@@ -4,6 +4,7 @@
 
 #include <lockstep/concepts/transport.hpp>
 #include <lockstep/member/changes/impl/answering_voters.hpp>
+#include <lockstep/member/changes/impl/succession.hpp>
 #include <lockstep/member/node_names.hpp>
 
 #include <algorithm>
@@ -79,6 +80,14 @@ inline bool has_address(const change_request& request) {
     return !request.address.empty() && request.address.size() <= raft::address_bytes_max;
 }
 
+inline granted_request admit_successor(const raft::configuration& c, node_id id, const change_request& request,
+                                       const progress_map& progress) {
+    succession place = succession_for(c, request, progress);
+    if (!place.refusal.empty()) return refuse_request(std::move(place.refusal));
+    if (!place.waits_for.empty()) return delay_request(std::move(place.waits_for));
+    return admit(raised(std::move(place.cleared)), id, place.replaces, request, progress);
+}
+
 inline granted_request grant_add(const raft::configuration& c, const change_request& request,
                                  const progress_map& progress) {
     if (!c.keyed) return refuse_request("this cluster has no keys");
@@ -86,6 +95,7 @@ inline granted_request grant_add(const raft::configuration& c, const change_requ
     if (request.key.empty() || (!has_address(request) && request.role != newcomer_role::reader))
         return refuse_request("the new node has no valid key and address");
     node_id id = c.highest;
+    if (request.force) return admit_successor(c, ++id, request, progress);
     return admit(request.raises_format() ? raised(c) : c, ++id,
                  c.members.contains(request.node) ? request.node : no_node, request, progress);
 }
