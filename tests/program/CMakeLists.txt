@@ -51,6 +51,10 @@ set_tests_properties(fault_cases PROPERTIES TIMEOUT 1200 LABELS program RUN_SERI
     ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
 add_to_suites(thorough fault_cases NEEDS lockstep_main)
 
+add_test(NAME containers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/container/containers.sh)
+set_tests_properties(containers PROPERTIES TIMEOUT 900 LABELS program ENVIRONMENT "LOCKSTEP=$<TARGET_FILE:lockstep_main>")
+add_to_suites(thorough containers NEEDS lockstep_main)
+
 if(PROJECT_IS_TOP_LEVEL)
     add_test(NAME package COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${PROJECT_BINARY_DIR})
     set_tests_properties(package PROPERTIES TIMEOUT 600 LABELS program)

@@ -1,0 +1,227 @@
+"""Builds the image, and runs three containers of it under runc, as the Compose file and the StatefulSet describe them.
+
+containers.sh gives this test a network and mounts of its own. A hosts file stands in for the names of both systems.
+"""
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import http.client
+import importlib
+import itertools
+import json
+import os
+import pathlib
+import secrets
+import shutil
+import subprocess
+import tempfile
+import time
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+PACKAGE = pathlib.Path(__file__).resolve().parents[3] / "examples/lockstep/package/container"
+BRIDGE = "nodes"
+SUBNET = "10.77.0"
+
+
+def run(*words: object) -> str:
+    return subprocess.run([str(word) for word in words], check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def documents(name: str) -> list[Any]:
+    yaml = importlib.import_module("yaml")  # Debian's package has no types
+    return list(yaml.safe_load_all((PACKAGE / name).read_text()))
+
+
+@dataclasses.dataclass
+class Plan:
+    """What a YAML file says about one container."""
+
+    name: str
+    arguments: list[str]
+    volume_path: str
+    secret_path: str
+    health_port: int
+    is_read_only: bool
+    volume_owner: tuple[int, int]
+    volume_mode: int
+
+
+class Container:
+    numbers = itertools.count(2)
+
+    def __init__(self, plan: Plan, home: pathlib.Path, image: pathlib.Path) -> None:
+        self.plan, self.home, self.image = plan, home, image
+        self.bundle = home / plan.name
+        self.volume = self.bundle / "volume"
+        self.files = self.volume / pathlib.Path(plan.arguments[1]).relative_to(plan.volume_path)
+        self.runc = ["runc", "--root", str(home / "runc")]
+        self.id = f"lockstep-test-{os.getpid()}-{plan.name}"
+        self.process: subprocess.Popen[bytes] | None = None
+        self.address = ""
+        self.take_new_volume()
+
+    def take_new_volume(self) -> None:
+        shutil.rmtree(self.volume, ignore_errors=True)
+        self.volume.mkdir(parents=True)
+        os.chown(self.volume, *self.plan.volume_owner)
+        self.volume.chmod(self.plan.volume_mode)
+
+    def start(self) -> None:
+        """Each start gets a new IP address."""
+        number = next(self.numbers)
+        network, self.address = f"node{number}", f"{SUBNET}.{number}"
+        run("ip", "netns", "add", network)
+        run("ip", "link", "add", network, "master", BRIDGE, "up", "type", "veth", "peer", "eth0", "netns", network)
+        run("ip", "-n", network, "address", "add", f"{self.address}/24", "dev", "eth0")
+        for link in ("lo", "eth0"):
+            run("ip", "-n", network, "link", "set", link, "up")
+        hosts = self.home / "hosts"
+        others = [line for line in hosts.read_text().splitlines() if line.split()[1] != self.plan.name]
+        hosts.write_text("\n".join([*others, f"{self.address} {self.plan.name}", ""]))
+        (self.bundle / "config.json").write_text(json.dumps(self.configuration(network)))
+        with open(self.bundle / "log", "wb") as log:
+            command = [*self.runc, "run", "--bundle", str(self.bundle), self.id]
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def configuration(self, network: str) -> Any:
+        config = json.loads((self.image / "config.json").read_text())
+        config["root"] = {"path": str(self.image / "rootfs"), "readonly": self.plan.is_read_only}
+        config["process"].update(terminal=False, capabilities={}, args=config["process"]["args"] + self.plan.arguments)
+        binds = {
+            self.plan.volume_path: (self.volume, "rw"),
+            self.plan.secret_path: (self.home / "secret", "ro"),
+            "/etc/hosts": (self.home / "hosts", "ro"),
+        }
+        config["mounts"] = [mount for mount in config["mounts"] if mount["destination"] not in binds]
+        for inside, (outside, access) in binds.items():
+            config["mounts"].append({"destination": inside, "source": str(outside), "options": ["bind", access]})
+        for namespace in config["linux"]["namespaces"]:
+            if namespace["type"] == "network":
+                namespace["path"] = f"/run/netns/{network}"
+        return config
+
+    def stop(self, signal: str = "TERM") -> int | None:
+        if self.process and self.process.poll() is None:
+            run(*self.runc, "kill", self.id, signal)
+        return self.process.wait(30) if self.process else None
+
+    def command(self, *words: str) -> str:
+        return run(*self.runc, "exec", self.id, "lockstep", *words, self.plan.arguments[1])
+
+    def health(self) -> int:
+        """0 while the port is closed."""
+        connection = http.client.HTTPConnection(self.address, self.plan.health_port, timeout=5)
+        with contextlib.suppress(OSError), contextlib.closing(connection):
+            connection.request("GET", "/healthz")
+            return connection.getresponse().status
+        return 0
+
+    def log(self) -> str:
+        return (self.bundle / "log").read_text() if self.process else ""
+
+
+class ContainersTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        run("ip", "link", "add", BRIDGE, "address", "02:00:00:00:00:01", "up", "type", "bridge")
+        run("ip", "address", "add", f"{SUBNET}.1/24", "dev", BRIDGE)
+
+    def setUp(self) -> None:
+        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="lockstep-containers-")))
+        self.image = self.home / "image"
+        run(PACKAGE / "build_image.sh", os.environ["LOCKSTEP"], self.home / "layout")
+        run("umoci", "unpack", "--image", f"{self.home}/layout:latest", self.image)
+        user = json.loads((self.image / "config.json").read_text())["process"]["user"]
+        self.user = (user["uid"], user["gid"])
+        self.assertNotIn(0, self.user)
+        self.assertIn("USER {}:{}\n".format(*self.user), (PACKAGE / "Containerfile").read_text())
+        for name, text in (("hosts", ""), ("secret", secrets.token_hex(32) + "\n")):
+            (self.home / name).write_text(text)
+            (self.home / name).chmod(0o644)
+        self.nodes: list[Container] = []
+
+    def test_the_compose_file(self) -> None:
+        plans = []
+        for name, service in documents("compose.yaml")[0]["services"].items():
+            path = service["volumes"][0].split(":")[1]
+            model = (self.image / f"rootfs{path}").stat()
+            port = next(int(word.split(":")[1]) for word in service["command"] if word.startswith("--metrics="))
+            secret, owner = f"/run/secrets/{service['secrets'][0]}", (model.st_uid, model.st_gid)
+            plans.append(Plan(name, service["command"], path, secret, port, service["read_only"], owner, model.st_mode))
+        self.live_through(plans)
+
+    def test_the_stateful_set(self) -> None:
+        objects = {each["kind"]: each for each in documents("statefulset.yaml")}
+        service, spec = objects["Service"], objects["StatefulSet"]["spec"]
+        pod = spec["template"]["spec"]
+        container, rights = pod["containers"][0], pod["securityContext"]
+        self.assertEqual(spec["serviceName"], service["metadata"]["name"])
+        self.assertEqual(spec["podManagementPolicy"], "Parallel")
+        self.assertTrue(service["spec"]["publishNotReadyAddresses"])
+        self.assertEqual(rights["fsGroupChangePolicy"], "OnRootMismatch")
+        self.assertEqual((rights["runAsUser"], rights["runAsGroup"]), self.user)
+        self.assertNotIn("livenessProbe", container)
+        mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
+        plans = [
+            Plan(
+                name=f"{objects['StatefulSet']['metadata']['name']}-{number}.{spec['serviceName']}",
+                arguments=container["args"],
+                volume_path=mounts[spec["volumeClaimTemplates"][0]["metadata"]["name"]],
+                secret_path=mounts["secret"] + "/secret",
+                health_port=container["readinessProbe"]["httpGet"]["port"],
+                is_read_only=container["securityContext"]["readOnlyRootFilesystem"],
+                volume_owner=(0, rights["fsGroup"]),
+                volume_mode=0o2775,
+            )
+            for number in range(spec["replicas"])
+        ]
+        self.live_through(plans)
+
+    def live_through(self, plans: list[Plan]) -> None:
+        first, second, third = self.nodes = [Container(plan, self.home, self.image) for plan in plans]
+        for node in self.nodes:
+            self.assertTrue(node.plan.is_read_only)
+            self.addCleanup(node.stop, "KILL")
+        first.start()
+        second.start()
+        self.expect_waiting(first, third)
+        third.start()
+        self.expect_three_voters()
+        (second.files / "file").write_text("kept")
+        second.command("barrier", "--all")
+
+        for node in self.nodes:
+            self.assertEqual(node.stop(), 0)
+        first.take_new_volume()
+        first.start()
+        self.expect_waiting(first, second)
+        second.start()
+        third.start()
+        self.expect_three_voters()
+        self.assertEqual((first.files / "file").read_text(), "kept")
+
+    def expect_waiting(self, node: Container, missing: Container) -> None:
+        self.until(lambda: f"waits for {missing.plan.name}:" in node.log())
+        self.assertEqual(node.health(), 503)
+
+    def expect_three_voters(self) -> None:
+        def members(node: Container) -> list[tuple[str, bool]]:
+            listed = json.loads(node.command("members", "--json"))["members"]
+            return sorted((each["address"].split(":")[0], each["voter"]) for each in listed)
+
+        wanted = [(node.plan.name, True) for node in self.nodes]
+        self.until(lambda: all(node.health() == 200 and members(node) == wanted for node in self.nodes))
+
+    def until(self, holds: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + 90
+        while not holds():
+            if time.monotonic() > deadline:
+                self.fail("".join(f"\n{node.plan.name}:\n{node.log()}" for node in self.nodes))
+            time.sleep(0.3)
+
+
+if __name__ == "__main__":
+    unittest.main()
