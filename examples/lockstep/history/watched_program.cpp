@@ -5,6 +5,7 @@
 #include <lockstep/os/file_error.hpp>
 #include <lockstep/os/posix_file_system.hpp>
 
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -31,6 +32,35 @@ lockstep::result<lockstep::os::descriptor> input_of(const std::set<std::string>&
     }
     return file;
 }
+
+/// A process that leads a group, and sends it SIGTERM if this process dies. At a terminal there is none: a program in
+/// another group could not ask for a password, and Ctrl-C reaches its children anyway.
+class group_guard {
+public:
+    group_guard() {
+        const lockstep::os::descriptor terminal(::open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+        int ends[2];
+        if ((terminal && ::tcgetpgrp(terminal.get()) == ::getpgrp()) || ::pipe2(ends, O_CLOEXEC) != 0) return;
+        const lockstep::os::descriptor watched(ends[0]);
+        alive_.reset(ends[1]);
+        id_ = ::fork();
+        if (id_ >= 0) ::setpgid(id_, id_);
+        if (id_ != 0) return;
+        alive_.reset();
+        if (char none = 0; ::read(watched.get(), &none, 1) == 0) ::kill(-::getpid(), SIGTERM);
+        ::_exit(0);
+    }
+    ~group_guard() {
+        if (id_ > 0 && ::kill(id_, SIGKILL) == 0) ::waitpid(id_, nullptr, 0);
+    }
+
+    /// Moves the calling process into the group. Returns false if there is none.
+    bool join() const { return id_ > 0 && ::setpgid(0, id_) == 0; }
+
+private:
+    ::pid_t id_ = -1;
+    lockstep::os::descriptor alive_;
+};
 
 std::string directory_of_cursor(const std::string& path) {
     const std::filesystem::path above = std::filesystem::path(path).parent_path();
@@ -63,10 +93,11 @@ std::string run_program(const std::string& file, std::vector<std::string> words,
     for (std::string& word : words) pointers.push_back(word.data());
     pointers.push_back(nullptr);
     std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, the exit status is lost
+    const group_guard guard;
     const ::pid_t child = ::fork();
     if (child < 0) return "could not start: " + lockstep::os::file_error(errno).message();
     if (child == 0) {
-        ::prctl(PR_SET_PDEATHSIG, SIGTERM);  // or it could overlap with the run of the next `watch`
+        if (!guard.join()) ::prctl(PR_SET_PDEATHSIG, SIGTERM);  // or it could overlap with the run of the next `watch`
         ::setenv("LOCKSTEP_INDEX", std::to_string(index).c_str(), 1);
         ::setenv("PWD", directory.c_str(), 1);
         if (::dup2(input->get(), STDIN_FILENO) >= 0 && ::chdir(directory.c_str()) == 0)
